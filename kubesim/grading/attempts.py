@@ -35,6 +35,8 @@ PLACE = "student"
 CONTEXT = "exercise"  # As for a student who works with `kubesim exercise`.
 WAIT_SECONDS = 10.0  # The virtual time between two checks of the goals.
 LOOKS_MAX = 18  # The maximum number of these checks.
+TASK_WAIT_SECONDS = 60.0  # The scripts of a task check only once, and many do not wait for Pods to start.
+MISSING_OBJECT = re.compile(r'" not found|no matches for kind|no PriorityClass')
 COMMAND_NOT_FOUND = re.compile(r"line \d+: \S{1,80}: command not found")
 
 
@@ -113,12 +115,18 @@ def grade_submission(profile: Profile, each: GradingAttempt) -> Grade:
         problems = renew(profile, each.exercise, settings_of(each.exercise, files, each.seed))
         if each.handed_in is not None:  # Only after the setup: an answer that exists at the start would not count.
             shutil.copytree(each.handed_in, files, dirs_exist_ok=True)
-        place = make_place(profile, PLACE, [CONTEXT])
+        contexts = each.exercise.contexts() if isinstance(each.exercise, Task) else []
+        place = make_place(profile, PLACE, [CONTEXT, *contexts])
         began = cluster_seconds(profile)
         for step in range(steps_of(each.exercise)):
             problems += work(profile, place, each, files, step)
             done = cluster_seconds(profile)
-            goals = wait_for_goals(profile, each.exercise)
+            if isinstance(each.exercise, Task):
+                ask(profile, "POST", "skip", {"seconds": TASK_WAIT_SECONDS})
+                problems += task_run(profile).check()
+                goals = ask(profile, "GET", "exercise")["goals"]
+            else:
+                goals = wait_for_goals(profile)
             if all(goal["holds"] for goal in goals) or TaskProgress.of(profile).step <= step:
                 break
     # That directory was deleted.
@@ -165,13 +173,10 @@ def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files
     if each.command:
         question = each.exercise.question(step) if isinstance(each.exercise, Task) else each.exercise.spec.question
         environment = {**os.environ, "KUBECONFIG": str(place.kubeconfig)}
-        ended = place.run_command(
-            [with_mcp(word, profile) for word in split_command(each.command)],
-            files,
-            each.seconds_max,
-            environment,
-            question.encode(),
-        )
+        program, *arguments = (with_mcp(word, profile) for word in split_command(each.command))
+        if os.path.dirname(program):  # The agent starts in another directory.
+            program = os.path.abspath(program)
+        ended = place.run_command([program, *arguments], files, each.seconds_max, environment, question.encode())
         if not (files / ANSWER).exists():
             (files / ANSWER).write_text(ended.output, encoding="utf-8")
         return [ended.problem(each.command)] if ended.code != 0 else []
@@ -197,14 +202,17 @@ def work(profile: Profile, place: ScriptEnvironment, each: GradingAttempt, files
 def apply_manifests(place: ScriptEnvironment, manifests: Sequence[str], files: Path, seconds_max: float) -> list[str]:
     """Applies the manifests one by one, and returns the error of each, or ""."""
     command = [real_kubectl(), "apply", "-f", "-"]
-    problems = []
-    for name in manifests:
+    problems: dict[str, str] = {}
+    waiting = list(manifests)
+    for name in waiting:
         # kubectl would split a file name at its commas, and treat some names as URLs.
         ended = place.run_command(command, files, seconds_max, place.environment(), (files / name).read_bytes())
-        problems.append(ended.problem(f"kubectl apply -f {name}"))
+        if ended.code and name not in problems and MISSING_OBJECT.search(ended.output):
+            waiting.append(name)  # A later file may create that object, such as a Pod's ServiceAccount.
+        problems[name] = ended.problem(f"kubectl apply -f {name}")
         if ended.code is None:
             break
-    return problems
+    return list(problems.values())
 
 
 def with_mcp(word: str, profile: Profile) -> str:
@@ -217,14 +225,10 @@ def with_mcp(word: str, profile: Profile) -> str:
     return word.replace(found[0], str(path))
 
 
-def wait_for_goals(profile: Profile, exercise: Exercise | Task) -> list[dict[str, Any]]:
+def wait_for_goals(profile: Profile) -> list[dict[str, Any]]:
     """Gives the cluster a few virtual minutes to reach the goals, and returns their results."""
-    if isinstance(exercise, Task):
-        task_run(profile).check()
-        goals: list[dict[str, Any]] = ask(profile, "GET", "exercise")["goals"]
-        return goals
     for _ in range(LOOKS_MAX):
-        goals = ask(profile, "GET", "exercise")["goals"]
+        goals: list[dict[str, Any]] = ask(profile, "GET", "exercise")["goals"]
         if all(goal["holds"] or goal["lost"] for goal in goals):
             break
         ask(profile, "POST", "skip", {"seconds": WAIT_SECONDS})

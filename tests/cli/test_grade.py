@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from pathlib import Path
 from threading import Barrier
+from unittest.mock import Mock
 
 import pytest
 
 from kubesim.cli.exercise import exercise_named
 from kubesim.cli.grade_report import print_csv, print_grades
+from kubesim.grading import attempts
 from kubesim.grading.attempts import Grade, GradingAttempt
 from kubesim.grading.jobs import Job, run_jobs
 from kubesim.lessons.exercise.progress import Result, points_of
+from kubesim.lessons.exercise.script import ScriptEnvironment, ScriptResult
 from kubesim.serve.profiles.home import home_of_environment
 from kubesim.serve.profiles.profile import Profile
 from tests.cli.conftest import Call
@@ -106,3 +109,45 @@ def test_each_graded_cluster_is_the_profile_exercise_of_a_separate_data_director
     run_jobs([Job(GradingAttempt("ana", exercise_named("impatient-probe")), note)] * 2, 2, lambda *_: None)
     assert [each.name for each in profiles] == ["exercise", "exercise"]
     assert len({home_of_environment(), *(each.home for each in profiles)}) == 3
+
+
+def test_the_path_of_an_agent_is_relative_to_the_current_directory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("agent").write_text("#!/bin/sh\n")
+    Path("agent").chmod(0o700)
+    Path("empty").mkdir()
+    attempt = GradingAttempt("agent", exercise_named("impatient-probe"), command="./agent --quiet")
+    assert attempts.work(Profile(tmp_path, "a"), ScriptEnvironment(tmp_path), attempt, tmp_path / "empty", 0) == []
+
+
+def test_a_manifest_that_needs_a_later_one_is_applied_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(attempts, "real_kubectl", lambda: "kubectl")
+    names = ["invalid.yaml", "pod.yaml", "serviceaccount.yaml"]
+    for name in names:
+        (tmp_path / name).write_text(name)
+    place = Mock()
+    outputs = [(1, "is invalid"), (1, 'serviceaccount "bot" not found'), (0, ""), (0, "")]
+    place.run_command.side_effect = [ScriptResult(code, text, 60) for code, text in outputs]
+    assert list(map(bool, attempts.apply_manifests(place, names, tmp_path, 60))) == [True, False, False]
+    assert place.run_command.call_args.args[-1] == b"pod.yaml"
+
+
+def test_a_task_is_graded_with_its_contexts_and_setup_errors_after_its_pods_had_time_to_start(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    served = Mock()
+    served.renew.return_value = []
+    served.ask.return_value = {"seconds": 0, "goals": []}
+    served.task_run().check.return_value = ["setup.sh failed"]
+    for name in ("renew", "ask", "task_run", "make_place"):
+        monkeypatch.setattr(attempts, name, getattr(served, name))
+    task = exercise_named(str(Path(__file__).parents[1] / "lessons/exercise/foreign/bakery"))
+    result = attempts.grade(Profile(tmp_path, "a"), GradingAttempt("ana", task))
+    paths = [call.args[2] for call in served.ask.call_args_list]
+    assert (served.make_place.call_args.args[2], paths[-2:], result.problem) == (
+        ["exercise", "bakery-cluster"],
+        ["skip", "exercise"],
+        "setup.sh failed",
+    )

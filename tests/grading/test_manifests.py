@@ -67,3 +67,9 @@ def test_a_file_overrides_another_only_if_it_differs_and_adds_no_object():
         "more.yaml": config_map("a", "old") + config_map("c", "new"),
     }
     assert list(overriding_files(files)) == [["b_old.yaml"]]
+
+
+def test_an_export_omits_the_objects_that_its_controllers_create():
+    job = b"{apiVersion: batch/v1, kind: Job, metadata: {name: a, uid: j}}\n---\n"
+    pod = b"{apiVersion: v1, kind: Pod, metadata: {name: a, uid: p, ownerReferences: [{uid: j, controller: true}]}}"
+    assert [b"kind: Pod" in without_cluster_state(content) for content in (pod, job + pod)] == [True, False]

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from kubesim.grading.attempts import Solution
 from kubesim.grading.submissions.grading import Submission, read_submissions
-from kubesim.lessons.exercise import Exercise, load_exercise
+from kubesim.lessons.exercise import Exercise, exercises, load_exercise
 from kubesim.lessons.exercise.schema import File, Goal
 
 Files = Mapping[str, bytes]
@@ -176,6 +176,9 @@ def test_a_file_counts_for_the_exercise_of_its_name_if_that_has_no_other(tmp_pat
         ({"a.sh": SCRIPT, "b.sh": b"true"}, [], ["a.sh", "b.sh"]),
         ({"main.sh": b"./lib.sh", "lib.sh": b"kubectl apply -f a.yaml", "a.yaml": MANIFEST}, ["main.sh", "a.yaml"], []),
         ({"run": b"#!/bin/sh", "notes.pdf": b"%PDF\0"}, ["run"], ["notes.pdf"]),
+        ({"fix.sh": b"# fix.sh", "z/fix.sh": b"# fix.sh"}, ["fix.sh"], ["fix.sh"]),
+        ({"routing.table.json": MANIFEST}, ["routing.table.json"], []),
+        ({"a/b.yml": MANIFEST, "a.zip": zipped({"b.yml": b"kind: Pod"})}, ["b.yml"], ["a/b.yml"]),
         ({"commands.txt": SCRIPT}, ["commands.txt"], []),
         ({"a.yml": MANIFEST, "ns.yml": b"kind: Namespace", "old/b.yml": MANIFEST}, ["ns.yml, a.yml"], ["old/b.yml"]),
         ({"a.yml": MANIFEST, "start.yaml": WRONG_PORT.manifests()["start.yaml"].encode()}, ["start.yaml, a.yml"], []),
@@ -294,3 +297,63 @@ def test_the_name_of_a_canvas_group_can_have_underscores(tmp_path: Path, group: 
 
 def test_a_year_in_a_file_name_is_not_a_canvas_id(tmp_path: Path) -> None:
     assert len(read(tmp_path, zipped({f"lab_a_1_2025_{name}.sh": SCRIPT for name in ("ana", "bo")}))) == 2
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"ana/wrong-port.sh": SCRIPT, "ana/another.sh": b"false"},
+        {"ana/fix.sh": SCRIPT, "ana/over-the-quota.yaml": MANIFEST},
+        {"ana_wrong-port.zip": zipped({"a.sh": SCRIPT}), "ana_over-the-quota.zip": zipped({"solve.sh": b"false"})},
+    ],
+)
+def test_one_exercise_is_graded_without_the_solutions_of_others(files: Files, tmp_path: Path) -> None:
+    assert list(map(work_of, read(tmp_path, files))) == [[SCRIPT]]
+
+
+def test_a_manifest_stays_in_its_assignment_if_it_has_the_name_of_another_exercise(tmp_path: Path) -> None:
+    files = {"wrong-port/ana/quota.yaml": MANIFEST, "wrong-port/bo/a.yaml": MANIFEST}
+    assert list(map(work_of, read(tmp_path, files, WRONG_PORT, QUOTA)[::2])) == [[MANIFEST], [MANIFEST]]
+
+
+def test_a_file_does_not_replace_a_given_one_of_the_same_name_in_another_directory(tmp_path: Path) -> None:
+    files = {
+        "ana/gallery/production/kustomization.yaml": b"production",
+        "ana/solve.sh": b"cat gallery/base/kustomization.yaml",
+        "bo/base/kustomization.yaml": b"base",
+        "bo/production/kustomization.yaml": b"production",
+    }
+    found = read(tmp_path, files, load_exercise(exercises()["overlay-for-production"]))
+    assert [{path.parent.name: path.read_text() for path in each.directory.glob("gallery/*/*")} for each in found] == [
+        {"production": "production"},
+        {"base": "base", "production": "production"},
+    ]
+
+
+@pytest.mark.parametrize(
+    ("solution", "is_applied"),
+    [("get pods", False), ("apply -f ./a.yaml", True), ("apply -f a.yaml --dry-run=server", False)],
+)
+def test_the_copies_of_a_manifest_that_a_goal_reads_are_applied_only_if_the_solution_applies_it(
+    solution: str, is_applied: bool, tmp_path: Path
+) -> None:
+    fields = {"expect": [Goal(say="File", file=File(path="a.yaml", contains=["v1"]))], "solution": [solution]}
+    exercise = WRONG_PORT._replace(spec=WRONG_PORT.spec.model_copy(update=fields))
+    (found,) = read(tmp_path, {"ana/a.yaml": MANIFEST, "ana/a (1).yaml": MANIFEST}, exercise)
+    assert work_of(found) == ([MANIFEST] * 2 if is_applied else [])
+
+
+def test_a_file_above_the_directory_of_the_script_is_reported_as_such(tmp_path: Path) -> None:
+    files = {"ana/bin/solve.sh": b"kubectl apply -f ../a.yaml", "ana/a.yaml": MANIFEST}
+    assert read(tmp_path, files)[0].ignored == [("a.yaml", "outside of the directory in which solve.sh runs")]
+
+
+def test_a_link_to_another_student_is_not_followed_in_a_nested_class(tmp_path: Path) -> None:
+    link = tmp_path / "class" / "wrong-port-submissions" / "bo" / "solve.sh"
+    link.parent.mkdir(parents=True)
+    link.symlink_to("../ana/solve.sh")
+    assert list(map(work_of, read(tmp_path, {"wrong-port-submissions/ana/solve.sh": SCRIPT}))) == [[SCRIPT], []]
+
+
+def test_a_truncated_download_is_left_for_the_replay_to_report(tmp_path: Path) -> None:
+    assert work_of(read(tmp_path, {"ana/a.tab.json": DOWNLOAD[:200]})[0]) == [DOWNLOAD[:200]]

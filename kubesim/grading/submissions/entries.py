@@ -86,6 +86,10 @@ class Entry(ABC):
         """Whether it has entries."""
         return self.is_directory or self.is_archive
 
+    def as_submission(self) -> Entry:
+        """The same entry, in which no link that leads out of it is followed."""
+        return self
+
     def read(self, bytes_max: int) -> bytes:
         """The content of a file. Raises UnreadableError."""
         try:
@@ -155,6 +159,10 @@ class DiskEntry(Entry):
     def is_directory(self) -> bool:
         """False for a link that is not followed."""
         return self._is_inside() and os.path.isdir(self._path)
+
+    def as_submission(self) -> Entry:
+        """The boundary so far can be a directory with the whole class."""
+        return DiskEntry(self._path, self.metadata, self._path.resolve()) if self.is_directory else self
 
     def _is_inside(self) -> bool:
         return self._boundary is None or Path(os.path.realpath(self._path)).is_relative_to(self._boundary)

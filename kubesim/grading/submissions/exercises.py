@@ -10,6 +10,7 @@ from kubesim.grading.submissions.downloads import is_download
 from kubesim.grading.submissions.entries import Ignored, StudentFiles, SubmittedFile
 from kubesim.grading.submissions.names import ExerciseNames, stem_of
 from kubesim.grading.submissions.origins import NOT_GRADED, DownloadMatcher
+from kubesim.grading.submissions.solutions import is_manifest, with_unix_text
 from kubesim.grading.submissions.students import Student
 
 
@@ -30,7 +31,8 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, 
     for part in student.parts:
         read_before = len(reader.files)
         reader.add(part.entry, part.path)
-        default = graded[0] if len(graded) == 1 else next(filter(None, map(names.found_in, part.assignment)), None)
+        named = (each.found_in(text) for each in (names, known) for text in part.assignment)
+        default = next(filter(None, named), graded[0] if len(graded) == 1 else None)
         for file in reader.files[read_before:]:
             match = downloads.match(file.content) if is_download(file.path.name, file.content) else None
             if match:
@@ -40,12 +42,16 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, 
                 unnamed.append((file, default))
             elif exercise in assigned.files:
                 assigned.files[exercise].append(file)
+                if default in graded and default != exercise and may_be_named_by_accident(file, names):
+                    unnamed.append((file, default))
             else:
                 assigned.ignored.append(Ignored(str(file.path), match.reason if match else NOT_GRADED))
     with_directory = {name for name, files in assigned.files.items() if has_own_directory(files, names)}
     for file, default in unnamed:
         if default is None:
             assigned.ignored.append(Ignored(str(file.path), "its path does not name an exercise"))
+        elif default not in graded:
+            assigned.ignored.append(Ignored(str(file.path), NOT_GRADED))
         elif default in with_directory:
             assigned.ignored.append(Ignored(str(file.path), f"outside of the directory {default}"))
         else:
@@ -60,7 +66,12 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, 
 
 def exercise_of(file: SubmittedFile, graded: ExerciseNames, known: ExerciseNames) -> str | None:
     """The exercise that the path of a file names."""
-    return exercise_of_directory(file.path, graded, known) or graded.found_in(stem_of(file.path.name))
+    return exercise_of_directory(file.path, graded, known) or known.found_in(stem_of(file.path.name))
+
+
+def may_be_named_by_accident(file: SubmittedFile, graded: ExerciseNames) -> bool:
+    """Whether it is a manifest such as `service.yaml`, which need not be for the exercise `service`."""
+    return is_manifest(file.path.name, with_unix_text(file.content)) and not has_own_directory([file], graded)
 
 
 def exercise_of_directory(path: PurePosixPath, graded: ExerciseNames, known: ExerciseNames) -> str | None:

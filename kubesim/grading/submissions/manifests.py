@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from kubesim.api import yaml_writer
 from kubesim.api.manifest import manifest_of
-from kubesim.api.meta import field
+from kubesim.api.meta import controller_of, field
 from kubesim.api.services import DEPLOYMENT_REVISION
 from kubesim.api.stored import Object
 from kubesim.kubectl.manifests import ManifestError, parse_manifests
@@ -23,7 +23,10 @@ def without_cluster_state(content: bytes) -> bytes:
     objects = _objects_in(content)
     with suppress(AttributeError, KeyError, TypeError):  # The objects are not validated; kubectl reports the error.
         if any(map(_is_exported, objects)):
-            portable = [_portable(obj) if _is_exported(obj) else obj for obj in objects]
+            uids = {field(obj, "metadata.uid") for obj in objects}
+            # The controllers create their objects again, such as the Pods in the output of `kubectl get all`.
+            written = [obj for obj in objects if (owner := controller_of(obj)) is None or owner["uid"] not in uids]
+            portable = [_portable(obj) if _is_exported(obj) else obj for obj in written]
             return "---\n".join(map(yaml_writer.dump, portable)).encode()
     return content
 

@@ -21,7 +21,7 @@ PLATFORM_NAMES = (
 )
 # What browsers, Canvas and file managers add to the name of a second copy: "a (1).txt", "a-1.txt".
 COPY_NUMBER = re.compile(r"(?: ?\(\d+\)|-\d+)(?=\.[^.]+$)")
-DOWNLOAD_SUFFIX = re.compile(r"\.tab[^/.]*\.json(\.txt)?$", re.IGNORECASE)
+DOWNLOAD_SUFFIX = re.compile(r"\.tab(?![a-z])[^/.]*\.json(\.txt)?$", re.IGNORECASE)
 SEPARATORS = " _-."
 
 

@@ -19,7 +19,16 @@ from kubesim.serve.browser.links import files_of
 
 NOT_GRADED = "belongs to another exercise"
 # What a damaged file or link raises. The replay reports the damage.
-UNIDENTIFIABLE = (OpeningError, yaml.YAMLError, StopIteration, LookupError, TypeError, ValueError, RecursionError)
+UNIDENTIFIABLE = (
+    OpeningError,
+    msgspec.MsgspecError,
+    yaml.YAMLError,
+    StopIteration,
+    LookupError,
+    TypeError,
+    ValueError,
+    RecursionError,
+)
 
 
 class SegmentHeader(msgspec.Struct):

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kubesim.grading.attempts import Solution, steps_of
 from kubesim.grading.submissions.entries import Ignored, SubmittedFile
 from kubesim.grading.submissions.manifests import overriding_files, without_cluster_state
-from kubesim.grading.submissions.names import COPY_NUMBER
+from kubesim.grading.submissions.names import COPY_NUMBER, exercise_pattern
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.files import decode_text
 from kubesim.lessons.exercise.task import ANSWER
@@ -44,8 +44,9 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
     """Decides what to run. The plan has no solutions if none of the submitted files can be graded."""
     files = {str(file.path): file._replace(content=with_unix_text(file.content)) for file in submitted}
     contents = {path: file.content for path, file in files.items()}
-    read = {name: path for name in files_to_read(exercise) if (path := find_file(name, contents))}
-    only_read = {path for name, path in read.items() if not is_applied(name, exercise)}
+    read = {name: path for name in files_to_read(exercise) if (path := find_for(exercise, name, contents))}
+    not_applied = [name for name in read if not is_applied(name, exercise)]
+    only_read = {path for name in not_applied for path in contents if find_for(exercise, name, [path])}
     candidates = {path: content for path, content in contents.items() if path not in only_read}
     manifests = choose_manifests(candidates, exercise)
     scripts, rivals = choose_scripts(candidates, exercise, has_manifests=bool(manifests))
@@ -61,7 +62,7 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
     inside = {path: posixpath.relpath(path, root) for path in contents if is_below(path, root)}
     working = {name: contents[path] for path, name in inside.items()}
     # On Windows and macOS a script also finds a file whose name has another letter case.
-    mentioned = {name: path for name in file_names_in(script_text) if (path := find_file(name, inside))}
+    mentioned = {name: path for name in file_names_in(script_text) if (path := find_for(exercise, name, inside))}
     working |= {name: contents[path] for name, path in (mentioned | read).items() if name not in working}
     used = {*run, *read.values(), *mentioned.values(), *used_by_scripts(inside, script_text, contents)}
     solutions = []
@@ -73,7 +74,11 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
         remaining = tuple(inside[path] for path in manifests if path not in backups)
         solutions.append(Solution(manifests=remaining))
     unused = (path for path in files if path not in used)
-    ignored = [Ignored(path, why_unused(path, contents[path], scripts, rivals, read)) for path in unused]
+    ignored = [Ignored(path, why_unused(path, contents[path], scripts, rivals, read, root)) for path in unused]
+    for file in submitted:
+        kept = files[str(file.path)]
+        if with_unix_text(file.content) != kept.content:
+            ignored.append(Ignored(str(file.path), f"submitted twice; {kept.origin} was read instead"))
     return Plan(working, solutions, ignored, [files[path].origin for path in scripts if path])
 
 
@@ -92,9 +97,11 @@ def files_to_read(exercise: Exercise | Task) -> list[str]:
 
 def is_applied(name: str, exercise: Exercise | Task) -> bool:
     """Whether the exercise's own solution applies a file that a goal reads."""
-    return isinstance(exercise, Exercise) and f"-f {name}" in " ".join(
-        (*exercise.spec.solution, *exercise.spec.scripts)
-    )
+    if isinstance(exercise, Task):
+        return False
+    flag = re.compile(rf"""(-f|--filename)[ =]["']?(\./)?{re.escape(name)}""")
+    lines = "\n".join((*exercise.spec.solution, *exercise.spec.scripts)).splitlines()
+    return any(flag.search(line) and "--dry-run" not in line for line in lines)
 
 
 def file_names_in(script_text: str) -> list[str]:
@@ -104,6 +111,16 @@ def file_names_in(script_text: str) -> list[str]:
     return names[:FILE_NAMES_MAX]
 
 
+def find_for(exercise: Exercise | Task, name: str, paths: Iterable[str]) -> str | None:
+    """Like `find_file`, but a student's `values.yaml` is not the `chart/values.yaml` that must stay as it was given."""
+    directory = PurePosixPath(name).parent.name.casefold()
+    if isinstance(exercise, Exercise) and directory and name in exercise.spec.gives:
+        edited = [goal.file.path for goal in exercise.spec.expect if goal.file and not goal.file.unchanged]
+        if name not in edited:
+            paths = [path for path in paths if PurePosixPath(path).parent.name.casefold() == directory]
+    return find_file(name, paths)
+
+
 def find_file(name: str, paths: Iterable[str]) -> str | None:
     """The path that a student meant by `name`: in any directory, in any letter case, or as a program renamed it."""
     wanted = PurePosixPath(name)
@@ -111,11 +128,12 @@ def find_file(name: str, paths: Iterable[str]) -> str | None:
     if re.search(r"-\d+\.", wanted.name):  # The number is part of the name.
         matches = [path for path in matches if PurePosixPath(path).stem.casefold() == wanted.stem.casefold()]
 
-    def rank(path: str) -> tuple[bool, bool, int, bool]:
+    def rank(path: str) -> tuple[bool, bool, bool, int, bool]:
         is_exact = f"/{path}".endswith(f"/{name}")
         is_same_but_for_case = f"/{path}".casefold().endswith(f"/{name}".casefold())
         has_number = COPY_NUMBER.search(path) is not None
-        return not is_exact, not is_same_but_for_case, path.count("/"), has_number
+        is_elsewhere = PurePosixPath(path).parent.name != wanted.parent.name
+        return not is_exact, not is_same_but_for_case, is_elsewhere, path.count("/"), has_number
 
     return min(matches, key=rank, default=None)
 
@@ -145,9 +163,10 @@ def choose_scripts(
     uncalled = [
         path
         for path in found
-        if not any(posixpath.basename(path).encode() in own[other] for other in found if other != path)
+        if not any(posixpath.basename(path).encode() in own[other] for other in found if own[other] != own[path])
     ]
-    distinct = list({own[path]: path for path in uncalled}.values())
+    named = [path for path in uncalled if exercise_pattern(exercise.name).search(posixpath.basename(path))]
+    distinct = list({own[path]: path for path in named or uncalled}.values())
     return ([distinct[0], *later], []) if len(distinct) == 1 else (["", *later], found)
 
 
@@ -211,12 +230,14 @@ def used_by_scripts(inside: Mapping[str, str], script_text: str, contents: Mappi
 
 
 def why_unused(
-    path: str, content: bytes, scripts: Sequence[str], rivals: Sequence[str], read: Mapping[str, str]
+    path: str, content: bytes, scripts: Sequence[str], rivals: Sequence[str], read: Mapping[str, str], root: str
 ) -> str:
     """Why a file was not used, for the teacher's report. `read` has the path of each file that a goal reads."""
     for name, chosen in read.items():
         if find_file(name, [path]):
             return f"{posixpath.basename(chosen)} was read instead"
+    if scripts[0] and not is_below(path, root):
+        return f"outside of the directory in which {posixpath.basename(scripts[0])} runs"
     if scripts[0]:
         return f"not used by {posixpath.basename(scripts[0])}"
     if path in rivals:

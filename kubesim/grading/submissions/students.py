@@ -76,7 +76,8 @@ class Roster:
         if not name or (not entry.is_directory and BROWSER_NUMBER.search(entry.name)):
             name = entry.name
         path = PurePosixPath() if entry.is_container else PurePosixPath(entry.name)
-        self._student(name).parts.append(Part(entry, path, (stem, *around) if name != stem else around))
+        assignment = (stem, *around) if name != stem else around
+        self._student(name).parts.append(Part(entry.as_submission(), path, assignment))
 
     def _add_by_platform_name(self, named: Sequence[tuple[PlatformName, Entry]], around: tuple[str, ...]) -> None:
         for name, entry in named:
@@ -89,7 +90,7 @@ class Roster:
                 student.ignored.append(Ignored(entry.name, "the platform's receipt"))
             else:
                 path = PurePosixPath(name.file if name.file.strip(".") else "")
-                student.parts.append(Part(entry, path, (name.assignment, *around)))
+                student.parts.append(Part(entry.as_submission(), path, (name.assignment, *around)))
 
     def _student(self, name: str) -> Student:
         return self.students.setdefault(name, Student([], []))
