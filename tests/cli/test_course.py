@@ -13,10 +13,12 @@ import pytest
 from kubesim.cli.grade import exercises_named, path_of
 from kubesim.lessons.course import (
     LEVELS,
+    Catalog,
     CourseProgress,
     courses,
     file_of,
     files,
+    matches_search,
     overview,
     read_course,
     title_in,
@@ -185,3 +187,16 @@ def test_a_search_finds_steps_by_tag_in_any_letter_case(call: Call) -> None:
     assert "running-and-never-ready" in call("exercise", "list", "--search", "readinessProbe").out
     assert f"0 of {len(experiments())} done" in call("scenarios", "list", "--search", "experiments").out
     assert 'No lesson matches "zzz"' in call("scenarios", "list", "--search", "zzz").out
+
+
+def test_a_search_for_a_plural_finds_the_singular() -> None:
+    item = {"kind": "lesson", "name": "a", "title": "A crash", "tags": ["Ingress", "Pod"]}
+    assert [word for word in ("pods", "ingresses", "crashes", "nodes") if not matches_search(item, word)] == ["nodes"]
+
+
+def test_a_course_directory_gets_double_quotes_on_windows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.system.processes.IS_WINDOWS", True)
+    monkeypatch.chdir(tmp_path)
+    catalog = Catalog()
+    catalog.directory = tmp_path / "class 8"
+    assert catalog.argument_for("class-8") == '"./class 8"'

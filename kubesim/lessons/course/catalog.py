@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 from pathlib import Path
 
 from kubesim.kubectl.command import unknown
@@ -14,6 +13,7 @@ from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.library import experiments, files_in, library
 from kubesim.lessons.scenario.load import read_document, validated
 from kubesim.lessons.scenario.location import library_folder
+from kubesim.system.processes import quote_path
 
 
 class Catalog:
@@ -40,7 +40,7 @@ class Catalog:
         """How a command names one of the courses: by its name, or by the teacher's directory."""
         if self.directory is None:
             return course
-        return shlex.quote(short_path(self.directory))
+        return quote_path(short_path(self.directory))
 
     def courses(self) -> dict[str, Path]:
         """Name → course.yaml: the teacher's course, or the built-in ones in the order of their numbers."""

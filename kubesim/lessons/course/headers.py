@@ -11,7 +11,7 @@ from kubesim.api import go_yaml
 from kubesim.lessons.scenario.load import ScenarioError, read_document
 from kubesim.lessons.scenario.location import library_folder
 
-PLURAL = re.compile(r"(?<=\w{3})(ies|s)$")
+PLURAL = re.compile(r"(?<=\w{3})(ies|(?<=ss|sh|ch)es|s)$")
 HEADER_LINE = re.compile(r"^  (?:title|tags): .*$", re.MULTILINE)
 
 

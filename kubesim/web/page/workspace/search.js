@@ -6,7 +6,7 @@ import { make } from "../shared/dom.js";
 /** @typedef {Record<string, Record<string, string>>} Glossary The definitions by section and term. */
 /** @typedef {{kind: string, name: string, title: string, tags: string[]}} Step */
 
-const PLURAL = /(?<=\w{3})(ies|s)$/;
+const PLURAL = /(?<=\w{3})(ies|(?<=ss|sh|ch)es|s)$/;
 
 /** @param {string} tag */
 function withoutSpaces(tag) {
