@@ -22,6 +22,7 @@ from kubesim.sim.nested import run_nested
 STARTUP_MINUTES_MIN = 2  # New Pods may crash until the Pods that they depend on are ready.
 STARTUP_MINUTES_MAX = 6
 STABLE_MINUTES = 3
+BOOT_SECONDS_MAX = 900
 RETRY_NS = 30 * NANOSECONDS_PER_SECOND  # Applications write to volumes, too: that must not start a check at every poll.
 
 Failures = dict[int, str]  # The index of each goal that did not hold in the copy, and the message for the student.
@@ -81,7 +82,11 @@ class DurabilityCheck:
         return candidate.failures
 
     async def _run_copy(self, snapshot: ClusterSnapshot) -> Failures:
-        copy = await snapshot.boot_with_new_pods()
+        try:
+            async with asyncio.timeout(BOOT_SECONDS_MAX):
+                copy = await snapshot.boot_with_new_pods()
+        except TimeoutError:
+            return dict.fromkeys(self._goals, "cannot be confirmed while the API server is unavailable")
         try:
             return await evaluate(copy, self._exercise, self._goals)
         finally:

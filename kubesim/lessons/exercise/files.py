@@ -12,13 +12,14 @@ from typing import Any
 import yaml
 
 from kubesim.api import go_yaml
-from kubesim.history.where import Where
+from kubesim.history.where import ANY_OF, Where
 from kubesim.lessons.exercise.schema import File, Value
 from kubesim.lessons.scenario.check import World, parse_check, value_at
 from kubesim.lessons.scenario.schema import Check
 
 FILE_BYTES_MAX = 1_000_000
 QUOTED_MAX = 60
+NOT_INSIDE_A_WORD = r"(?!(?<=[^\W_])[^\W_])"
 UTF16_ASCII = re.compile(rb"(?:[\t-~]\0){2}|(?:\0[\t-~]){2}")  # How UTF-16 without a byte-order mark begins.
 # A student's directory, or a function that reads a file from it (None if the file does not exist).
 Workspace = Path | Callable[[str], str | None]
@@ -46,7 +47,8 @@ def values_of(part: str | Value, world: World) -> list[str]:
     """A literal string, or the field's values in all selected objects."""
     if isinstance(part, str):
         return [part]
-    return [str(value_at(each.object, part.field)) for each in parse_check(check_of(part)).matching(world)]
+    values = (value_at(each.object, part.field) for each in parse_check(check_of(part)).matching(world))
+    return [str(value).lower() if isinstance(value, bool) else str(value) for value in values]
 
 
 def judge(goal: File, files: Workspace, world: World, given: str = "") -> tuple[bool, str]:
@@ -61,10 +63,10 @@ def judge(goal: File, files: Workspace, world: World, given: str = "") -> tuple[
         contains_text(text, value, is_word=isinstance(part, Value))
         for part, value in zip(goal.contains, wanted, strict=True)
     )
-    others = [value for part in goal.lacks for value in values_of(part, world) if value not in wanted]
-    if not has_all or any(contains_text(text, value, is_word=True) for value in others):
+    others = [value for part in goal.lacks for value in values_of(part, world) if value.strip()]
+    if not has_all or any(contains_forbidden(text, value, wanted) for value in others):
         return False, "" if goal.where else quoted(goal.path, text)
-    return judge_objects(goal.where, goal.path, text, world) if goal.where else (True, "")
+    return judge_objects(Where(goal.where), goal.path, text, world) if goal.where else (True, "")
 
 
 def first_changed_line(before: str, after: str) -> int:
@@ -104,9 +106,22 @@ def decode_text(content: bytes) -> str:
 
 
 def contains_text(text: str, part: str, *, is_word: bool) -> bool:
-    """Whether the text contains the part, ignoring whitespace. Words match whole: node-1 is not in node-10."""
+    """Whether the text contains the part."""
+    return pattern_of(part, is_word=is_word).search(text) is not None
+
+
+def contains_forbidden(text: str, word: str, required: list[str]) -> bool:
+    """Whether the word occurs other than inside a required text, as `web` does in `web-1`."""
+    for part in required:
+        if contains_text(part, word, is_word=True):
+            text = pattern_of(part, is_word=False).sub(" ", text)
+    return contains_text(text, word, is_word=True)
+
+
+def pattern_of(part: str, *, is_word: bool) -> re.Pattern[str]:
+    """Matches the part with any whitespace between its words. A word matches whole: node-1 is not in node-10."""
     pattern = r"\s+".join(map(re.escape, part.split()))
-    return re.search(rf"(?<![^\W_]){pattern}(?![^\W_])" if is_word else pattern, text) is not None
+    return re.compile(NOT_INSIDE_A_WORD + pattern + NOT_INSIDE_A_WORD if is_word else pattern)
 
 
 def quoted(name: str, text: str) -> str:
@@ -115,24 +130,34 @@ def quoted(name: str, text: str) -> str:
     return f'{name} says "{line[:QUOTED_MAX]}{"…" * (len(line) > QUOTED_MAX)}"' if line else f"{name} is empty"
 
 
-def judge_objects(fields: Mapping[str, Any], name: str, text: str, world: World) -> tuple[bool, str]:
+def judge_objects(where: Where, name: str, text: str, world: World) -> tuple[bool, str]:
     """Whether one of the objects in a manifest has the fields."""
     try:
-        objects: list[Any] = list(go_yaml.load_all(text))
+        objects = parse_objects(text, where)
     except (yaml.YAMLError, ValueError) as error:
         mark = getattr(error, "problem_mark", None)
         return (
             False,
             f"{name} is not valid YAML{f', see line {min(mark.line + 1, len(text.splitlines()))}' if mark else ''}",
         )
-    where = Where(fields)
     return any(where.holds(each, world) for each in objects), ""
 
 
-def objects_in(text: str) -> list[Any]:
+def parse_objects(text: str, where: Where) -> list[Any]:
+    """The documents that are not empty. A List counts as its items, unless `where` tests the List itself."""
+    paths = [path for fields in (where.wanted, *where.wanted.get(ANY_OF, ())) for path in fields]
+    tests_list = where.wanted.get("kind") == "List" or any(str(path).startswith("items") for path in paths)
+    objects: list[Any] = []
+    for each in go_yaml.load_all(text):
+        is_list = isinstance(each, dict) and each.get("kind") == "List" and isinstance(each.get("items"), list)
+        objects += each["items"] if is_list and not tests_list else [each]
+    return [each for each in objects if each is not None]
+
+
+def objects_in(text: str, where: Where) -> list[Any]:
     """The objects in a manifest; none if it is not valid YAML."""
     try:
-        return [each for each in go_yaml.load_all(text) if isinstance(each, dict)]
+        return [each for each in parse_objects(text, where) if isinstance(each, dict)]
     except (yaml.YAMLError, ValueError):
         return []
 

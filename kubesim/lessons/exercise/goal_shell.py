@@ -6,12 +6,11 @@ It has the built-in kubectl, files that exist only in memory, and `kubesim ssh`.
 from __future__ import annotations
 
 import asyncio
-import json
 from collections.abc import Mapping, Sequence
 from functools import partial
 
-from kubesim.api.session import ERROR, STDERR, STDIN, STDOUT, session_pair
-from kubesim.client.client import Ended
+from kubesim.api.session import STDIN, session_pair
+from kubesim.client.client import Ended, ended
 from kubesim.cluster import SimCluster
 from kubesim.cluster.node_shell import run_shell
 from kubesim.kubectl import Kubectl
@@ -47,10 +46,8 @@ async def ssh(cluster: SimCluster, words: Sequence[str], console: Console) -> in
         return 2
     theirs, ours = session_pair()
     theirs.end_channel(STDIN)
-    await run_shell(cluster, nodes[words[1]], ["sh", "-c", " ".join(words[2:])], ours, tty=False)
-    while (frame := await theirs.receive()) is not None:
-        if frame.channel == ERROR:
-            return int(json.loads(frame.data)["status"] != "Success")
-        if frame.channel in (STDOUT, STDERR):
-            (console.out if frame.channel == STDOUT else console.err)(frame.data.decode(errors="replace"))
-    return 1
+    await run_shell(cluster, nodes[words[1]], ["sh", "-c", " ".join(words[2:]).removeprefix("-- ")], ours, tty=False)
+    result = await ended(theirs)
+    console.out(result.stdout)
+    console.err(result.stderr)
+    return result.code

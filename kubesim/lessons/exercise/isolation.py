@@ -141,7 +141,8 @@ def edge_addresses(block: Object | None) -> list[str]:
 
 def other_ports(rule: Object, target: ConnectionEnd, allowed: set[int]) -> list[tuple[int, str]]:
     """The ports to try: those of the target and the rule, and the neighbors of the allowed ones."""
-    containers = (target.pod or {}).get("spec", {}).get("containers") or ()
+    spec = (target.pod or {}).get("spec", {})
+    containers = (*spec.get("containers", ()), *spec.get("initContainers", ()))
     numbers = [port["containerPort"] for container in containers for port in container.get("ports") or ()]
     numbers += [port.get(name) for port in rule.get("ports") or () for name in ("port", "endPort")]
     numbers += [80, *(port + 1 for port in sorted(allowed))]

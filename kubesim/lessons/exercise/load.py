@@ -12,9 +12,9 @@ from kubesim.history.where import CheckError, Where
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import resource_named
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
-from kubesim.lessons.exercise.files import check_of
+from kubesim.lessons.exercise.files import check_of, decode_text
 from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
-from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec, Unchanged
+from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec, Unchanged, Value
 from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.load import (
@@ -49,9 +49,13 @@ class Exercise(NamedTuple):
         return prepared + (ADDONS_SECONDS if self.spec.cluster.addons else 0)
 
     def manifests(self) -> dict[str, str]:
-        """Name → text of the YAML files in its directory."""
-        paths = (path for path in sorted(self.start.folder.glob("*.yaml")) if path.is_file() and not path.is_symlink())
-        return {path.name: path.read_text(encoding="utf-8", errors="replace") for path in paths}
+        """Name → text of the YAML and JSON files in its directory and in `manifests/`. Links are not followed."""
+        folder = self.start.folder.resolve()
+        return {
+            path.relative_to(folder).as_posix(): decode_text(path.read_bytes())
+            for path in sorted((*folder.glob("*"), *folder.glob("manifests/*")))
+            if path.suffix in (".yaml", ".yml", ".json") and path.is_file() and path.resolve() == path
+        }
 
 
 def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
@@ -90,6 +94,9 @@ def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
             check_check(start, schema, selection, "spec", "expect", index, "isolated")
         if goal.access is not None:
             check_resource(start, goal.access.resource, "spec", "expect", index, "access", "resource")
+    for name, content in spec.files.items():
+        for value in (each for each in content if isinstance(each, Value)):
+            check_check(start, schema, check_of(value), "spec", "files", name)
     for index, line in enumerate(spec.solution):
         check_command(start, line, "solution", index)
     if not spec.in_parts:

@@ -10,8 +10,8 @@ from kubesim.lessons.scenario.questions import Choice, Question
 
 CODE_OR_HEADING = re.compile(r"^```.*?^```$|^## +([^\n]+)$", re.MULTILINE | re.DOTALL)
 PREDICT = re.compile(r"^\*\*Predict:\*\*((?:.+\n?)+)", re.MULTILINE)
-CHOICES = re.compile(r"(?:\s*^- \[[ x]\] .+$)+", re.MULTILINE)
-CHOICE = re.compile(r"^- \[([ x])\] (.+)$", re.MULTILINE)
+CHOICES = re.compile(r"(?:\s*^- \[[ x]\] .+(?:\n +\S.*)*$)+", re.MULTILINE)
+CHOICE = re.compile(r"^- \[([ x])\] (.+(?:\n +\S.*)*)$", re.MULTILINE)
 WATCH = re.compile(r"^\*\*Watch:\*\* *((?:.+\n?)+)", re.MULTILINE)
 
 
@@ -39,7 +39,8 @@ def _parse_part(title: str, text: str) -> Part:
         return Part(title, text.strip("\n"))
     listed = CHOICES.match(text, asked.end())
     choices = [
-        Choice(text=words, right=box == "x", say="") for box, words in CHOICE.findall(listed[0] if listed else "")
+        Choice(text=" ".join(words.split()), right=box == "x", say="")
+        for box, words in CHOICE.findall(listed[0] if listed else "")
     ]
     if listed is None or len(choices) < 2 or sum(choice.right for choice in choices) != 1:
         raise ValueError(

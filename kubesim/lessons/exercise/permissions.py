@@ -26,6 +26,8 @@ def first_violation(goal: Permissions, index: RbacIndex, initial: GrantsBySubjec
     `role` has the initial rules of the goal's ClusterRole. A ServiceAccount that does not exist counts, too:
     a user who creates it later gets its permissions.
     """
+    if goal.role and not role:
+        return f'there was no ClusterRole "{goal.role}" with rules when the exercise began'
     user = with_standard_groups(User(goal.as_))
     for subject in index.subjects():
         kind, name = subject

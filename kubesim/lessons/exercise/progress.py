@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from kubesim.api.resources import LEASES, NAMESPACES, NETWORK_POLICIES, PODS
 from kubesim.api.traffic import REFUSED
 from kubesim.apiserver.auth.attributes import Attributes
-from kubesim.apiserver.auth.users import User
+from kubesim.apiserver.auth.users import User, with_standard_groups
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.history.where import ANY_OF, Where, show
@@ -87,6 +87,10 @@ class TrackedGoal:
         named = [parse_check(check_of(value)) for value in goal.file.values] if goal.file is not None else []
         self.kinds = [kind for check in (self.check, *named) if check is not None for kind in check.resources]
         self.kinds += [*(each.check.resource for each in self.protected), *KINDS_OF_GOALS.get(goal.kind, ())]
+        if goal.file is not None:
+            self.kinds += Where(goal.file.where).others
+        if goal.command is not None:
+            self.kinds += Where({**goal.command.where, "prints": goal.command.prints}).others
         self.is_about_history = goal.kind in HISTORY or any(each.entry.throughout for each in self.protected)
         self.is_given = False
         self.keeps_failure = False
@@ -264,7 +268,7 @@ class Progress:
         text = self.other_files(goal.path) or read(self._files, goal.path) or ""
         where = Where(goal.where)
         world = self._cluster.observer.latest
-        closest = min(objects_in(text), key=lambda each: len(where.missed(each, world)), default=None)
+        closest = min(objects_in(text, where), key=lambda each: len(where.missed(each, world)), default=None)
         return "" if closest is None else missed_fields(where, closest, world)
 
     async def _run(self, command: Command) -> tuple[bool, str]:
@@ -275,19 +279,21 @@ class Progress:
             ended = await run_within(shell_on(self._cluster), command.run, COMMAND_SECONDS)
         world = self._cluster.observer.latest
         printed = (ended.stdout + ended.stderr).strip()
+        expected = command.prints.strip() if isinstance(command.prints, str) else command.prints
+        where = Where(command.where, clock=self._cluster.sim.clock)
         holds = (
             (ended.code == 0) == command.succeeds
-            and (command.prints is None or Where({"prints": command.prints}).holds({"prints": printed}, world))
-            and (not command.where or judge_objects(command.where, "", ended.stdout, world)[0])
+            and (expected is None or Where({"prints": expected}).holds({"prints": printed}, world))
+            and (not command.where or judge_objects(where, "", ended.stdout, world)[0])
         )
         return holds, printed
 
     async def _send(self, request: Request) -> tuple[bool | None, str]:
         """Sends a request. Returns whether it succeeded, and what the sender saw.
 
-        The first value is None if the sender does not exist, because that does not prove that traffic is blocked.
+        The first value is None for a missing sender or an invalid target, which do not prove that traffic is blocked.
         """
-        from kubesim.why.packet import TraceError, sender_of, trace_packet  # Most exercises send no request.
+        from kubesim.why.packet import TARGET, TraceError, sender_of, trace_packet  # Most exercises send no request.
 
         try:
             sender_of(self._cluster, request.from_, request.namespace)
@@ -296,7 +302,7 @@ class Progress:
         try:
             trace = await trace_packet(self._cluster, request.from_, request.to, request.namespace, hidden=True)
         except TraceError as error:
-            return False, str(error)  # There is no such target yet.
+            return (False if TARGET.fullmatch(request.to) else None), str(error)
         if trace.arrived:
             return trace.code < 400, f"HTTP {trace.code}" if trace.code else "connected"
         return False, SEEN_BY_SENDER.get(trace.outcome, "no answer")
@@ -305,8 +311,11 @@ class Progress:
         what, _, subresource = access.resource.partition("/")
         resource = resource_named(what)
         server = self._cluster.apiserver
-        wanted = Attributes(access.verb, access.namespace, resource.group, resource.plural, subresource)
-        return server is not None and server.authorizer.decide(user_with_groups(access.as_), wanted).allowed
+        # A RoleBinding grants nothing cluster-scoped, apart from access to its own Namespace object.
+        is_one_namespace = resource == NAMESPACES and access.verb in ("get", "update", "patch", "delete")
+        namespace = access.namespace if resource.namespaced or is_one_namespace else ""
+        wanted = Attributes(access.verb, namespace, resource.group, resource.plural, subresource)
+        return server is not None and server.authorizer.decide(with_standard_groups(User(access.as_)), wanted).allowed
 
     def _violation(self, goal: Permissions) -> str:
         server = self._cluster.apiserver
@@ -374,12 +383,3 @@ def present_status(check: ParsedCheck, world: World) -> str:
             )  # Objects omit counts of 0.
             return f"{path.removeprefix('status.')}: {0 if is_count else show(value)}"
     return ""
-
-
-def user_with_groups(name: str) -> User:
-    """A user with the groups that authentication adds."""
-    kind, _, account = name.removeprefix("system:").partition(":")
-    groups: tuple[str, ...] = ("system:authenticated",)
-    if kind == "serviceaccount":
-        groups = ("system:serviceaccounts", f"system:serviceaccounts:{account.partition(':')[0]}", *groups)
-    return User(name, groups)

@@ -34,7 +34,7 @@ class Access(Model):
 
     as_: str = Field(alias="as", description="`system:serviceaccount:NAMESPACE:NAME`, or a user.")
     verb: str = Field(description="`get`, `list`, `create`, `delete` …")
-    resource: str = Field(description="`pods`, `deployments`, `pods/log`.")
+    resource: str = Field(description="`pods`, `deployments`, `pods/log`; not the name of an object.")
     namespace: str = Field("default", description="The namespace; empty means all namespaces.")
     allowed: bool = Field(True, description="false: the action must be forbidden.")
 
@@ -64,7 +64,7 @@ class File(Model):
 
     path: str = Field(pattern=FILE_PATH, description="`answer.txt`, `web/pod.yaml`.")
     contains: Parts = Field(
-        default=[], description="The file must contain all of these strings; whitespace is ignored."
+        default=[], description="The file must contain all of these strings. A space matches any whitespace."
     )
     lacks: Parts = Field(
         default=[],
@@ -97,7 +97,7 @@ class Command(Model):
     """
 
     run: Sentence = Field(description="`kubectl exec web -- cat /data/note`; the time limit is ten virtual seconds.")
-    succeeds: bool = Field(True, description="false: it must fail.")
+    succeeds: bool = Field(True, description="false: it must fail for any reason, including the time limit.")
     prints: Any = Field(
         None, description="The expected output, including standard error: a string, or tests as in a check's `where`."
     )

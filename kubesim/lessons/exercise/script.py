@@ -147,5 +147,7 @@ def interpreter(script: Path) -> tuple[str, ...]:
         first = file.readline(256).decode(errors="replace")
     with suppress(ValueError):  # Raised for an unclosed quote.
         if first.startswith("#!"):
-            return tuple(shlex.split(first[2:])) or ("bash",)
+            program, *arguments = shlex.split(first[2:]) or ["bash"]
+            # The author's machine may have it elsewhere, such as in /opt/homebrew/bin.
+            return (program if os.path.exists(script.parent / program) else os.path.basename(program), *arguments)
     return ("bash",)

@@ -13,7 +13,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 ANSWER = "answer.txt"  # The file in which a student writes the answer to a task.
-CONTEXT = re.compile(r"(?:use-context|--context[= ])\s*[\"']?([A-Za-z0-9][\w.@:/-]*)")
+CONTEXT = re.compile(r"(?:use-context|--context[= ])\s*[\"']?([A-Za-z0-9][\w.@:/-]*)(?<=\w)")
 
 
 class Check(NamedTuple):

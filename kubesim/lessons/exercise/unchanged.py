@@ -105,6 +105,8 @@ def first_difference(
     """Compares the fields at the paths `only`, or all, without the excepted and the generated ones."""
     managed = str(before["metadata"].get("managedFields"))
     allocated = [path for path in ALLOCATED.get(kind, ()) if f"f:{steps_of(path)[-1]}'" not in managed]
+    if value_at(after, "spec.clusterIP") == "None":  # Only a user makes a Service headless.
+        allocated = []
     skipped = [steps_of(path) for path in (*excepted, *GENERATED["*"], *GENERATED.get(kind, ()), *allocated)]
     if not only:
         return next(differences("", settable(before), settable(after), skipped), None)
@@ -146,7 +148,8 @@ def element_differences(path: str, before: Any, after: Any, skipped: Sequence[Pa
         [each for each in value if () not in below(skipped, name_of(each))] if value is not MISSING else []
         for value in (before, after)
     )
-    if all(len({name_of(each) for each in side} - {""}) == len(side) for side in (old, new)):
+    is_ordered = path.endswith("initContainers") and set(map(name_of, old)) == set(map(name_of, new))
+    if not is_ordered and all(len({name_of(each) for each in side} - {""}) == len(side) for side in (old, new)):
         old_by_name, new_by_name = ({name_of(each): each for each in side} for side in (old, new))
         pairs = [(old_by_name.get(name), new_by_name.get(name)) for name in {**old_by_name, **new_by_name}]
     else:

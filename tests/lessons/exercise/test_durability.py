@@ -131,3 +131,10 @@ async def test_a_stopped_kubelet_stays_stopped_in_the_copy(tmp_path: Path) -> No
 def test_every_exercise_of_the_library_has_the_check() -> None:
     """The check is off by default, so each new exercise in the library must enable it."""
     assert [name for name, path in exercises().items() if "\n  checkDurability: true" not in path.read_text()] == []
+
+
+async def test_the_check_ends_if_the_api_server_is_stopped(tmp_path: Path) -> None:
+    async with repaired(tmp_path, [IS_AVAILABLE], WEB, checkDurability=True) as attempt:
+        attempt.cluster.faults.crash("control-plane")
+        [missed] = await attempt.missed()
+        assert missed.seen == "cannot be confirmed while the API server is unavailable"

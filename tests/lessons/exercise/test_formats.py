@@ -116,3 +116,40 @@ def test_files_that_the_original_tools_tolerate_are_accepted(tmp_path: Path) -> 
     exam = read_task(tmp_path / "assessment.json")
     assert exam is not None
     assert [(check.script, check.points) for check in exam.steps[0].checks] == [(None, 2)]
+
+
+def killercoda(directory: Path, intro: str, asset: str = "*") -> Task:
+    (directory / "intro.md").write_text(intro)
+    details = {"intro": {"text": "intro.md"}, "assets": {"host01": [{"file": asset, "target": "~/"}]}}
+    (directory / "index.json").write_text(json.dumps({"details": details}))
+    found = read_task(directory / "index.json")
+    assert found is not None
+    return found
+
+
+def test_killercoda_code_keeps_its_templates_and_html(tmp_path: Path) -> None:
+    text = "Use `{{ .Values.name }}`%s\n\n```\necho '<h1>{{.a}}</h1>'\n```%s"
+    assert killercoda(tmp_path, text % ("{{}}<br>", "{{exec}}")).steps[0].text == text % ("", "")
+
+
+def test_the_collapsed_sections_of_an_introduction_are_kept(tmp_path: Path) -> None:
+    text = '<details><summary>Tip</summary>a</details><details class="b"><summary>Solution</summary>b</details>'
+    (step,) = killercoda(tmp_path, text).steps
+    assert (step.text, step.hints, step.solution) == ("", ("Tip\n\na",), "b")
+
+
+@pytest.mark.parametrize("pattern", ["**/*", "**", "app/**", "app/**.yaml"])
+def test_two_asterisks_match_assets(tmp_path: Path, pattern: str) -> None:
+    (tmp_path / "assets" / "app").mkdir(parents=True)
+    (tmp_path / "assets" / "app" / "a.yaml").touch()
+    assert list(killercoda(tmp_path, "Text", pattern).home_files) == ["app/a.yaml"]
+
+
+def test_the_name_of_a_context_ends_before_punctuation(tmp_path: Path) -> None:
+    assert killercoda(tmp_path, "Run kubectl config use-context a.b.").contexts() == ["a.b"]
+
+
+def test_one_entry_of_expect_can_require_and_forbid_text(tmp_path: Path) -> None:
+    (tmp_path / "task.yaml").write_text("script: [{prompt: Why}]\nexpect: [{contains: a, notContains: b}]")
+    checks = task(str(tmp_path)).steps[0].checks
+    assert [(check.answer, check.is_wanted) for check in checks] == [("a", True), ("b", False)]

@@ -9,6 +9,7 @@ import pytest
 from kubesim.lessons.exercise import Progress, Result, load_exercise
 from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.trial import Attempt, attempt_at
+from kubesim.lessons.exercise.unchanged import first_difference
 from kubesim.lessons.scenario import ScenarioError
 
 TEXT = """\
@@ -127,6 +128,9 @@ async def test_a_misspelt_name_or_selector_is_named_when_an_exercise_is_tested(t
             "there were no pods labeled app=bd in the namespace default when the exercise began"
         ),
         "isolated: {selector: app=bd}": "there is no Pod labeled app=bd in the namespace default",
+        "permissions: {as: jane, role: veiw, exactly: true}": (
+            'there was no ClusterRole "veiw" with rules when the exercise began'
+        ),
         "now: {get: pod/bd}, otherwise: it is missing": "it is missing",
         "command: {run: logs job/export}": 'the command\'s output says "bash: line 1: logs: command not found"',
         "command: {run: echo in winter, prints: winter}": (
@@ -233,3 +237,49 @@ async def test_permissions_names_who_has_gained_or_lacks_a_permission(tmp_path: 
 def test_an_invalid_goal_is_reported_with_its_line(tmp_path: Path, goal: str, message: str) -> None:
     with pytest.raises(ScenarioError, match=rf"line \d+.*{message}"):
         exercise_with(tmp_path, goal)
+
+
+async def test_a_goal_holds_only_if_it_was_checked_and_is_met(tmp_path: Path) -> None:
+    goals = {
+        "access: {as: jane, verb: list, resource: pods}": True,
+        "access: {as: jane, verb: get, resource: namespaces}": True,
+        "access: {as: jane, verb: list, resource: namespaces}": False,
+        "access: {as: jane, verb: list, resource: nodes}": False,
+        "request: {from: api, to: 'pod/db:80', answered: false}": True,
+        "request: {from: api, to: 'tcp://web:80', answered: false}": False,
+        'command: {run: echo a, prints: "a\\n"}': True,
+        "command: {run: 'kubesim ssh node-1 exit 3; echo $?', prints: '3'}": True,
+        "command: {run: kubesim ssh node-1 -- true}": True,
+        "command: {run: echo bot, prints: {get: serviceaccount/bot, field: metadata.name}}": True,
+        "command: {run: kubectl get pod db -o yaml, where: {metadata.creationTimestamp: {newerThan: 1h}}}": True,
+        "file: {path: a, contains: {get: pod/db, field: spec.enableServiceLinks}}": True,
+        "file: {path: a, where: {type: {get: secret/key, field: type}}}": True,
+        "isolated: {pod: db}": True,
+        "isolated: {pod: side}": False,
+    }
+    sidecar = "{name: s, image: nginx, restartPolicy: Always, ports: [{name: admin, containerPort: 90}]}"
+    script = (
+        "kubectl create rolebinding a --clusterrole=cluster-admin --user=jane",
+        "echo '{apiVersion: v1, kind: Pod, metadata: {name: side, labels: {app: db}}, spec: "
+        f"{{initContainers: [{sidecar}], containers: [{{name: a, image: redis}}]}}}}' | kubectl apply -f -",
+        policy("ingress: [{ports: [{port: admin}]}]"),
+    )
+    async with attempt_at(exercise_with(tmp_path, *goals), None, {"a": "{a: true, type: Opaque}"}) as attempt:
+        assert await attempt.type([" && ".join(script)]) == []
+        await attempt.cluster.run_for(2)
+        results = await attempt.progress.results()
+    assert [goal for goal, result in zip(goals, results, strict=True) if result.holds != goals[goal]] == []
+
+
+@pytest.mark.parametrize(
+    ("kind", "field", "old", "new", "differs"),
+    [
+        ("Service", "clusterIP", "10.96.0.2", "10.96.0.3", False),
+        ("Service", "clusterIP", "10.96.0.2", "None", True),
+        ("Pod", "containers", [{"name": "a"}, {"name": "b"}], [{"name": "b"}, {"name": "a"}], False),
+        ("Pod", "initContainers", [{"name": "a"}, {"name": "b"}], [{"name": "b"}, {"name": "a"}], True),
+    ],
+)
+def test_unchanged_ignores_only_differences_without_an_effect(kind, field, old, new, differs) -> None:
+    objects = ({"metadata": {}, "spec": {field: value}} for value in (old, new))
+    assert (first_difference(kind, *objects) is not None) == differs

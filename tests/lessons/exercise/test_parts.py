@@ -91,3 +91,9 @@ def test_the_text_of_a_practice_is_true_in_a_terminal() -> None:
             if re.search(r"\b(?:[Tt]he figure (?:now )?\w+s|ring|bars|card|upper line|drawn)\b", sentence):
                 assert "In a browser" in sentence or "closes the details" in sentence, (step, sentence)
     assert "--port=80\nsleep 2\n" in texts["practice/service-rules"]
+
+
+def test_a_choice_can_continue_on_the_next_line() -> None:
+    _, part = parse_parts(TEXT.replace("- [x] No\n", "- [x] No,\n  never\n- [ ] Later\n"))
+    assert part.prediction is not None
+    assert [choice.text for choice in part.prediction.choices] == ["Yes", "No, never", "Later"]

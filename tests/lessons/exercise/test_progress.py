@@ -12,7 +12,8 @@ from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl
 from kubesim.lessons.exercise import Exercise, Progress, load_exercise
-from kubesim.lessons.exercise.files import contains_text, read, write_given_files
+from kubesim.lessons.exercise.files import contains_text, judge, read, write_given_files
+from kubesim.lessons.exercise.schema import File
 from kubesim.lessons.exercise.trial import play_start, trial
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.nodes import cluster_of
@@ -186,6 +187,7 @@ async def test_goals_can_check_the_files_of_the_student(write: Write, tmp_path: 
             "a goal must have exactly one of now, eventually, always, never, unchanged, request, access, file, command",
         ),
         ("[scale deployment/web", "[scael deployment/web", 'line 21: solution.0: "scael'),
+        ("  because:", "  files: {a.txt: {get: podd/a, field: spec.nodeName}}\n  because:", "line 22: files.a.txt"),
         ("kind: Exercise", "kind: Scenario", "line 2: kind: expected 'Exercise'"),
     ],
 )
@@ -193,3 +195,27 @@ def test_an_error_in_an_exercise_file_has_a_line_and_a_message(write: Write, old
     with pytest.raises(ScenarioError) as error:
         write((old, new))
     assert told in str(error.value)
+
+
+@pytest.mark.parametrize(
+    ("fields", "right", "wrong"),
+    [
+        ({"contains": "web-1", "lacks": ["web", "web-1", ""]}, "web-1\n", "web-1 web"),
+        ({"contains": "web", "lacks": ["web", "web-1"]}, "web", "web-1"),
+        ({"contains": "nginx", "lacks": ":latest"}, "nginx:1.28", "nginx:latest"),
+        ({"where": {"spec.hostPID": {"not": True}}}, "spec: {}", "spec: {hostPID: true}\n---\n"),
+        ({"where": {"kind": "Pod"}}, "{kind: List, items: [{kind: Pod}]}", "{kind: List, items: 3}"),
+        ({"where": {"items[0].kind": "Pod"}}, "{kind: List, items: [{kind: Pod}]}", "kind: Pod"),
+    ],
+)
+def test_a_file_goal_accepts_only_the_right_text(fields: dict[str, object], right: str, wrong: str) -> None:
+    goal = File.model_validate({"path": "a", **fields})
+    assert [judge(goal, {"a": text}.get, {})[0] for text in (right, wrong)] == [True, False]
+
+
+def test_the_manifests_of_an_exercise_may_have_any_suffix_and_encoding(write: Write, tmp_path: Path) -> None:
+    (tmp_path / "manifests").mkdir()
+    files = dict.fromkeys(("a.yaml", "b.yml", "manifests/c.json"), "kind: Pod\n")
+    for name, text in files.items():
+        (tmp_path / name).write_text(text, encoding="utf-16")
+    assert write().manifests() == {**files, "exercise.yaml": TEXT}

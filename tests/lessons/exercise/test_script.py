@@ -76,3 +76,7 @@ def test_kubectl_waits_in_cluster_time(given: str, real: str) -> None:
 def test_durations_use_the_formats_of_go_and_sleep() -> None:
     texts = ["5", "1m30s", "1.5h", "250ms", "soon", ""]
     assert [seconds_of(text) for text in texts] == [5, 90, 5400, 0.25, None, None]
+
+
+def test_an_interpreter_at_another_path_is_found_by_its_name(place: ScriptEnvironment, tmp_path: Path) -> None:
+    assert place.run(script(tmp_path, "#!/nonexistent/homebrew/bin/bash -e\necho 42"), tmp_path, 60).last_line == "42"

@@ -25,10 +25,11 @@ from kubesim.lessons.scenario import ScenarioError
 
 FILE = "index.json"
 SCRIPTS = ("background", "courseData", "foreground", "code")
-DETAILS = re.compile(r"<details>\s*<summary>(.*?)</summary>(.*?)</details>", re.DOTALL | re.IGNORECASE)
+DETAILS = re.compile(r"<details[^<>]*>\s*<summary[^<>]*>(.*?)</summary>(.*?)</details>", re.DOTALL | re.IGNORECASE)
 SOLUTION = re.compile(r"solution|answer", re.IGNORECASE)
 CLICKS = re.compile(r"\{\{[^{}]*\}\}")  # In Killercoda, `{{exec}}` turns a command into a button.
 TAGS = re.compile(r"</?(br|b|i|em|strong|p|div|span|center|small|img|a|h\d|hr|details|summary)\b[^<>]*>", re.IGNORECASE)
+CODE = re.compile(r"(```.*?```|`[^`\n]+`)", re.DOTALL)
 ROOTS_HOME = re.compile(r"(~|/root)(/|$)")
 EXECUTABLE = re.compile(r"[+=][rw]*x|[1357][0-7]{2}$")
 TWO_NODES = re.compile(r"2nodes?")
@@ -47,7 +48,10 @@ def read(path: Path) -> Task:
     finish = step(details.part("finish"), 0)
     first = steps[0]
     text = "\n\n".join(filter(None, (intro.text, first.text)))
-    steps[0] = first._replace(text=text, setup=(*intro.setup, *first.setup))
+    solution = "\n\n".join(filter(None, (intro.solution, first.solution)))
+    steps[0] = first._replace(
+        text=text, setup=(*intro.setup, *first.setup), hints=(*intro.hints, *first.hints), solution=solution
+    )
     if finish.text or finish.setup:
         steps.append(finish._replace(title="The end"))
     nodes = ("controlplane", "node01") if TWO_NODES.search(index.part("backend").text("imageid")) else ("controlplane",)
@@ -87,7 +91,7 @@ def home_files(path: Path, assets: Fields) -> tuple[dict[str, Path], tuple[str, 
             raise each.wrong("file", f"must be a pattern in the assets directory, not {pattern}")
         if target[home.end() :].startswith("/") or ".." in target.split("/"):
             raise each.wrong("target", f"must be a path in the home directory, not {target}")
-        for file in sorted(each for each in root.glob(pattern) if each.is_file()):
+        for file in sorted(each for each in root.glob(python_glob(pattern)) if each.is_file()):
             if not is_inside(file, root.parent):
                 raise each.wrong("file", f"refers to {file.name}, which is outside of {path.parent}")
             inside = Path(target[home.end() :]) / (file.relative_to(root) if "*" in pattern else file.name)
@@ -97,6 +101,14 @@ def home_files(path: Path, assets: Fields) -> tuple[dict[str, Path], tuple[str, 
     return found, tuple(programs)
 
 
+def python_glob(pattern: str) -> str:
+    """The pattern for pathlib, in which `**` must be a whole directory name and matches no files."""
+    pattern = re.sub(r"(?<=[^/*])\*{2,}", "*", pattern)
+    return re.sub(r"\*{2,}(?![/*])", "**/*", pattern)
+
+
 def plain(markdown: str) -> str:
-    """Markdown without HTML and Killercoda's extensions."""
-    return TAGS.sub("", CLICKS.sub("", markdown)).strip()
+    """Markdown without HTML and Killercoda's extensions. Code is unchanged."""
+    parts = CODE.split(markdown)
+    parts[::2] = [TAGS.sub("", CLICKS.sub("", prose)) for prose in parts[::2]]
+    return "".join(parts).strip()

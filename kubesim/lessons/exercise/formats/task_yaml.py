@@ -20,6 +20,10 @@ from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.load import read_document
 
 FILE = "task.yaml"
+EXPECTATIONS = {
+    "contains": "The answer contains the expected text",
+    "notContains": "The answer contains no forbidden text",
+}
 
 
 def read(path: Path) -> Task:
@@ -30,7 +34,7 @@ def read(path: Path) -> Task:
         raise ScenarioError(f"{path}: script has no prompt, so there is nothing to do")
     verifiers = script(path, task, "verifier", "verify.sh")
     checks = [Check("The task is completed", script=each) for each in verifiers]
-    checks += [answer_check(part) for part in task.parts("expect")]
+    checks += [check for part in task.parts("expect") for check in answer_checks(part)]
     if not checks:
         raise ScenarioError(f"{path}: there is neither a verifier nor expect, so nothing can be checked")
     text = "\n\n".join(prompts)
@@ -47,18 +51,18 @@ def script(path: Path, task: Fields, field: str, usual: str) -> tuple[Path, ...]
     return task.files(field) or ((found,) if found.is_file() else ())
 
 
-def answer_check(part: Fields) -> Check:
-    """One entry of `expect`."""
-    wanted = part.text("contains")
-    unwanted = part.text("notContains")
-    try:
-        re.compile(wanted or unwanted or part.refuse("contains", "is missing"))
-    except re.error as error:
-        raise part.wrong(
-            "contains" if wanted else "notContains", f"is not a valid regular expression: {error}"
-        ) from None
-    say = "The answer contains the expected text" if wanted else "The answer contains no forbidden text"
-    return Check(say, answer=wanted or unwanted, is_wanted=bool(wanted))
+def answer_checks(part: Fields) -> list[Check]:
+    """The checks of one entry of `expect`."""
+    checks = []
+    for name in filter(part.text, EXPECTATIONS):
+        try:
+            re.compile(part.text(name))
+        except re.error as error:
+            raise part.wrong(name, f"is not a valid regular expression: {error}") from None
+        checks.append(Check(EXPECTATIONS[name], answer=part.text(name), is_wanted=name == "contains"))
+    if not checks:
+        raise part.wrong("contains", "is missing")
+    return checks
 
 
 def first_sentence(text: str) -> str:
