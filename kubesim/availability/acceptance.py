@@ -9,6 +9,7 @@ import msgspec
 
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
+from kubesim.api.volume_match import annotations_of
 from kubesim.availability.findings import (
     Accepted,
     DisruptionKind,
@@ -74,7 +75,8 @@ def read_annotations(objects: Sequence[Object]) -> dict[Key, str]:
     """The reasons with which objects accept findings. Raises ManifestError for an unknown kind or an empty reason."""
     reasons = {}
     for obj in objects:
-        annotations = {**(field(obj, "spec.template.metadata.annotations") or {}), **_annotations_of(obj)}
+        of_pods = field(obj, "spec.template.metadata.annotations")
+        annotations = {**(of_pods if isinstance(of_pods, dict) else {}), **annotations_of(obj)}
         for name in (each for each in annotations if each.startswith(ANNOTATION)):
             kind = name.removeprefix(ANNOTATION)
             if kind not in KINDS:
@@ -101,6 +103,11 @@ def unannotated_mistakes(report: Report, annotations: Mapping[Key, str]) -> dict
     """What a baseline needs so that nothing of a report is left."""
     problems: list[Finding | Risk] = [*report.findings, *report.warnings]
     return known_mistakes(each for each in problems if _annotated_key(each, annotations) is None)
+
+
+def untested_entries(baseline: Mapping[Key, Known], report: Report) -> dict[Key, Known]:
+    """The entries that a baseline keeps, because they are about an upgrade and none was tested."""
+    return {key: entry for key, entry in baseline.items() if key[0] in UPGRADE_KINDS and not report.has_upgrade}
 
 
 def is_known(problem: Finding | Risk, known: Mapping[Key, Known]) -> bool:
@@ -207,7 +214,8 @@ def _colocated_workload(problem: Finding | Risk) -> str:
     """The workload whose replicas happened to share the one node that was lost; "" for any other problem."""
     if not isinstance(problem, Finding) or not _depends_on_placement(problem) or len(problem.sequence[-1].nodes) > 1:
         return ""
-    return "" if problem.fix.field.endswith(PINNING_FIELDS) else problem.workloads[0]
+    has_other_cause = problem.fix.field.endswith((*PINNING_FIELDS, *AUTOSCALER_FIELDS, "spec.replicas"))
+    return "" if has_other_cause else problem.workloads[0]
 
 
 def _occasion(finding: Finding) -> str:
@@ -222,7 +230,3 @@ def _describe(entry: Known, finding: Finding) -> str:
     if occasion not in entry.after:
         return f"in which no {occasion} has this effect"
     return f"in which it lasts {format_seconds(entry.after[occasion])}"
-
-
-def _annotations_of(obj: Object) -> Object:
-    return obj["metadata"].get("annotations") or {}

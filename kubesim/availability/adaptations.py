@@ -12,6 +12,7 @@ from fnmatch import fnmatchcase
 from kubesim.api import json_codec
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
+from kubesim.apiserver.pod_security.baseline import APP_ARMOR_ANNOTATION
 from kubesim.availability.demands import MALFORMED
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.selection import listing
@@ -142,6 +143,11 @@ def _without_local_app_armor(obj: Object, path: Sequence[str], names: list[tuple
         names.append((APP_ARMOR, profile["localhostProfile"]))
         return with_fields(owner, {"appArmorProfile": {"type": "RuntimeDefault"}}, "securityContext")
 
+    annotations = (*path[:-1], "metadata", "annotations")
+    for name, value in (field(obj, ".".join(annotations)) or {}).items():
+        if name.startswith(APP_ARMOR_ANNOTATION) and value.startswith("localhost/"):
+            names.append((APP_ARMOR, value.removeprefix("localhost/")))
+            obj = with_fields(obj, {name: "runtime/default"}, *annotations)
     spec = with_default_profile(field(obj, ".".join(path)))
     changes = {name: list(map(with_default_profile, containers)) for name, containers in _containers(spec)}
     return with_fields(obj, {**spec, **changes}, *path)

@@ -82,6 +82,8 @@ def inspect_application(
     ]
     if unmeasured := ", ".join(each.subject for each in pods if each not in measured):
         notes.append(f"Downtime is not measured for {unmeasured}: that needs a working Service, or --quorum.")
+    if empty := ", ".join(each.subject for each in workloads if each not in pods):
+        notes.append(f"These workloads have no Pods, so they are not tested: {empty}.")
     mistakes = [*services.mistakes, *_other_mistakes(cluster, objects, pods, groups, has_operators=has_operators)]
     return Application(
         workloads,

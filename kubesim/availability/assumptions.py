@@ -25,7 +25,7 @@ from kubesim.availability.demands import MALFORMED
 from kubesim.availability.dry_run import hides_rejection, with_policy_exemptions
 from kubesim.availability.findings import Mistake, Untested
 from kubesim.availability.helm_hooks import without_hook_copies
-from kubesim.availability.hook_order import installation_mistakes
+from kubesim.availability.hook_order import SECRET_OWNERS, installation_mistakes
 from kubesim.availability.limits import WAIT_SECONDS_MAX, check_limits
 from kubesim.availability.monitor import backends_of
 from kubesim.availability.policy_ports import blocked_ports
@@ -44,6 +44,7 @@ BEHAVIOR: Final = "healthy"
 SUPPLIED_RESOURCES = (
     resources.NAMESPACES, resources.PRIORITY_CLASSES, resources.RUNTIME_CLASSES, resources.SECRETS,
     resources.STORAGE_CLASSES, resources.SERVICE_ACCOUNTS, resources.CONFIG_MAPS, resources.PERSISTENT_VOLUMES,
+    resources.CSI_DRIVERS,
 )  # fmt: skip
 # Admission reads the first kinds when a later object is created. Workloads and other kinds follow, and then webhooks.
 INSTALL_ORDER = (
@@ -76,6 +77,7 @@ class Installation(msgspec.Struct, frozen=True):
     notes: tuple[str, ...] = ()
     manifests: tuple[Object, ...] = ()  # What Helm creates, with each copy of an object and the hooks of an upgrade.
     originals: tuple[Object, ...] = ()  # The adapted workloads, as they were written.
+    inspected: tuple[Object, ...] = ()  # They are not installed, but a finding can name them.
 
 
 async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
@@ -161,7 +163,8 @@ def plan_installation(
         assumptions.append(f"A simulated driver serves these StorageClasses: {listing(foreign)}. {DISKS}.")
     needs_disks = foreign or any(obj.get("provisioner") == DRIVER for obj in ordered)
     manifests = [obj for obj in (*selection.installed, *selection.upgrade_hooks) if _is_well_formed(obj)]
-    manifests += [obj for obj in selection.custom if obj["kind"] == "ExternalSecret"]
+    manifests += [obj for obj in selection.custom if obj["kind"] in SECRET_OWNERS]
+    scalers = [obj for obj in selection.custom if obj["kind"] == "ScaledObject"]
     return Installation(
         objects=tuple(ordered),
         assumptions=tuple(assumptions),
@@ -172,6 +175,7 @@ def plan_installation(
         notes=tuple(_typo_notes(well_formed, existing, selection.custom)),
         manifests=tuple(manifests),
         originals=tuple(originals.values()),
+        inspected=(*selection.policies, *selection.upgrade_hooks, *scalers),
     )
 
 

@@ -12,8 +12,10 @@ from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
-from kubesim.availability.workloads import RESOURCES, labels_of, pod_template
+from kubesim.availability.demands import demands_of
+from kubesim.availability.workloads import RESOURCES, containers_of, labels_of, pod_template
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
+from kubesim.kubelet.admission import host_ports
 
 POD_FIELDS = ("affinity", "topologySpreadConstraints", "nodeSelector", "nodeName", "tolerations")
 CONTAINER_FIELDS = ("readinessProbe", "startupProbe")
@@ -27,20 +29,28 @@ def equally_protected(old: Mapping[str, Object], new: Mapping[str, Object]) -> f
 
 def _protection(obj: Object, release: Mapping[str, Object]) -> object:
     if obj["kind"] == "Service":
-        return field(obj, "spec.selector")
+        return field(obj, "spec.selector"), {name for name, each in release.items() if _selects(obj, each)}
     template = pod_template(obj)
     spec = template["spec"]
-    placement = [spec.get(name) for name in POD_FIELDS]
+    placement = [spec.get(name) or None for name in POD_FIELDS]
     mentioned = json_codec.dumps(placement).decode()
     return (
         placement,
         {key: value for key, value in labels_of(template).items() if f'"{key}"' in mentioned},
-        [[container.get(name) for name in CONTAINER_FIELDS] for container in spec["containers"]],
+        [[container.get(name) for name in CONTAINER_FIELDS] for container in containers_of(template)],
+        [port for demand in demands_of([obj]) for port in host_ports(demand.spec)],
         [volume["persistentVolumeClaim"] for volume in spec.get("volumes") or () if "persistentVolumeClaim" in volume],
         (field(template, "metadata.annotations") or {}).get(BEHAVIOUR_ANNOTATION),
         obj["spec"].get("replicas"),
         [each["spec"] for each in release.values() if _governs(each, obj)],
     )
+
+
+def _selects(service: Object, obj: Object) -> bool:
+    if obj["kind"] not in RESOURCES or obj["metadata"]["namespace"] != service["metadata"]["namespace"]:
+        return False
+    selector: dict[str, str] = field(service, "spec.selector") or {}
+    return selector.items() <= labels_of(pod_template(obj)).items()
 
 
 def _governs(other: Object, workload: Object) -> bool:

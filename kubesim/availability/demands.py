@@ -27,7 +27,7 @@ Term = tuple[NodeSelectorRequirement, ...]  # A node has to meet all of them.
 
 
 class Demand(msgspec.Struct, frozen=True, eq=False):
-    """What one workload, or one PersistentVolume with node affinity, needs from nodes."""
+    """What one workload, PersistentVolume or StorageClass needs from nodes."""
 
     kind: str
     terms: tuple[Term, ...]  # A node has to match one of them.
@@ -84,7 +84,10 @@ def demands_of(objects: Sequence[Object]) -> list[Demand]:
     demands = []
     for obj in objects:
         with suppress(*MALFORMED):
-            demands += [_of_workload(obj, spec, objects) for spec in pod_specs(obj)]
+            workloads = (_of_workload(obj, spec, objects) for spec in pod_specs(obj))
+            demands += [each for each in workloads if each.pods]
+            if obj["kind"] == "StorageClass" and (topologies := obj.get("allowedTopologies")):
+                demands.append(Demand(obj["kind"], (_merged_topologies(topologies),)))
             if obj["kind"] == "PersistentVolume" and (required := field(obj, "spec.nodeAffinity.required")):
                 demands.append(Demand(obj["kind"], _terms(read(required, NodeSelector))))
     return demands
@@ -151,6 +154,14 @@ def _terms(selector: NodeSelector) -> tuple[Term, ...]:
         (*term.match_expressions, *(msgspec.structs.replace(each, key=HOSTNAME) for each in term.match_fields))
         for term in selector.node_selector_terms
     )
+
+
+def _merged_topologies(topologies: Sequence[Object]) -> Term:
+    """One term with the values of all, so that each allowed zone exists."""
+    values: dict[str, list[str]] = {}
+    for expression in (each for topology in topologies for each in topology["matchLabelExpressions"]):
+        values.setdefault(str(expression["key"]), []).extend(map(str, expression["values"]))
+    return tuple(NodeSelectorRequirement(key, "In", tuple(found)) for key, found in values.items())
 
 
 def _with_defaults(spec: PodSpec) -> PodSpec:

@@ -10,14 +10,14 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
-import msgspec
-
 from kubesim.api.meta import field
-from kubesim.api.selectors import expression_selector, label_selector
+from kubesim.api.selectors import label_selector
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import NodeSelectorRequirement
+from kubesim.api.views import Node, PodSpec
+from kubesim.api.views.base import read
 from kubesim.availability.adaptations import SCALED_BY
+from kubesim.availability.demands import HOSTNAME
 from kubesim.availability.findings import Disruption, DisruptionKind, Fix
 from kubesim.availability.fixes import (
     PREFERRED,
@@ -28,12 +28,13 @@ from kubesim.availability.fixes import (
     max_unavailable_field,
     pod_field,
 )
-from kubesim.availability.placement import HOSTNAME, PlacedNode, Placement
-from kubesim.availability.workloads import Workload, desired_replicas, labels_of, pod_template, target_of
+from kubesim.availability.placement import PlacedNode, Placement
+from kubesim.availability.workloads import Workload, containers_of, desired_replicas, labels_of, pod_template, target_of
 from kubesim.history.decision_text import format_list
+from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.sim import subject_name
 
-READINESS_PROBE = "containers[].readinessProbe"
+READINESS_PROBE = "readinessProbe"
 CONSTRAINTS = "topologySpreadConstraints"
 SHARED_CLAIM = "Replicas on different nodes need a ReadWriteMany PVC, or a StatefulSet with volumeClaimTemplates."
 HAS_DATA = "The program must replicate its data between the Pods, because Kubernetes does not."
@@ -142,9 +143,12 @@ def _for_strategy(exposure: Exposure) -> Fix | None:
 
 
 def _for_readiness(exposure: Exposure) -> Fix | None:
-    if all("readinessProbe" in each or "startupProbe" in each for each in exposure.template["spec"]["containers"]):
-        return None
-    return exposure.fix(READINESS_PROBE, "Add a readiness probe that succeeds only when the program can serve.")
+    for container in containers_of(exposure.template):
+        if READINESS_PROBE not in container and "startupProbe" not in container:
+            name = "containers" if container in exposure.template["spec"]["containers"] else "initContainers"
+            advice = "Add a readiness probe that succeeds only when the program can serve."
+            return exposure.fix(f"{name}[].{READINESS_PROBE}", advice)
+    return None
 
 
 def _for_budget(exposure: Exposure) -> Fix | None:
@@ -155,7 +159,8 @@ def _for_budget(exposure: Exposure) -> Fix | None:
         advice = f"Allow fewer disruptions: at least {exposure.needed} of these Pods must stay available."
         return Fix(subject_name(budget), budget_field(budget), advice)
     for budget in exposure.budgets:
-        if budget.namespace == namespace and not field(budget.object, "status.expectedPods"):
+        is_used = any(budgets_of(pod_template(obj), namespace, [budget]) for _, obj in exposure.neighbours)
+        if budget.namespace == namespace and not is_used and not field(budget.object, "status.expectedPods"):
             return Fix(subject_name(budget), "spec.selector", "It selects no Pod. Use the labels of the Pod template.")
     advice = "Create this PodDisruptionBudget with maxUnavailable: 1, so that a drain waits for each replacement."
     return Fix(f"PodDisruptionBudget {exposure.workload.key}", "spec.maxUnavailable", advice)
@@ -164,26 +169,24 @@ def _for_budget(exposure: Exposure) -> Fix | None:
 def _for_pinning(exposure: Exposure, key: str) -> Fix | None:
     """The fix for Pods that may run only on one node or in one zone, whichever `key` stands for."""
     spec = exposure.template["spec"]
-    if any(term["topologyKey"] in (key, HOSTNAME) for term in field(spec, f"affinity.podAffinity.{REQUIRED}") or ()):
+    nodes = exposure.placement.nodes
+    is_together = _count_domains([node for node in nodes if exposure.workload in node.workloads], key) == 1
+    terms = field(spec, f"affinity.podAffinity.{REQUIRED}") or ()
+    if is_together and any(term["topologyKey"] in (key, HOSTNAME) for term in terms):
         return exposure.fix("affinity.podAffinity", "It keeps the replicas together. Remove it, or make it preferred.")
-    eligible = [node for node in exposure.placement.nodes if _is_eligible(spec, node)]
-    if len({node.zone if key == ZONE else node.name for node in eligible}) > 1:
+    if _count_domains([node for node in nodes if _is_eligible(read(spec, PodSpec), node)], key) > 1:
         return None
     return for_node_selection(exposure.workload, exposure.object)
 
 
-def _is_eligible(spec: Object, node: PlacedNode) -> bool:
+def _count_domains(nodes: Sequence[PlacedNode], key: str) -> int:
+    return len({node.zone if key == ZONE else node.name for node in nodes})
+
+
+def _is_eligible(spec: PodSpec, node: PlacedNode) -> bool:
     """Whether a Pod's node name, node selector and required node affinity allow a node."""
-    terms = field(spec, f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms") or [{}]
-    return (
-        spec.get("nodeName", node.name) == node.name
-        and spec.get("nodeSelector", {}).items() <= node.labels.items()
-        and any(expression_selector(_expressions(term)).matches(node.labels) for term in terms)
-    )
-
-
-def _expressions(term: Object) -> list[NodeSelectorRequirement]:
-    return msgspec.convert(term.get("matchExpressions", []), list[NodeSelectorRequirement])
+    view = read({"metadata": {"name": node.name, "labels": node.labels}}, Node)
+    return spec.node_name in ("", node.name) and matches_node_affinity(spec, view)
 
 
 def _for_spreading(exposure: Exposure, key: str) -> Fix:
@@ -230,7 +233,8 @@ def _weakness_of_constraint(exposure: Exposure, constraint: Object) -> tuple[str
     had_rollout = any(each.kind is DisruptionKind.ROLLOUT for each in exposure.sequence)
     if had_rollout and exposure.workload.kind == "Deployment" and not constraint.get("matchLabelKeys"):
         return "matchLabelKeys", "Set it to [pod-template-hash]. Otherwise old Pods count while new ones are placed."
-    return "minDomains", f"Set it to {exposure.needed + 1}, so that the Pods stay apart while a node is unavailable."
+    domains = min(exposure.needed + 1, _count_domains(exposure.placement.nodes, constraint["topologyKey"]))
+    return "minDomains", f"Set it to {domains}, so that the Pods stay apart while a node is unavailable."
 
 
 def _revision_advice(exposure: Exposure) -> str:

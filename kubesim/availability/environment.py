@@ -18,11 +18,12 @@ from msgspec.structs import replace
 
 from kubesim.api.consent import is_inside
 from kubesim.api.manifest import without
-from kubesim.api.meta import field
+from kubesim.api.meta import field, with_fields
+from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object
 from kubesim.availability.application import ApplicationError
 from kubesim.availability.assumptions import BEHAVIOR, Installation, install, plan_installation
-from kubesim.availability.findings import Finding, FindingKind, Replay, describe_sequence
+from kubesim.availability.findings import SAVED_MARK, Finding, FindingKind, Replay, describe_sequence
 from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.prerequisites import PLACEHOLDER
 from kubesim.availability.webhooks import called_services
@@ -44,6 +45,8 @@ NOT_SHOWN = (
     "This scenario does not show the failure, so the application can appear to work: it applies hooks together with "
     "the other objects, has no NetworkPolicies, and sends no requests. The finding is inferred from the manifests."
 )
+# Deployment tools keep a copy of the whole object in these annotations.
+COPY_ANNOTATIONS = (LAST_APPLIED, "kapp.k14s.io/original", "objectset.rio.cattle.io/applied")
 FILE_FLAGS = (
     "-f",
     "-k",
@@ -114,7 +117,7 @@ class Environment:
         if finding.kind is FindingKind.UPGRADE_REJECTED and finding.replay.shows_finding:
             scope = REJECTED
         paragraphs = (
-            f"Found by `kubesim test app`. The sequence is: {describe_sequence(finding.sequence)}. {scope}",
+            f"{SAVED_MARK} The sequence is: {describe_sequence(finding.sequence)}. {scope}",
             f"Change {fix.field} of {fix.object}. {fix.advice}",
         )
         self._write(directory, {"title": finding.summary, "about": "\n\n".join(paragraphs)}, finding.replay)
@@ -130,17 +133,25 @@ class Environment:
         replay = Replay((), self._webhook_seconds + INSTALL_SECONDS)
         return load_scenario(self._write(self._directory / "installation", {"title": "Installation"}, replay))
 
+    def _free_name(self, name: str) -> str:
+        """A file name that the cluster's scenario does not use."""
+        while self._source is not None and (self._source.folder / name).exists():
+            name = f"tested-{name}"
+        return name
+
     def _write(self, directory: Path, heading: Object, replay: Replay) -> Path:
         objects = list(map(without_secret_values, self.installation.objects))
-        manifests = {APPLICATION_FILE: [obj for obj in objects if not called_services(obj)]}
-        first: Object = {"say": "The application is installed.", "kubectl": f"apply -f {APPLICATION_FILE}"}
+        application_file = self._free_name(APPLICATION_FILE)
+        manifests = {application_file: [obj for obj in objects if not called_services(obj)]}
+        first: Object = {"say": "The application is installed.", "kubectl": f"apply -f {application_file}"}
         if not objects:
             manifests = {}
             first = {"say": "The cluster is ready."}
         steps = [(self._install_seconds, first)]
         if configurations := list(filter(called_services, objects)):
-            manifests[WEBHOOKS_FILE] = configurations
-            step = {"say": "Its webhooks are registered.", "kubectl": f"apply -f {WEBHOOKS_FILE}"}
+            webhooks_file = self._free_name(WEBHOOKS_FILE)
+            manifests[webhooks_file] = configurations
+            step = {"say": "Its webhooks are registered.", "kubectl": f"apply -f {webhooks_file}"}
             steps.append((self._webhook_seconds, step))
         timed = [{"at": format_time(at), **step} for at, step in (*steps, *replay.steps)]
         spec = {**heading, **self._spec, "until": format_time(replay.until)}
@@ -186,6 +197,8 @@ def without_secret_values(obj: Object) -> Object:
         return obj
     keys = [*(obj.get("data") or ()), *(obj.get("stringData") or ())]
     values = {key: "{}" if key.startswith(".docker") else PLACEHOLDER for key in keys}
+    if field(obj, "metadata.annotations"):
+        obj = with_fields(obj, dict.fromkeys(COPY_ANNOTATIONS), "metadata", "annotations")
     return {**without(obj, ("data",)), "stringData": values}
 
 
@@ -209,7 +222,7 @@ def _possible_paths(source: Loaded) -> Iterator[str]:
     for line in (line for step in spec.steps for line in step.kubectl):
         for before, word in pairwise(["", *shlex.split(line)]):
             if before.startswith(FILE_FLAGS) or word.startswith(FILE_FLAGS):
-                yield from word.rpartition("=")[2].split(",")
+                yield from word.removeprefix("-f").removeprefix("-k").rpartition("=")[2].split(",")
     nodes = spec.cluster.nodes if isinstance(spec.cluster.nodes, list) else []
     for kubelet in (spec.cluster.kubelet, *(node.kubelet for node in nodes)):
         yield from kubelet.static_pods if kubelet is not None else ()

@@ -11,6 +11,8 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.history.decision_text import format_list
 
+SAVED_MARK = "Found by `kubesim test app`."  # The description of a saved finding begins with it.
+
 
 class DisruptionKind(StrEnum):
     """What happens to the application. Each disruption is repaired before the next one begins."""
@@ -95,6 +97,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     seconds: float | None = None  # The downtime, for an outage or a lost quorum.
     longest_seconds: float | None = None  # The longest part of that downtime without an interruption.
     workloads: tuple[str, ...] = ()  # For an outage or a lost quorum, those whose Pods were down.
+    services: tuple[str, ...] = ()  # For an outage, all Services of those Pods that were unavailable.
     worse_than: str = ""  # Where a milder form of it is known: `the baseline, in which it lasts 7 s`.
 
     @property

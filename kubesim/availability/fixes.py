@@ -88,7 +88,7 @@ def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], 
     blocking = [each for each in reasons if each.is_blocking and not each.rule.startswith(SYMPTOMS)]
     blocking.sort(key=lambda each: (each.rule in WAITS_FOR_CONTAINER, -each.depth))
     rules = [each.rule for each in blocking]
-    if is_rollout and (fix := _for_rollout(workload, rules)):
+    if is_rollout and _has_surge(obj) and (fix := _for_rollout(workload, rules)):
         return fix
     if _is_restricted_by_labels(blocking) and (fix := for_node_selection(workload, obj)):
         return fix
@@ -111,6 +111,12 @@ def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], 
     return Fix(workload.subject, "spec.jobTemplate" if workload.kind == "CronJob" else "spec.template", advice)
 
 
+def _has_surge(obj: Object) -> bool:
+    """Whether a rollout creates a new Pod while the old one still runs."""
+    strategy = field(obj, "spec.strategy") or field(obj, "spec.updateStrategy") or {}
+    return field(strategy, "rollingUpdate.maxSurge") not in (None, 0, "0%")
+
+
 def _for_rollout(workload: Workload, rules: Sequence[str]) -> Fix | None:
     """A new Pod needs something that an old Pod holds, and the strategy keeps the old Pod until the new one runs."""
     if workload.kind == "Deployment" and any(rule in VOLUME_RULES for rule in rules):
@@ -119,7 +125,7 @@ def _for_rollout(workload: Workload, rules: Sequence[str]) -> Fix | None:
             "accessModes to ReadWriteMany. If server-side apply rejects Recreate, set maxSurge: 0 instead."
         )
         return Fix(workload.subject, "spec.strategy.type", advice)
-    for rule in (each for each in rules if each in HELD_BY_OLD_POD and workload.kind != "StatefulSet"):
+    for rule in (each for each in rules if each in HELD_BY_OLD_POD):
         advice = f"Set maxUnavailable: 1 and maxSurge: 0, so that an old Pod first releases {HELD_BY_OLD_POD[rule]}."
         advice += " With one replica, each rollout then causes a short outage."
         return Fix(workload.subject, max_unavailable_field(workload), advice)
@@ -197,6 +203,9 @@ def for_budgets(budgets: Sequence[Stored]) -> Fix | None:
             "Job or DaemonSet blocks all evictions, even after it has finished."
         )
         return Fix(subject_name(budgets[0]), "spec.selector", advice)
+    if not field(budgets[0].object, "status.expectedPods"):
+        advice = "Set it to a number. Neither maxUnavailable nor a percentage works for Pods without a controller."
+        return Fix(subject_name(budgets[0]), "spec.minAvailable", advice)
     if budgets[0].object["spec"].get("maxUnavailable") not in (None, 0, "0%"):
         advice = "It already allows a disruption, but counts other Pods too. Select only the Pods of one workload."
         return Fix(subject_name(budgets[0]), "spec.selector", advice)

@@ -5,6 +5,7 @@ An Argo CD `PreSync` hook counts as `pre-install` and `pre-upgrade`.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -39,7 +40,7 @@ def is_helm_hook(obj: Object) -> bool:
 def phases_of(obj: Object) -> tuple[str, ...]:
     """The phases in which a hook is created; () for a regular object."""
     if is_helm_hook(obj):
-        return tuple(each.strip() for each in annotation_of(obj, HOOK).split(","))
+        return tuple(each.strip().lower() for each in annotation_of(obj, HOOK).split(","))
     return PRE_PHASES if "PreSync" in annotation_of(obj, ARGO_HOOK) else ()
 
 
@@ -64,7 +65,7 @@ def hook_order(hook: Object) -> tuple[int, bool, str, bool]:
     """The sort key in a phase. Helm orders equal weights by name and then by kind; Argo CD applies a wave at once."""
     is_helm = is_helm_hook(hook)
     text = annotation_of(hook, WEIGHT if is_helm else ARGO_WAVE).strip()
-    weight = int(text) if text.removeprefix("-").isdecimal() else 0
+    weight = int(text) if re.fullmatch(r"[-+]?[0-9]+", text) else 0
     blocks = runs_to_completion(hook)
     return weight, blocks and not is_helm, hook["metadata"]["name"] if is_helm else "", blocks
 

@@ -36,6 +36,7 @@ from kubesim.interop.importing.references import pod_references
 from kubesim.interop.importing.world import pod_specs
 
 ANNOTATIONS = "metadata.annotations"
+SECRET_OWNERS = ("ExternalSecret", "SealedSecret")
 
 
 class Lack(NamedTuple):
@@ -214,8 +215,8 @@ def _advice_for_regular_objects(hook: Object, phase: str, weight: str) -> str:
 
 
 def _defined_subject(obj: Object) -> str:
-    """The subject of an object. An ExternalSecret stands for the Secret that it owns."""
-    if obj["kind"] != "ExternalSecret" or field(obj, "spec.target.creationPolicy") not in (None, "Owner"):
+    """The subject of an object. An ExternalSecret or a SealedSecret stands for the Secret that it owns."""
+    if obj["kind"] not in SECRET_OWNERS or field(obj, "spec.target.creationPolicy") not in (None, "Owner"):
         return subject_of(obj)
     return f"Secret {obj['metadata']['namespace']}/{field(obj, 'spec.target.name') or obj['metadata']['name']}"
 

@@ -187,7 +187,8 @@ class Inspector:
             pod = pending[0]
             reasons = self._reasons(PODS, pod.key)
             intent = fixes.intended_wait(reasons)
-            if selects_only_zone(pod.object, self._sequence[-1].zone):
+            lost_zones = self._placement.zones_within(self._sequence[-1].nodes)
+            if any(selects_only_zone(pod.object, zone) for zone in lost_zones):
                 intent = "it selects the zone that is lost"
             if intent:
                 self.notes.append(f"A Pod of {workload.subject} is Pending while a node is unavailable: {intent}.")
@@ -204,7 +205,8 @@ class Inspector:
         for group in self._application.services:
             by_service = [[each for each in outages if each.subject == f"Service {key}"] for key in group.keys]
             if worst := max(by_service, key=_total_seconds):
-                yield self._outage(group, worst)
+                services = tuple(each[0].subject for each in by_service if each)
+                yield replace(self._outage(group, worst), services=services)
         for quorum in self._application.quorums:
             subject = quorum.workload.subject
             if own := [each for each in outages if each.subject == subject]:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubesim.addons.catalogue import SYSTEM_NAMESPACES
 from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import CRON_JOBS, JOBS
@@ -29,8 +28,7 @@ def run_commands(cluster: SimCluster) -> Iterator[tuple[Workload, str]]:
     for cron_job in cluster.all(CRON_JOBS):
         namespace = cron_job.namespace
         name = f"{cron_job.name}-run-{cron_job.metadata.generation}"
-        is_skipped = cron_job.object["spec"].get("suspend") or namespace in SYSTEM_NAMESPACES
-        if not is_skipped and cluster.get(JOBS, f"{namespace}/{name}") is None:
+        if not cron_job.object["spec"].get("suspend") and cluster.get(JOBS, f"{namespace}/{name}") is None:
             command = f"create job {name} -n {namespace} --from=cronjob/{cron_job.name}"
             yield Workload(CRON_JOBS.kind, namespace, cron_job.name), command
 

@@ -25,7 +25,7 @@ def as_junit(report: Report, saved: Sequence[Saved]) -> str:
         (each.subject, name_of(each.kind, each.subject), describe_acceptance(each)) for each in report.accepted_findings
     ]
     skipped += [(each.subject, "available", f"Not tested: {each.reason}.") for each in report.untested]
-    mentioned = {name for finding, _ in saved for name in (finding.subject, finding.fix.object)}
+    mentioned = {name for finding, _ in saved for name in (finding.subject, finding.fix.object, *finding.services)}
     mentioned |= {subject for subject, _, _ in skipped}
     passed = [name for name in (*report.workloads, *report.services) if name not in mentioned]
     if not report.sequences:

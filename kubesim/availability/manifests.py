@@ -7,10 +7,12 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kubesim.api.stored import Object
+from kubesim.availability.findings import SAVED_MARK
 from kubesim.kubectl.manifests import ManifestError, parse_manifests, read_text
 from kubesim.system.processes import quote_path
 
 SUFFIXES = (".yaml", ".yml", ".json")
+API_VERSION = re.compile(r'apiVersion"?\s*:')
 # A directory with one of these files has to be rendered first, by this command.
 RENDERERS = {
     "Chart.yaml": "helm template",
@@ -30,14 +32,14 @@ HELM_PROGRESS = re.compile(
 def read_application(paths: Sequence[Path], ignored: Path | None = None) -> list[Object]:
     """Reads the objects of files and directories, in order. `-` is standard input.
 
-    A file with the name of `ignored` is left out of directories, so that a baseline can be next to the manifests.
+    Saved findings, and baselines with the name of `ignored`, are left out of directories.
 
     Raises:
         ManifestError: A file is unreadable or invalid, or a path has no objects. The message says what to do.
     """
     objects: list[Object] = []
     for path in paths:
-        files = [file for file in _manifest_files(path) if ignored is None or file == path or file.name != ignored.name]
+        files = [file for file in _manifest_files(path) if file == path or not _is_baseline(file, ignored)]
         found = [obj for file in files for obj in _read_file(file)]
         if not found and str(path) == "-":
             raise ManifestError("standard input has no Kubernetes objects; check the command before the pipe")
@@ -54,11 +56,22 @@ def _manifest_files(path: Path) -> list[Path]:
     else:
         found = (file for file in sorted(path.rglob("*")) if file.suffix in SUFFIXES and file.is_file())
         files = [file for file in found if not any(part.startswith(".") for part in file.relative_to(path).parts)]
-    for file in files:
+        saved = [file.parent for file in files if file.parent != path and _is_saved_finding(file)]
+        files = [file for file in files if not any(map(file.is_relative_to, saved))]
+    for file in sorted(files, key=lambda each: len(each.parts)):
         if renderer := RENDERERS.get(file.name):
             command = f"{renderer} {quote_path(file.parent)} | kubesim test app -"
             raise ManifestError(f"{file.parent} has a {file.name} and must be rendered first: {command}")
     return files
+
+
+def _is_saved_finding(file: Path) -> bool:
+    return file.name == "scenario.yaml" and SAVED_MARK in read_text(file)
+
+
+def _is_baseline(file: Path, baseline: Path | None) -> bool:
+    """The previous release can have a copy of the baseline, and a manifest can have the same name."""
+    return baseline is not None and file.name == baseline.name and not API_VERSION.search(read_text(file))
 
 
 def _read_file(file: Path) -> list[Object]:

@@ -15,6 +15,7 @@ from itertools import count
 from kubesim.api.scheduling import holds
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Object
+from kubesim.api.validation.metadata import label_value, qualified_name
 from kubesim.api.views import NodeSelectorRequirement
 from kubesim.availability.demands import HOSTNAME, Demand, Term, demands_of
 
@@ -121,6 +122,8 @@ def _values(key: str, requirements: Term) -> list[str | None]:
     candidates: list[str | None] = [None, *_named(own), "true"]
     bounds = [each.values[0] for each in own if each.operator in ("Gt", "Lt") and each.values]
     candidates += [str(int(bound) + step) for bound in bounds if bound.isdecimal() for step in (1, -1)]
+    if key != HOSTNAME:  # A node with an invalid label could not register.
+        candidates = [each for each in candidates if each is None or not (qualified_name(key) or label_value(each))]
     possible = dict.fromkeys(KUBELET_LABELS.get(key, candidates))
     return [value for value in possible if all(holds(each, value) for each in own)]
 
@@ -136,7 +139,7 @@ def _keys(demand: Demand) -> list[str]:
 def _is_supplied(key: str) -> bool:
     """Whether the nodes get a topology key as an additional label. An unknown key of Kubernetes is a typo."""
     is_built_in = key in KUBELET_LABELS or key.startswith(RESERVED_PREFIXES)
-    return key in REGIONS or not (is_built_in or is_zone(key) or not key)
+    return key in REGIONS or not (is_built_in or is_zone(key) or qualified_name(key))
 
 
 def _min_domains(demand: Demand, *, of_zones: bool) -> int:
@@ -178,7 +181,7 @@ def _nodes_of_pool(
 def _needed_nodes(demand: Demand, members: Sequence[Demand], zones: int, host_keys: Sequence[str]) -> int:
     """Pods that need more separate nodes than the default get a spare node. Those that fill the default get none."""
     if not demand.is_long_running:
-        return 1
+        return DEFAULT_NODES if demand.kind == "StorageClass" else 1
     running = [each for each in members if each.is_long_running]
     rivals = [each for each in running if demand.avoids(each, host_keys) or each.avoids(demand, host_keys)]
     separate = sum(each.pods for each in rivals) + (demand not in rivals)

@@ -13,6 +13,7 @@ from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.scheduling import CPU, HUGE_PAGES, MEMORY, Amounts, amounts, is_extended
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Object
+from kubesim.api.validation.metadata import dns_subdomain
 from kubesim.availability.demands import Demand, demands_of
 from kubesim.availability.node_pools import DEFAULT_NODES, NODES_MAX, PlannedNode, plan_nodes
 from kubesim.availability.selection import listing
@@ -61,6 +62,7 @@ def fit_nodes(shape: ClusterShape, releases: Sequence[Sequence[Object]]) -> Fitt
             f"the application needs more than {NODES_MAX} nodes, which is the limit; test it with fewer replicas or "
             "node pools"
         )
+    _check_names([node.name for node in planned])
     stated = {name: size for name, size in ((CPU, shape.cpu), (MEMORY, shape.memory)) if size is not None}
     nodes = []
     assumptions: list[str] = []
@@ -77,6 +79,17 @@ def fit_nodes(shape: ClusterShape, releases: Sequence[Sequence[Object]]) -> Fitt
     return FittedNodes(nodes, [*assumptions, *_describe_topology(planned)])
 
 
+def _check_names(names: Sequence[str]) -> None:
+    for name in names:
+        if names.count(name) > 1:
+            problem = "that name would be in two node pools"
+        elif name == "control-plane" or dns_subdomain(name):
+            problem = "no simulated node can have that name"
+        else:
+            continue
+        raise ManifestError(f'the manifests select the node "{name}", but {problem}; change the selector, or pass --on')
+
+
 def _larger_size(nodes: Sequence[PlannedNode], releases: Sequence[Sequence[Demand]]) -> dict[str, str]:
     """The resources of which a pool's nodes need more than the default. The amounts are powers of two."""
     needed: Amounts = {}
@@ -86,15 +99,21 @@ def _larger_size(nodes: Sequence[PlannedNode], releases: Sequence[Sequence[Deman
         for name in dict.fromkeys(name for each in demands for name in each.requests):
             if name in DEFAULT_SIZE or is_extended(name) or name.startswith(HUGE_PAGES):
                 needed[name] = max(needed.get(name, 0), _needed_amount(name, nodes, demands))
+    # The kubelet subtracts huge pages from the allocatable memory.
+    huge_pages = sum(_power_of_two(amount) for name, amount in needed.items() if name.startswith(HUGE_PAGES))
+    needed[MEMORY] = needed.get(MEMORY, 0) + huge_pages
     size = {}
     for name, amount in needed.items():
         capacity = math.ceil(amount / ALLOCATABLE_SHARE[name]) if name in ALLOCATABLE_SHARE else amount
         if capacity > amounts(DEFAULT_SIZE).get(name, 0):
-            units = -(-capacity // 1000) if name == CPU else capacity
-            rounded = 1 << (units - 1).bit_length()
+            rounded = _power_of_two(-(-capacity // 1000) if name == CPU else capacity)
             is_count = name == CPU or is_extended(name)
             size[name] = str(rounded) if is_count else format_quantity(1000 * rounded, BINARY_SI)
     return size
+
+
+def _power_of_two(least: int) -> int:
+    return 1 << (least - 1).bit_length()
 
 
 def _needed_amount(name: str, nodes: Sequence[PlannedNode], demands: Sequence[Demand]) -> int:

@@ -8,7 +8,7 @@ A finished Pod counts only if a PodDisruptionBudget selects it: it can block the
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 import msgspec
 
@@ -19,12 +19,12 @@ from kubesim.api.resources import NODES, PERSISTENT_VOLUMES, POD_DISRUPTION_BUDG
 from kubesim.api.services import TERMINAL_PHASES, ZONE
 from kubesim.api.stored import Stored
 from kubesim.availability.application import Application
+from kubesim.availability.demands import HOSTNAME
 from kubesim.availability.findings import Disruption, DisruptionKind
 from kubesim.availability.fixes import budgets_of
 from kubesim.availability.workloads import RESOURCES, Workload, labels_of, pod_template, pods_by_workload
 from kubesim.cluster import SimCluster
 
-HOSTNAME = "kubernetes.io/hostname"
 Signature = tuple[object, ...]
 
 
@@ -72,6 +72,11 @@ class Placement(msgspec.Struct, frozen=True):
         wanted = set(workloads)
         return tuple(node.name for node in self.nodes if wanted.intersection(node.workloads))
 
+    def zones_within(self, nodes: Sequence[str]) -> list[str]:
+        """The zones that have no other nodes than these."""
+        remaining = {node.zone for node in self.nodes if node.name not in nodes}
+        return [zone for zone in self.zones if zone not in remaining]
+
     def disruptions(self, application: Application) -> list[Disruption]:
         """The disruptions that affect the application, without symmetric ones. Cheaper ones come first."""
         used = self.nodes_of(application.workloads)
@@ -84,9 +89,10 @@ class Placement(msgspec.Struct, frozen=True):
         if len(self.nodes) > 1:  # The Pods of the only node have nowhere to go, so it is never drained.
             found += [Disruption(DisruptionKind.DRAIN, (node.name,)) for node in nodes.values()]
         found += [Disruption(DisruptionKind.CRASH, (node.name,)) for node in nodes.values()]
+        has_several_zones = len(set(self.zones) - {""}) > 1
         for zone in zones.values():
             members = tuple(node.name for node in self.nodes if node.zone == zone)
-            if zone and 1 < len(members) < len(self.nodes):
+            if zone and has_several_zones and len(members) > 1:
                 found.append(Disruption(DisruptionKind.ZONE_LOSS, members, zone))
         return found
 

@@ -145,7 +145,7 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
       helm template CHART | kubesim test app - --quorum etcd
       kubesim test app new.yaml --from old.yaml --baseline baseline.yaml
     """
-    from kubesim.availability.acceptance import Review, read_annotations, unannotated_mistakes
+    from kubesim.availability.acceptance import Review, read_annotations, unannotated_mistakes, untested_entries
     from kubesim.availability.baseline import describe_additions, read_baseline, write_baseline
     from kubesim.availability.manifests import read_application
     from kubesim.availability.releases import Release
@@ -166,11 +166,13 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
         objects = read_application(files, ignored=path)
         previous = read_application(options["previous"], ignored=path)
         release = Release(objects, previous, cluster, Path(directory), seed)
-        annotations = read_annotations(release.environment.installation.objects)
+        installation = release.environment.installation
+        annotations = read_annotations([*installation.objects, *installation.inspected])
         with Progress() as progress:
             report = release.test(limits, progress.show)
         if options["update_baseline"] and report.sequences:
-            write_baseline(path, unannotated_mistakes(report, annotations), baseline)
+            mistakes = untested_entries(baseline, report) | unannotated_mistakes(report, annotations)
+            write_baseline(path, mistakes, baseline)
             written = read_baseline(path)
             heading = f"Wrote the baseline {path}. Each entry has a field for your reason."
             click.echo(visible("\n".join((heading, *describe_additions(written, baseline)))), err=True)

@@ -11,8 +11,18 @@ from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kubesim.availability.acceptance import is_known, known_mistakes
-from kubesim.availability.findings import Accepted, Finding, FindingKind, Fix, Replay, Report, Untested
+from kubesim.availability.acceptance import Known, Review, is_known, known_mistakes
+from kubesim.availability.findings import (
+    Accepted,
+    Disruption,
+    DisruptionKind,
+    Finding,
+    FindingKind,
+    Fix,
+    Replay,
+    Report,
+    Untested,
+)
 from kubesim.availability.junit import as_junit
 from kubesim.cli.main import kubesim
 from tests.availability.test_upgrade import HOOK, SECRET, SINGLE, WEB
@@ -80,9 +90,34 @@ def test_an_annotation_accepts_a_finding_and_is_reported_when_it_is_obsolete() -
 def test_the_advice_for_a_single_replica_names_its_scaled_object_and_mentions_its_data() -> None:
     scaler = "{apiVersion: keda.sh/v1alpha1, kind: ScaledObject, metadata: {name: a}, spec: {scaleTargetRef: %s}}"
     manifests = f"{SINGLE.replace('Deployment', 'StatefulSet')}---\n{scaler % '{kind: StatefulSet, name: web}'}"
-    text = check(manifests, "--nodes=1").stdout
+    text = check(manifests, "--nodes=1", "--junit=junit.xml").stdout
+    assert 'name="available"' not in Path("junit.xml").read_text(encoding="utf-8")  # Not even the Service passes.
     assert "  Change:   spec.minReplicaCount of ScaledObject default/a\n" in text
     assert "must replicate its data" in text
+
+
+def test_an_object_that_is_not_installed_can_accept_a_finding_and_the_baseline_keeps_what_was_not_tested() -> None:
+    metadata = "{name: a, annotations: {kubesim.dev/accept-single-replica: Internal}}"
+    scaler = f"apiVersion: keda.sh/v1alpha1\nkind: ScaledObject\nmetadata: {metadata}\n"
+    scaler += "spec: {scaleTargetRef: {name: web}}"
+    path = Path(BASELINE[1])
+    path.write_text("{version: 1, accepted: [{kind: removed, subject: Service a/b, reason: Unused}]}", encoding="utf-8")
+    check(f"{SINGLE}---\n{scaler}", "--nodes=1", *BASELINE, "--update-baseline")
+    text = path.read_text(encoding="utf-8")
+    assert ("single-replica" in text, "Unused" in text) == (False, True)
+
+
+@pytest.mark.parametrize(("field", "is_reported"), [("topologySpreadConstraints", False), ("spec.replicas", True)])
+def test_an_accepted_lack_of_spread_does_not_accept_too_few_replicas(field: str, is_reported: bool) -> None:
+    finding = Finding(
+        kind=FindingKind.LOST_QUORUM, subject="db", summary="", sequence=(Disruption(DisruptionKind.CRASH, ("a",)),),
+        cause=(), fix=Fix("db", field, ""), replay=Replay((), 0), workloads=("db",),
+    )  # fmt: skip
+    report = Report(
+        findings=[finding], workloads=[], services=[], nodes=3, zones=1, sequences=1, skipped=0, tolerated_seconds=0,
+        notes=[], assumptions=[], warnings=[], untested=[],
+    )  # fmt: skip
+    assert bool(Review({}, {("not-spread", "db"): Known()}, None).apply(report).findings) == is_reported
 
 
 def test_an_early_hook_names_all_that_it_needs_and_offers_no_replay() -> None:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.api.services import ZONE
 from kubesim.api.stored import Object
 from kubesim.availability.application import Application, ApplicationError, find_workloads
 from kubesim.availability.assumptions import plan_installation
@@ -16,6 +17,7 @@ from kubesim.availability.report import remarks
 from kubesim.availability.search import Search, SearchOptions
 from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
+from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
@@ -208,6 +210,10 @@ CASES: dict[str, tuple[list[Object], str]] = {
     "an Ingress to an unknown Service": ([deployment(), ingress("other", number=80)], "missing-target name"),
     "a sound Ingress": ([deployment(), service(8080), ingress("shop", number=80)], ""),
     "a Job without its key": ([settings(), deployment(), job(WORKER | MISSING_KEY)], "not-started env"),
+    "a CronJob in kube-system": (
+        [deployment(), cron_job(WORKER | MISSING_KEY) | {"metadata": {"name": "a", "namespace": "kube-system"}}],
+        "not-started env",
+    ),
     "a CronJob without room": ([quota(pods="1"), deployment(), cron_job()], "not-started hard"),
     "a suspended CronJob": ([deployment(), cron_job(WORKER | MISSING_KEY, suspend=True), service(8080)], ""),
     "no preStop hook": ([deployment(WEB | {"lifecycle": {}}), service(8080)], "no-prestop preStop"),
@@ -431,6 +437,16 @@ def test_a_cause_describes_one_pod_and_leaves_out_the_autoscaler(tmp_path: Path)
     (finding,) = search(tmp_path, [web, scaler]).findings
     (cause,) = finding.cause
     assert "OOM-killed" in cause
+
+
+async def test_a_workload_without_pods_and_a_pod_that_waits_for_its_zone_get_notes() -> None:
+    objects = [deployment(WORKER, nodeSelector={ZONE: "a"}), deployment(name="off", replicas=0)]
+    async with SimCluster([NodeConfig(name, zone=name) for name in "ab"], behavior="healthy") as cluster:
+        trial = await start(cluster, objects)
+        await trial.inspect(objects, {}, has_operators=False)
+        assert await trial.disrupt(Disruption(DisruptionKind.DRAIN, ("a",))) == []
+    assert "it selects the zone that is lost" in trial.inspector.notes[0]
+    assert "These workloads have no Pods, so they are not tested: Deployment default/off." in trial.application.notes
 
 
 def test_the_only_node_is_not_drained(tmp_path: Path) -> None:

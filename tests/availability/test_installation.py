@@ -5,12 +5,16 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.api.resources import DEPLOYMENTS, JOBS, NODES, PERSISTENT_VOLUMES, PODS, STATEFUL_SETS
+from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, JOBS, NODES, PERSISTENT_VOLUMES, PODS, STATEFUL_SETS
 from kubesim.availability.assumptions import BEHAVIOR, RejectedError, install, plan_installation
+from kubesim.availability.environment import Environment, without_secret_values
 from kubesim.availability.manifests import read_application
 from kubesim.cluster import SimCluster
+from kubesim.history.scenario_writer import files_of, scenario_named, write_files
 from kubesim.kubectl.manifests import ManifestError, parse_manifests
 from kubesim.kubelet import NodeConfig
+from kubesim.lessons.scenario import load_scenario
+from kubesim.sim import run
 
 ZONE = "topology.kubernetes.io/zone"
 CONFIG_MAP = "{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}}\n"
@@ -235,6 +239,67 @@ def test_unusable_input_gets_an_error_that_says_what_to_do(tmp_path, name, text,
     (tmp_path / name).write_text(text)
     with pytest.raises(ManifestError, match=message):
         read_application([tmp_path])
+
+
+def test_only_baselines_and_saved_findings_are_left_out_of_a_directory(tmp_path):
+    for name, text in {
+        "web.yaml": CONFIG_MAP % "web",
+        "ci/web.yaml": "version: 1",
+        "findings/outage/application.yaml": CONFIG_MAP % "stale",
+        "findings/outage/new/a.yaml": CONFIG_MAP % "stale",
+        "findings/outage/scenario.yaml": "# Found by `kubesim test app`.",
+    }.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    assert [obj["metadata"]["name"] for obj in read_application([tmp_path], Path("ci/web.yaml"))] == ["web"]
+
+
+def test_the_outermost_directory_is_the_one_to_render(tmp_path):
+    (tmp_path / "base").mkdir()
+    (tmp_path / "base/kustomization.yaml").touch()
+    (tmp_path / "kustomization.yaml").touch()
+    with pytest.raises(ManifestError, match=f"{tmp_path.name} has a kustomization"):
+        read_application([tmp_path])
+
+
+@pytest.mark.parametrize("name", ["kubectl.kubernetes.io/last-applied-configuration", "kapp.k14s.io/original"])
+def test_a_saved_secret_has_no_copy_of_its_values_in_an_annotation(name):
+    annotations = {name: '{"stringData":{"a":"hunter2"}}', "helm.sh/hook": "pre-install"}
+    saved = without_secret_values({"kind": "Secret", "metadata": {"annotations": annotations}})
+    assert saved["metadata"]["annotations"] == {"helm.sh/hook": "pre-install"}
+
+
+@pytest.mark.parametrize("flag", ["-f ", "-f"])
+def test_the_application_does_not_overwrite_a_file_of_the_clusters_scenario(tmp_path, flag):
+    spec = {
+        "title": "a",
+        "until": 1,
+        "cluster": {"nodes": 1},
+        "steps": [{"at": 0, "kubectl": f"apply {flag}application.yaml"}],
+    }
+    files = files_of(scenario_named("a", spec), {"application.yaml": objects_of(CONFIG_MAP % "a")})
+    environment = Environment(objects_of(CONFIG_MAP % "b"), load_scenario(write_files(files, tmp_path)), tmp_path / "b")
+
+    async def names():
+        async with environment.started() as started:
+            return {each.name for each in started.cluster.all(CONFIG_MAPS)}
+
+    assert run(names) >= {"a", "b"}
+
+
+@pytest.mark.cluster(nodes=1, behavior=BEHAVIOR)
+async def test_a_csi_driver_of_the_cluster_is_not_replaced(cluster):
+    await cluster.apply({"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": "a"}, "spec": {}})
+    spec = "{capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], csi: {driver: a, volumeHandle: a}}"
+    volume = f"{{apiVersion: v1, kind: PersistentVolume, metadata: {{name: a}}, spec: {spec}}}"
+    assert not (await install(cluster, objects_of(volume))).supplied
+
+
+def test_an_app_armor_profile_in_an_annotation_is_assumed_too():
+    annotations = "annotations: {container.apparmor.security.beta.kubernetes.io/web: localhost/p}"
+    installation = plan_installation(objects_of((WEB % "").replace("{labels:", f"{{{annotations}, labels:")))
+    assert "Every node has these AppArmor profiles: p." in installation.assumptions
+    assert "localhost/p" not in str(installation.objects)
 
 
 def test_the_progress_messages_of_helm_are_ignored(tmp_path):

@@ -3,6 +3,8 @@
 import pytest
 
 from kubesim.availability.assumptions import plan_installation
+from kubesim.availability.changes import equally_protected
+from kubesim.availability.findings import subject_of
 from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.kubectl.manifests import ManifestError, parse_manifests
 
@@ -92,6 +94,9 @@ def test_named_zones_and_nodes_exist_but_a_pinned_workload_stays_pinned():
         {"nodeSelector": {"pool": "a"}, "affinity": on_nodes("pool", "In", "b")},
         {"affinity": apart("topology.kubernetes.io/hostname")},
         {"nodeSelector": ["malformed"]},
+        {"nodeSelector": {"pool": "two words"}},
+        {"nodeSelector": {"two words": "a"}},
+        {"affinity": apart("two words")},
     ],
 )
 def test_a_requirement_that_no_real_node_meets_changes_nothing(spec):
@@ -152,3 +157,55 @@ def test_the_minimum_of_an_autoscaler_or_of_keda_is_the_number_of_replicas():
 def test_an_application_beyond_a_limit_is_refused(objects, message):
     with pytest.raises(ManifestError, match=message):
         nodes_for(objects)
+
+
+def other(kind, **fields):
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": "a"}, **fields}
+
+
+def test_the_zones_that_a_storage_class_allows_exist():
+    allowed = [{"matchLabelExpressions": [{"key": ZONE, "values": [zone]}]} for zone in "ab"]
+    nodes = nodes_for([workload(), other("StorageClass", allowedTopologies=allowed)])
+    assert values_of(nodes, ZONE) == ["a", "b", "zone-1", "a"]
+
+
+def test_huge_pages_are_added_to_the_memory():
+    (node, *_) = nodes_for([workload(container=requesting(memory="1Gi", **{"hugepages-1Gi": "8Gi"}))])
+    assert (node["memory"], node["resources"]) == ("32Gi", {"hugepages-1Gi": "16Gi"})
+
+
+def test_a_workload_without_replicas_takes_none_of_the_stated_nodes():
+    objects = [workload(nodeSelector={"pool": "a"}), workload("off", 0, nodeSelector={"pool": "b"})]
+    assert values_of(nodes_for(objects, nodes=3), "pool") == ["a"] * 3
+
+
+@pytest.mark.parametrize(
+    "selectors",
+    [[{HOSTNAME: "DB_1"}], [{HOSTNAME: "control-plane"}], [{HOSTNAME: "n", "pool": each} for each in "ab"]],
+)
+def test_a_node_that_cannot_be_created_gets_a_clear_error(selectors):
+    with pytest.raises(ManifestError, match=r"select the node .* pass --on"):
+        nodes_for([workload(f"web-{index}", nodeSelector=each) for index, each in enumerate(selectors)])
+
+
+def unchanged(*releases):
+    return equally_protected(*({subject_of(obj): obj for obj in plan_installation(each).objects} for each in releases))
+
+
+@pytest.mark.parametrize(
+    ("old", "is_equal"),
+    [
+        (workload(container={"ports": [{"containerPort": 80}]}), True),
+        (workload(affinity={}, tolerations=[]), True),
+        (workload(container={"ports": [{"containerPort": 80, "hostPort": 80}]}), False),
+        (workload(initContainers=[{"name": "a", "restartPolicy": "Always", "readinessProbe": {"exec": {}}}]), False),
+    ],
+)
+def test_host_ports_and_the_probes_of_sidecars_count_as_protection(old, is_equal):
+    assert bool(unchanged([old], [workload()])) == is_equal
+
+
+def test_a_service_that_loses_a_workload_is_less_protected():
+    objects = [workload(), other("Service", spec={"selector": {"app": "web"}})]
+    assert "Service default/a" in unchanged([*objects, workload("api")], objects)
+    assert "Service default/a" not in unchanged([*objects, workload() | {"metadata": {"name": "twin"}}], objects)

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
+from kubesim.api.resources import POD_DISRUPTION_BUDGETS
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Object
 from kubesim.availability.application import Application
 from kubesim.availability.downtime_fixes import Exposure, for_downtime
 from kubesim.availability.findings import Disruption, DisruptionKind
+from kubesim.availability.fixes import for_blockers, for_budgets
 from kubesim.availability.placement import HOSTNAME, PlacedNode, Placement
 from kubesim.availability.workloads import Workload
+from kubesim.cluster import SimCluster
 
 WEB = Workload("Deployment", "default", "web")
 APPLICATION = Application((WEB,))
@@ -40,6 +45,8 @@ def test_symmetric_and_empty_nodes_and_zones_are_not_disrupted() -> None:
 
 def test_the_only_zone_is_never_lost() -> None:
     assert DisruptionKind.ZONE_LOSS not in [each.kind for each in placement([1, 1]).disruptions(APPLICATION)]
+    with_unlabelled = Placement((*placement([1, 1]).nodes, PlacedNode("master", {}, "", ())))
+    assert DisruptionKind.ZONE_LOSS not in [each.kind for each in with_unlabelled.disruptions(APPLICATION)]
 
 
 def spread(**changes: object) -> Object:
@@ -56,6 +63,7 @@ def required(kind: str, terms: object) -> Object:
     return {"affinity": {kind: {"requiredDuringSchedulingIgnoredDuringExecution": terms}}}
 
 
+NAMED_A1 = {"nodeSelectorTerms": [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["a1"]}]}]}
 ONLY_A1 = {"nodeSelectorTerms": [{"matchExpressions": [{"key": HOSTNAME, "operator": "In", "values": ["a1"]}]}]}
 
 
@@ -65,6 +73,7 @@ ONLY_A1 = {"nodeSelectorTerms": [{"matchExpressions": [{"key": HOSTNAME, "operat
         ({}, DisruptionKind.DRAIN, "topologySpreadConstraints"),
         ({"nodeSelector": {ZONE: "a"}}, DisruptionKind.DRAIN, "topologySpreadConstraints"),
         (required("nodeAffinity", ONLY_A1), DisruptionKind.DRAIN, "affinity.nodeAffinity"),
+        (required("nodeAffinity", NAMED_A1), DisruptionKind.DRAIN, "affinity.nodeAffinity"),
         (required("podAffinity", [{"topologyKey": HOSTNAME}]), DisruptionKind.DRAIN, "affinity.podAffinity"),
         (required("podAntiAffinity", [{"topologyKey": HOSTNAME}]), DisruptionKind.DRAIN, "affinity.podAntiAffinity"),
         (spread(labelSelector={"matchLabels": {"app": "x"}}), DisruptionKind.DRAIN, "[].labelSelector"),
@@ -89,3 +98,52 @@ def test_the_fix_names_another_workload_that_a_spread_constraint_counts() -> Non
     fix = for_downtime(Exposure(WEB, deployment, (WEB,), 1, sequence, placement([2, 0]), (), (), neighbours))
     assert fix.field.endswith("[].labelSelector")
     assert fix.advice.startswith("It also counts the Pods of Deployment default/worker.")
+
+
+def web(spec: Object, **fields: object) -> Object:
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": spec}
+    return {"kind": "Deployment", "spec": {"template": template, **fields}}
+
+
+def test_pod_affinity_is_not_blamed_if_the_replicas_were_apart() -> None:
+    obj = web(required("podAffinity", [{"topologyKey": HOSTNAME}]))
+    sequence = (Disruption(DisruptionKind.NODE_UPGRADE, ("a1", "a2")),)
+    assert for_downtime(Exposure(WEB, obj, (WEB,), 1, sequence, placement([1, 1]), ())).field == "spec.maxUnavailable"
+
+
+def test_the_advised_min_domains_exist() -> None:
+    sequence = (Disruption(DisruptionKind.CRASH, ("a1",)),)
+    fix = for_downtime(Exposure(WEB, web(spread()), (WEB,), 3, sequence, placement([3, 2, 0]), ()))
+    assert fix.advice.startswith("Set it to 3,")
+
+
+def test_a_sidecar_needs_a_readiness_probe_too() -> None:
+    obj = web({"containers": [{"readinessProbe": {}}], "initContainers": [{"restartPolicy": "Always"}]})
+    fix = for_downtime(Exposure(WEB, obj, (WEB,), 1, (Disruption(DisruptionKind.ROLLOUT),), placement([1, 1]), ()))
+    assert fix.field.endswith("initContainers[].readinessProbe")
+
+
+@pytest.mark.parametrize(
+    ("strategy", "field"),
+    [
+        ({"rollingUpdate": {"maxSurge": 1}}, "maxUnavailable"),
+        ({"type": "Recreate"}, "requests"),
+        ({"rollingUpdate": {"maxSurge": 0}}, "requests"),
+    ],
+)
+def test_a_strategy_without_a_surge_is_not_blamed_for_a_stuck_rollout(strategy: Object, field: str) -> None:
+    reason = SimpleNamespace(rule="scheduler.insufficient-resources", is_blocking=True, depth=0, text="", decision=None)
+    assert for_blockers(WEB, web({}, strategy=strategy), [reason], is_rollout=True).field.endswith(field)
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_fix_for_a_pdb_that_expects_no_pods_depends_on_what_it_selects(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("run web --image=nginx --labels=app=web")
+    await cluster.kubectl.run("create pdb other --selector=app=web --max-unavailable=1")
+    await cluster.run_for(20)
+    budgets = cluster.all(POD_DISRUPTION_BUDGETS)
+    api = {"kind": "Deployment", "spec": {"template": {"spec": {}}}}
+    exposure = Exposure(WEB, api, (WEB,), 1, (Disruption(DisruptionKind.DRAIN, ("a1",)),), placement([2, 0]), budgets)
+    assert for_downtime(exposure).field == "spec.selector"
+    assert for_downtime(exposure._replace(neighbours=[(WEB, web({}, replicas=0))])).field == "spec.maxUnavailable"
+    assert "without a controller" in for_budgets(budgets).advice
