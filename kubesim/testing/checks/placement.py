@@ -169,7 +169,8 @@ def _spread(pod: Object, node: Object, others: Placed, nodes: Sequence[Object]) 
         counting = [each for each in nodes if keys <= _labels(each).keys() and _counts(constraint, pod, each)]
         domains = {_labels(each)[key]: 0 for each in counting}
         names = {_name(each) for each in counting}
-        for other, where in others:
+        is_empty = not any((selector or {}).values())  # As upstream, an empty selector counts no Pods.
+        for other, where in () if is_empty else others:
             is_one = other["metadata"]["namespace"] == pod["metadata"]["namespace"] and selects(
                 selector, _labels(other)
             )

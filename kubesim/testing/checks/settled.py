@@ -8,19 +8,21 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubesim.api.conditions import condition
-from kubesim.api.errors import InternalError
-from kubesim.api.meta import controller_of
+from kubesim.api.errors import InternalError, NotFoundError
+from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import ENDPOINT_SLICES, PODS, REPLICA_SETS, SERVICES
 from kubesim.api.services import HEADLESS_SERVICE, SERVICE_NAME, TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Options
 from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.informer import Informer, Selection
+from kubesim.client.observer import kind_name
 from kubesim.cluster import CONTROL_PLANE, SimCluster
+from kubesim.controllers.endpoints.endpoint_slice_plan import MANAGED_BY, MANAGER
 from kubesim.etcd import Event, EventType, WatchRequest, prefix_end
 from kubesim.proxy.config import SERVICE_PROXY_NAME
 from kubesim.proxy.table import Table
-from kubesim.testing.checks.watching import Violation
+from kubesim.testing.checks.watching import Violation, was_restored
 
 REGISTRY = b"/registry/"
 SHOWN_MAX = 5
@@ -53,6 +55,8 @@ async def compare_with_store(cluster: SimCluster, selection: Selection, informer
     options = Options(label_selector=selection.label_selector, field_selector=selection.field_selector)
     try:
         result = await cluster.client.list(selection.resource, selection.namespace, options)
+    except NotFoundError:
+        return []  # Its CustomResourceDefinition was deleted.
     except InternalError as error:
         if "conversion webhook" in str(error):
             return []  # The informer cannot read these objects either.
@@ -71,21 +75,29 @@ async def compare_with_store(cluster: SimCluster, selection: Selection, informer
 
 def ownerless(cluster: SimCluster) -> Iterable[tuple[Stored, str]]:
     """Objects that are not being deleted although all their owners are gone."""
-    everything = [stored for known in cluster.observer.latest.values() for stored in known.values()]
+    if not is_running(cluster, "garbage-collector-controller"):
+        return
+    observer = cluster.observer
+    everything = [stored for known in observer.latest.values() for stored in known.values()]
     uids = {stored.uid for stored in everything}
-    kinds = set(cluster.observer.latest)
+    resources = {each.gvk: each for each in observer.resources if kind_name(each) not in observer.shared_kinds}
+
+    def is_gone(owner: Object, dependent: Stored) -> bool:
+        resource = resources.get((owner["apiVersion"], owner["kind"]))
+        if resource is None or (resource.namespaced and not dependent.namespace):
+            return False  # It is not observed, or the garbage collector cannot resolve it.
+        return owner["uid"] not in uids
+
     for stored in sorted(everything, key=lambda item: item.revision):
         owners: list[Object] = stored.object["metadata"].get("ownerReferences") or []
-        known = [owner for owner in owners if owner["kind"] in kinds]
-        is_terminating = bool(stored.object["metadata"].get("deletionTimestamp"))
-        if known and not is_terminating and not any(owner["uid"] in uids for owner in owners):
-            yield stored, f"its owner {known[0]['kind']} {known[0]['name']} is gone"
+        if owners and not is_terminating(stored.object) and all(is_gone(owner, stored) for owner in owners):
+            yield stored, f"its owner {owners[0]['kind']} {owners[0]['name']} is gone"
 
 
 async def compare_with_history(cluster: SimCluster) -> list[tuple[str, str]]:
     """Checks that the observer received every revision since its list exactly once.
 
-    Revisions between a broken watch and the following relist may be missing.
+    Revisions between a broken watch and the following relist may be missing. A restored etcd reuses revisions.
     """
     observer = cluster.observer
     informers = {etcd_prefix(resource): observer.informers.of(resource) for resource in observer.resources}
@@ -99,10 +111,11 @@ async def compare_with_history(cluster: SimCluster) -> list[tuple[str, str]]:
             written.setdefault((revision, event.type is EventType.DELETE), []).append(key)
             if is_within(informer.gaps, revision):
                 excused.add(revision)
+    is_restored = was_restored(cluster)
     found: list[tuple[str, str]] = []
     for (revision, is_deletion), keys in written.items():
         times = (observer.deleted if is_deletion else observer.seen).get(revision, 0)
-        if times > len(keys) or (times < len(keys) and revision not in excused):
+        if (times > len(keys) and not is_restored) or (times < len(keys) and revision not in excused):
             what = f"revision {revision} ({'DELETE' if is_deletion else 'PUT'})"
             found.append((keys[0], f"{what} arrived {times} times instead of {len(keys)}"))
     return found[:SHOWN_MAX]
@@ -110,6 +123,7 @@ async def compare_with_history(cluster: SimCluster) -> list[tuple[str, str]]:
 
 async def events_since(cluster: SimCluster, revision: int) -> list[Event]:
     """What etcd wrote after `revision`, as far as it is not compacted."""
+    revision = max(revision, cluster.etcd.store.compacted_revision)
     if revision >= cluster.etcd.store.revision:
         return []  # A watch would wait for the future.
     watch = cluster.etcd.watch(WatchRequest(REGISTRY, prefix_end(REGISTRY), start_revision=revision + 1))
@@ -205,6 +219,8 @@ Broken = tuple[str, str, str]  # Invariant, about, text.
 
 def check_replica_sets(cluster: SimCluster) -> Iterator[Broken]:
     """A ReplicaSet may have too few Pods, for lack of capacity, but never too many."""
+    if not is_running(cluster, "replicaset-controller"):
+        return
     active: dict[str, int] = {}
     for pod in cluster.all(PODS):
         owner = controller_of(pod.object)
@@ -213,19 +229,18 @@ def check_replica_sets(cluster: SimCluster) -> Iterator[Broken]:
     for replica_set in cluster.all(REPLICA_SETS):
         wanted = replica_set.object["spec"].get("replicas", 1)
         count = active.get(replica_set.uid, 0)
-        if count > wanted:
+        if count > wanted and not is_terminating(replica_set.object):
             about = f"ReplicaSet {replica_set.key}"
             yield "a settled ReplicaSet has no more Pods than spec.replicas", about, f"{count} instead of {wanted}"
 
 
 def check_endpoints(cluster: SimCluster) -> Iterator[Broken]:
     """The ready endpoints of a Service with a selector are the ready Pods that it selects."""
-    if not is_running(cluster, "controller-manager"):
+    if not is_running(cluster, "endpointslice-controller"):
         return
     for service in cluster.all(SERVICES):
-        spec = service.object["spec"]
-        selector = spec.get("selector")
-        if not selector or spec.get("publishNotReadyAddresses") or spec.get("type") == "ExternalName":
+        selector = service.object["spec"].get("selector")
+        if not publishes_ready_pods(service.object):
             continue
         ready = {
             pod.name
@@ -238,11 +253,24 @@ def check_endpoints(cluster: SimCluster) -> Iterator[Broken]:
             yield "the endpoints of a settled Service are its ready Pods", f"Service {service.key}", text
 
 
+def publishes_ready_pods(service: Object) -> bool:
+    """Whether the EndpointSlice controller lists exactly the ready Pods of a Service as ready."""
+    spec = service["spec"]
+    if spec.get("publishNotReadyAddresses") or spec.get("type") == "ExternalName":
+        return False
+    return bool(spec.get("selector")) and not is_terminating(service)
+
+
+def is_managed_slice(endpoint_slice: Object, service: str) -> bool:
+    """Whether the EndpointSlice controller maintains an EndpointSlice for the Service of this name."""
+    labels: Mapping[str, str] = endpoint_slice["metadata"].get("labels") or {}
+    return labels.get(SERVICE_NAME) == service and labels.get(MANAGED_BY) == MANAGER
+
+
 def ready_endpoints(cluster: SimCluster, namespace: str, service: str) -> Iterator[str]:
     """The names of the Pods behind the ready endpoints of a Service."""
     for item in cluster.all(ENDPOINT_SLICES):
-        labels = item.object["metadata"].get("labels") or {}
-        if item.namespace == namespace and labels.get(SERVICE_NAME) == service:
+        if item.namespace == namespace and is_managed_slice(item.object, service):
             for endpoint in item.object.get("endpoints") or ():
                 if (endpoint.get("conditions") or {}).get("ready"):
                     yield (endpoint.get("targetRef") or {}).get("name", "")
@@ -251,12 +279,17 @@ def ready_endpoints(cluster: SimCluster, namespace: str, service: str) -> Iterat
 def is_active(pod: Object) -> bool:
     """Whether a Pod counts for its ReplicaSet: it is neither finished nor terminating."""
     has_ended = (pod.get("status") or {}).get("phase") in TERMINAL_PHASES
-    return not has_ended and not pod["metadata"].get("deletionTimestamp")
+    return not has_ended and not is_terminating(pod)
+
+
+def is_terminating(obj: Object) -> bool:
+    """Whether an object is being deleted."""
+    return bool(obj["metadata"].get("deletionTimestamp"))
 
 
 def is_ready(pod: Object) -> bool:
-    """Whether a Pod is Ready and not terminating."""
-    return is_active(pod) and condition(pod, "Ready").get("status") == "True"
+    """Whether a Pod is Ready, has an IP address and is not terminating."""
+    return is_active(pod) and bool(field(pod, "status.podIP")) and condition(pod, "Ready").get("status") == "True"
 
 
 def is_selected(selector: Mapping[str, str], pod: Object) -> bool:
@@ -270,7 +303,7 @@ def listed(names: Iterable[str]) -> str:
     return ", ".join(sorted(names)) or "none"
 
 
-def is_running(cluster: SimCluster, process: str) -> bool:
-    """Whether a control plane process is running."""
-    found = cluster.faults.hosts[CONTROL_PLANE].processes.get(process)
-    return found is not None and found.is_running
+def is_running(cluster: SimCluster, controller: str) -> bool:
+    """Whether a built-in controller is running."""
+    found = cluster.faults.hosts[CONTROL_PLANE].processes.get("controller-manager")
+    return found is not None and found.is_running and controller not in cluster.without

@@ -5,7 +5,7 @@ They use only what any client can see, so they also apply to a recording of a re
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Protocol
 
 import msgspec
@@ -17,11 +17,11 @@ from kubesim.api.resources import JOBS, NODES, PERSISTENT_VOLUME_CLAIMS, POD_DIS
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import Container, Pod
 from kubesim.api.wire import DELETED, MODIFIED
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.sim import Origin
+from kubesim.testing.checks import placement
 
 SCHEDULER = "scheduler"
 
@@ -53,12 +53,11 @@ class BoundOnce:
 
 
 class RevisionsRise:
-    """The resourceVersion of a watched object only increases, unless etcd was restored from a snapshot."""
+    """The resourceVersion of a watched object only increases."""
 
     name = "resourceVersions never go backwards for a watcher"
 
-    def __init__(self, is_restored: Callable[[], bool]) -> None:
-        self._is_restored = is_restored
+    def __init__(self) -> None:
         self._seen: dict[tuple[str, str], int] = {}
 
     def see(self, change: Change) -> str | None:
@@ -70,7 +69,7 @@ class RevisionsRise:
         self._seen[key] = change.revision
         if change.verb == DELETED and change.revision == before:
             return None  # A relist found the object missing and reported its last known state.
-        if change.revision <= before and not self._is_restored():
+        if change.revision <= before:
             return f"revision {change.revision} came after {before}"
         return None
 
@@ -106,12 +105,17 @@ class UidStays:
 
 
 class WithinCapacity:
-    """The scheduler never exceeds a node's allocatable CPU, memory or number of Pods."""
+    """The scheduler never exceeds a node's allocatable resources or number of Pods.
+
+    It may not know yet of a Pod that was resized or bypassed it, in the instant of its decision or after a fault.
+    """
 
     name = "the scheduler never binds beyond the capacity that it knew"
 
-    def __init__(self, origin: Callable[[int], Origin | None]) -> None:
+    def __init__(self, origin: Callable[[int], Origin | None], has_gaps: Callable[[], bool]) -> None:
         self._origin = origin
+        self._has_gaps = has_gaps
+        self._bypassed_ns: dict[str, int] = {}  # Node -> when another writer last changed the requests on it.
         self._capacity: dict[str, dict[str, int]] = {}
         self._used: dict[str, dict[str, int]] = {}  # Node -> resource -> thousandths requested by living Pods.
         self._counted: dict[str, tuple[str, dict[str, int]]] = {}  # Pod's key -> (node, its requests).
@@ -130,12 +134,24 @@ class WithinCapacity:
         node = node_of(change.object)
         if not node or change.verb == DELETED or (change.object.get("status") or {}).get("phase") in TERMINAL_PHASES:
             return None
-        requests = requests_of(change.new.view(Pod))
+        is_same = change.old is not None and change.old.object["spec"] == change.object["spec"]
+        requests = was[1] if was and is_same else requests_of(change.object)
         self._counted[change.new.key] = (node, requests)
         self._count(node, requests)
         origin = self._origin(change.revision)
-        is_new = was is None and origin is not None and origin.by == SCHEDULER
-        return self._check_capacity(node, requests) if is_new else None
+        if origin is None or was == (node, requests):
+            return None
+        if origin.by != SCHEDULER:
+            self._bypassed_ns[node] = origin.time_ns
+            return None
+        problem = self._check_capacity(node, requests)
+        return problem if problem and self._knew_requests(node, origin) else None
+
+    def _knew_requests(self, node: str, binding: Origin) -> bool:
+        if node not in self._bypassed_ns:
+            return True
+        decided_ns = binding.decision.time_ns if binding.decision else binding.time_ns
+        return self._bypassed_ns[node] < decided_ns and not self._has_gaps()
 
     def _count(self, node: str, requests: dict[str, int], sign: int = 1) -> None:
         used = self._used.setdefault(node, {})
@@ -155,7 +171,7 @@ class Watching:
     """Checks every change against all invariants, and collects the violations.
 
     `runs(node, uid)` tells whether a Pod's containers are actually running on a node, `has_gaps` whether Pod changes
-    may have been missed, and `is_restored` whether etcd was restored from a snapshot.
+    may have been missed or delayed, and `is_restored` whether etcd was restored from a snapshot.
     """
 
     def __init__(
@@ -167,16 +183,17 @@ class Watching:
     ) -> None:
         self.invariants: tuple[Invariant, ...] = (
             BoundOnce(),
-            RevisionsRise(is_restored),
+            RevisionsRise(),
             GenerationRises(),
             UidStays(),
-            WithinCapacity(origin),
-            JobsCountOnce(has_gaps),
+            WithinCapacity(origin, has_gaps),
+            JobsCountOnce(origin, has_gaps),
             EvictionsKeepBudgets(),
             VolumesHaveOneClaim(),
             IdentitiesRunOnce(origin, runs),
         )
         self.violations: list[Violation] = []
+        self._is_restored = is_restored
 
     @classmethod
     def of(cls, cluster: SimCluster) -> Watching:
@@ -187,20 +204,23 @@ class Watching:
             return runtime is not None and bool(runtime.pod_status(uid).running())
 
         def has_gaps() -> bool:
-            return bool(cluster.observer.informers.of(PODS).gaps)
+            has_relisted = len(cluster.observer.informers.of(PODS).gaps) > 1  # The first gap is the initial list.
+            return has_relisted or any(record.event == "fault" for record in cluster.sim.trace.records)
 
-        def is_restored() -> bool:
-            return any(record.event == "etcd_restored" for record in cluster.sim.trace.records)
-
-        return cls(cluster.sim.trace.origins.get, runs, has_gaps, is_restored)
+        return cls(cluster.sim.trace.origins.get, runs, has_gaps, lambda: was_restored(cluster))
 
     def see(self, change: Change) -> None:
         """A listener for an Observer."""
         for invariant in self.invariants:
             text = invariant.see(change)
-            if text is not None:
+            if text is not None and not (isinstance(invariant, UNDONE_BY_RESTORE) and self._is_restored()):
                 about = f"{change.kind} {change.new.key}"
                 self.violations.append(Violation(change.time_ns / 1e9, invariant.name, about, text))
+
+
+def was_restored(cluster: SimCluster) -> bool:
+    """Whether etcd has been restored from a snapshot."""
+    return any(record.event == "etcd_restored" for record in cluster.sim.trace.records)
 
 
 def node_of(pod: Object) -> str:
@@ -209,27 +229,10 @@ def node_of(pod: Object) -> str:
     return node
 
 
-def container_requests(container: Container) -> Mapping[str, str | float]:
-    """The resource requests of one container."""
-    return container.resources.requests if container.resources is not None else {}
-
-
-def requests_of(pod: Pod) -> dict[str, int]:
-    """The Pod's effective requests in milli-units, plus one Pod slot.
-
-    As upstream, the largest init container counts if it requests more than all containers together.
-    """
-    together: dict[str, int] = {}
-    for container in pod.spec.containers:
-        for name, quantity in container_requests(container).items():
-            together[name] = together.get(name, 0) + milli(quantity)
-    for container in pod.spec.init_containers:
-        for name, quantity in container_requests(container).items():
-            together[name] = max(together.get(name, 0), milli(quantity))
-    for name, quantity in pod.spec.overhead.items():
-        together[name] = together.get(name, 0) + milli(quantity)
-    together["pods"] = 1000
-    return together
+def requests_of(pod: Object) -> dict[str, int]:
+    """The Pod's effective requests in milli-units, plus one Pod slot. A request of zero always fits."""
+    requests = placement.requests(pod["spec"])
+    return {name: int(amount * 1000) for name, amount in requests.items() if amount} | {"pods": 1000}
 
 
 # Invariants of Jobs, PodDisruptionBudgets, volumes and StatefulSets, checked on every change.
@@ -247,10 +250,12 @@ class JobsCountOnce:
 
     name = "a Job counts each of its Pods once"
 
-    def __init__(self, has_gaps: Callable[[], bool] = lambda: False) -> None:
+    def __init__(self, origin: Callable[[int], Origin | None], has_gaps: Callable[[], bool]) -> None:
+        self._origin = origin
         self._has_gaps = has_gaps
         self._ended: dict[str, set[str]] = {}  # By the Job's uid: uids of Pods that ended or were asked to.
         self._counts: dict[str, tuple[int, int]] = {}  # The highest counts of successes and failures.
+        self._edited: set[str] = set()  # The uids of Jobs whose counts a test or another controller has set.
 
     def see(self, change: Change) -> str | None:
         """Tracks finished Pods, and checks each update of a Job's status."""
@@ -273,7 +278,10 @@ class JobsCountOnce:
             return "a Pod is in uncountedTerminatedPods twice"
         counts = (status.get("succeeded", 0), status.get("failed", 0))
         ended = len(self._ended.get(change.new.uid, ()))
-        if sum(counts) + len(waiting) > ended and not self._has_gaps():
+        origin = self._origin(change.revision)
+        if origin is not None and origin.by != "job-controller" and counts != self._counts.get(change.new.uid, (0, 0)):
+            self._edited.add(change.new.uid)
+        if sum(counts) + len(waiting) > ended and change.new.uid not in self._edited and not self._has_gaps():
             return f"{counts[0]} succeeded, {counts[1]} failed and {len(waiting)} to be counted of {ended} that ended"
         before = self._counts.get(change.new.uid, (0, 0))
         self._counts[change.new.uid] = counts
@@ -384,6 +392,9 @@ class IdentitiesRunOnce:
                 if uid != change.new.uid and self._runs(former_node, uid):
                     return f"it runs on {node}, and its predecessor still on {former_node}"
         return None
+
+
+UNDONE_BY_RESTORE = (BoundOnce, RevisionsRise, GenerationRises, UidStays, JobsCountOnce)
 
 
 def keep(known: dict[str, Stored], change: Change) -> None:

@@ -8,11 +8,13 @@ from typing import Any
 from kubesim.api.resources import JOBS, PERSISTENT_VOLUME_CLAIMS, POD_DISRUPTION_BUDGETS, PODS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
+from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.sim import Origin
 from kubesim.testing.checks import Watching
 
 JOB = {"kind": "Job", "name": "work", "uid": "job", "controller": True}
+JOB_CONTROLLER = Origin(0, "job-controller", ())
 SET = {"kind": "StatefulSet", "name": "db", "uid": "set", "controller": True}
 READY = {"type": "Ready", "status": "True"}
 EVICTED = {"type": "DisruptionTarget", "status": "True", "reason": "EvictionByEvictionAPI"}
@@ -41,7 +43,7 @@ def change(resource: Resource, new: Stored, old: Stored | None = None, verb: str
 
 
 def complaints(changes: Iterable[Change], **knowledge: Any) -> list[str]:
-    watching = Watching(lambda _: knowledge.get("origin"), knowledge.get("runs", lambda *_: False),
+    watching = Watching(lambda _: knowledge.get("origin", JOB_CONTROLLER), knowledge.get("runs", lambda *_: False),
                         knowledge.get("has_gaps", lambda: False))  # fmt: skip
     for each in changes:
         watching.see(each)
@@ -58,6 +60,15 @@ def test_a_job_that_counts_a_pod_twice_is_found() -> None:
     assert complaints([ended, once, twice], has_gaps=lambda: True) == []  # Perhaps nobody looked.
     doubled = change(JOBS, job(2, uncountedTerminatedPods={"succeeded": ["a"], "failed": ["a"]}))
     assert complaints([ended, doubled]) == ["a Pod is in uncountedTerminatedPods twice"]
+
+
+async def test_a_job_count_without_a_pod_is_found_in_a_cluster_unless_a_test_wrote_it() -> None:
+    async with SimCluster(0, without=("scheduler", "controller-manager")) as cluster:
+        for origin, count in ((JOB_CONTROLLER, 1), (Origin(0, "kubectl", ()), 0)):
+            cluster.sim.trace.origins[2] = origin
+            watching = Watching.of(cluster)
+            watching.see(change(JOBS, job(2, succeeded=1)))
+            assert len(watching.violations) == count
 
 
 def test_a_job_whose_counts_decrease_is_found() -> None:

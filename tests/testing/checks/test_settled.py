@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import DEPLOYMENTS, ENDPOINT_SLICES, PODS, REPLICA_SETS, Resource
 from kubesim.api.stored import Object, Stored
+from kubesim.client.informer import Informer, Selection
 from kubesim.cluster import SimCluster
 from kubesim.sim import Simulation
 from kubesim.testing.checks import check_settled
+from kubesim.testing.checks.settled import compare_with_store
 
 WEB = "create deployment web --image=nginx --replicas=2"
 SERVICE: Object = {
@@ -71,6 +74,7 @@ async def test_an_event_that_never_arrived_is_found(cluster: SimCluster) -> None
     await settled(cluster)
     pod = cluster.all(PODS)[0]
     del cluster.observer.seen[pod.revision]
+    await cluster.etcd.compact(pod.revision - 1)
     assert await findings(cluster) == [
         f"no event is lost or repeated between list and watch: /registry/pods/{pod.key}: "
         f"revision {pod.revision} (PUT) arrived 0 times instead of 1"
@@ -87,6 +91,8 @@ async def test_an_event_that_arrived_twice_is_found(cluster: SimCluster) -> None
         f"no event is lost or repeated between list and watch: /registry/pods/{pod.key}: "
         f"revision {pod.revision} (PUT) arrived 2 times instead of 1"
     ]
+    cluster.sim.trace.emit("etcd_restored", revision=1, before=pod.revision, bump=0)
+    assert await findings(cluster) == []
     cluster.observer.seen[pod.revision] = 1
 
 
@@ -113,6 +119,8 @@ async def test_a_dependent_that_outlives_its_owner_is_found(cluster: SimCluster)
         f"dependents are deleted with their owner: Pod {pod.key}: its owner ReplicaSet {replica_set.name} is gone"
         for pod in sorted(cluster.all(PODS), key=lambda pod: pod.revision)
     ]
+    cluster.observer.shared_kinds.add("ReplicaSet")  # An object of another group may then hide the owner.
+    assert await findings(cluster) == []
     doctor(cluster, REPLICA_SETS, replica_set.key, replica_set)
 
 
@@ -174,6 +182,38 @@ async def test_a_cluster_without_any_writers_can_be_checked(sim: Simulation) -> 
     cluster = SimCluster(0, without=("scheduler", "controller-manager"))
     async with cluster:
         assert await findings(cluster) == []
+        removed = replace(PODS, group="example.com")  # As after the deletion of a CustomResourceDefinition.
+        assert await compare_with_store(cluster, Selection(removed, "", "", ""), Informer(removed)) == []
+
+
+@pytest.mark.cluster(nodes=1, behavior="hollow", without=["endpointslice-controller"])
+async def test_the_work_of_a_controller_that_does_not_run_is_not_checked(cluster: SimCluster) -> None:
+    await settled(cluster)
+    assert await findings(cluster) == []
+    cluster.faults.crash("controller-manager")
+    await cluster.kubectl.run("delete deployment web")
+    await cluster.kubectl.run("scale replicaset --all --replicas=1")
+
+
+@HOLLOW
+async def test_objects_that_the_controllers_leave_alone_violate_no_invariant(cluster: SimCluster) -> None:
+    await settled(cluster)
+    for kind, version in (("ConfigMap", "serving.knative.dev/v1"), ("Namespace", "v1")):
+        owner = {"apiVersion": version, "kind": "Service", "name": "absent", "uid": "1"}
+        await cluster.apply({"apiVersion": "v1", "kind": kind, "metadata": {"name": "a", "ownerReferences": [owner]}})
+    metadata = {"name": "custom", "labels": {"kubernetes.io/service-name": "web"}}
+    endpoints = [{"addresses": ["192.0.2.1"], "conditions": {"ready": True}}]
+    await cluster.apply({**cluster.all(ENDPOINT_SLICES)[-1].object, "metadata": metadata, "endpoints": endpoints})
+    await cluster.kubectl.run("""run unbound --image=nginx -l app=web --overrides='{"spec":{"schedulerName":"a"}}'""")
+    await cluster.kubectl.run(
+        """patch pod unbound --subresource=status -p '{"status":{"conditions":[{"type":"Ready","status":"True"}]}}'"""
+    )
+    await cluster.kubectl.run("expose deployment web --name=old --port=80")
+    replica_set = f"replicaset/{cluster.all(REPLICA_SETS)[0].name}"
+    for name, cascade in (("service/old", "foreground"), (replica_set, "background")):
+        await cluster.kubectl.run(f"patch {name} -p 'metadata: {{finalizers: [example.com/keep]}}'")
+        await cluster.kubectl.run(f"delete {name} --cascade={cascade}")
+    await cluster.kubectl.run("scale deployment web --replicas=1")
 
 
 def with_spec(stored: Stored, fields: Object) -> Stored:

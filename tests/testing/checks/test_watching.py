@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.meta import with_fields
 from kubesim.api.resources import DEPLOYMENTS, NODES, PODS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
@@ -131,6 +132,37 @@ def test_a_terminal_pod_uses_no_capacity(verb: str) -> None:
     gone = change(ended, held) if verb == "ended" else change(pod(4, "node-1", name="a", cpu="2"), held, DELETED)
     changes = [change(node(1), resource=NODES), *bound(2, "a", cpu="2"), gone, *bound(5, "b", cpu="2")]
     assert complaints(changes, by=SCHEDULER) == []
+
+
+def test_sidecars_and_pod_level_requests_use_capacity() -> None:
+    sidecar = {"name": "s", "restartPolicy": "Always", "resources": {"requests": {"cpu": "2"}}}
+    for fields in ({"initContainers": [sidecar]}, {"resources": {"requests": {"cpu": "3"}}}):
+        large = Stored(2, with_fields(pod(2, "node-1").object, fields, "spec"))
+        [text] = complaints([change(node(1), resource=NODES), change(large)], by=SCHEDULER)
+        assert "3000 are requested" in text
+
+
+def test_a_request_of_zero_fits_on_an_overcommitted_node() -> None:
+    changes = [change(node(1), resource=NODES), *bound(2, "a", cpu="2"), change(node(4, cpu="1"), resource=NODES)]
+    assert complaints([*changes, *bound(5, "b", cpu="0")], by=SCHEDULER) == []
+
+
+def test_the_scheduler_need_not_know_a_pod_that_has_just_bypassed_it() -> None:
+    changes = [change(node(1), resource=NODES), change(pod(2, "node-1", cpu="2")), *bound(3, "b")]
+    for time_ns, has_gaps, count in ((0, False, 0), (1, False, 1), (1, True, 0)):
+        origins = {2: KUBECTL, 4: Origin(time_ns, "scheduler", ())}
+        watching = Watching(origins.get, has_gaps=lambda answer=has_gaps: answer)
+        for each in changes:
+            watching.see(each)
+        assert len(watching.violations) == count
+
+
+def test_a_restore_of_etcd_may_undo_changes() -> None:
+    watching = Watching(lambda _: None, is_restored=lambda: True)
+    newer = pod(5, "node-1", generation=2)
+    for each in (change(newer), change(pod(3), newer), change(pod(2, uid="2"))):
+        watching.see(each)
+    assert watching.violations == []
 
 
 def test_a_violation_names_the_time_the_rule_and_the_writer() -> None:
