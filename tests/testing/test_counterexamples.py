@@ -20,6 +20,7 @@ from kubesim.lessons.scenario.outline import Outline
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, checked_cluster, never
+from kubesim.testing.counterexamples.scenario import NoScenarioError, node_spec
 
 STORED = Path(__file__).parents[1] / "golden/stored/counterexample"
 SAVED = Path(".kubesim/test_counterexamples")
@@ -78,6 +79,7 @@ def test_a_stored_counterexample_fails_until_its_manifest_is_fixed():
 
 def test_a_scenario_has_copies_of_files_and_follows_the_write_that_the_test_waited_for():
     async def body(cluster):
+        await cluster.kubectl("apply -f -", stdin="apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}")
         await cluster.kubectl.run("create -f deployment-web.yaml --save-config")
         await cluster.run_until(lambda: cluster.count(PODS, phase="Running") == 1)
         await cluster.kubectl.run("scale deployment/web --replicas=2")
@@ -106,6 +108,11 @@ def test_the_recording_is_saved_if_no_scenario_repeats_the_run():
     assert "the option without" in notes_of(run_web, without=["proxy"])
     [recording] = (SAVED / "no-pods").iterdir()
     assert "No pods" in last_stop(read_recording(recording)).say
+
+
+def test_a_node_that_no_scenario_can_describe_needs_a_recording():
+    with pytest.raises(NoScenarioError, match="node-1"):
+        node_spec(NodeConfig("node-1", capacity={"pods": "1k"}))
 
 
 def test_an_unwritable_directory_does_not_hide_the_failure():

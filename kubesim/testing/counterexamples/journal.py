@@ -18,6 +18,7 @@ from kubesim.history.narration.causes import is_command
 from kubesim.history.recording.moments import FAULT
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError, Output, parse_command
 from kubesim.kubectl.documents import step_manifests
+from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.sim import Host, Record, because
 from kubesim.testing.counterexamples.naming import slug
@@ -140,7 +141,7 @@ class JournalingKubectl(Kubectl):
 
     async def __call__(self, line: str, **options: Any) -> Output:
         """See `Kubectl`."""
-        with self._journal.command(self._as_step(line)) as step:
+        with self._journal.command(self._as_step(line, options.get("stdin", ""))) as step:
             output = await super().__call__(line, **options)
             if output.code:
                 step["mayFail"] = True
@@ -157,12 +158,15 @@ class JournalingKubectl(Kubectl):
         with self._journal.command(f"{line} -n {namespace}" if namespace else line):
             return await super().apply(manifest, namespace)
 
-    def _as_step(self, line: str) -> str:
-        """Replaces the files of -f with a copy."""
+    def _as_step(self, line: str, stdin: str = "") -> str:
+        """Replaces the files or the standard input of -f with a copy."""
         line = line.strip().removeprefix("kubectl ")
         try:
             command = parse_command(line)
-            manifests = step_manifests(command, StepTerminal(self.folder, None))
+            if list(command.values("filename")) == ["-"]:
+                manifests = parse_manifests(stdin)
+            else:
+                manifests = step_manifests(command, StepTerminal(self.folder, None))
         except (KubectlError, ManifestError):
             return line  # The scenario will be invalid, so the recording is saved.
         if not manifests:

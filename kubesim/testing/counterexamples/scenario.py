@@ -125,7 +125,10 @@ def node_spec(node: NodeConfig) -> NodeSpec:
     }
     if node.configuration != NodeConfig(node.name).configuration:
         raise NoScenarioError(f"{node.name} has a custom kubelet configuration")
-    return NodeSpec.model_validate(fields)
+    try:
+        return NodeSpec.model_validate(fields)
+    except ValueError as error:
+        raise NoScenarioError(f"a scenario cannot express the configuration of {node.name}") from error
 
 
 def verified(directory: Path, pods: PodStates) -> Loaded:
