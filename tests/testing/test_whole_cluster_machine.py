@@ -7,12 +7,15 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import initialize
 
+from kubesim.cluster import ADMIN
 from kubesim.controllers.deployment.rollout import Rollout
 from kubesim.controllers.replica_set import ReplicaSetController
 from kubesim.controllers.taint_eviction import TaintEvictionController
+from kubesim.kubectl import Kubectl
 from kubesim.scheduler.framework.status import SUCCESS
 from kubesim.scheduler.plugins.taint_toleration import TaintToleration
 from kubesim.testing import WholeClusterMachine
+from kubesim.testing.checks.placement import REQUIRED
 from kubesim.testing.whole_cluster import recovery
 from kubesim.testing.whole_cluster.generators.commands import patch
 from kubesim.testing.whole_cluster.generators.pods import GENERATED
@@ -94,6 +97,73 @@ def test_objects_that_no_generator_draws_break_no_property():
         assert machine.kubectl("create job endless --image=nginx")
         assert machine.kubectl("create service externalname cache --external-name=cache.example")
         assert machine.kubectl("set env daemonset/agent VERSION=2")
+
+
+def pod(name, **spec):
+    return manifest("v1", "Pod", name, spec={"containers": [SERVER], **spec})
+
+
+def add_unusual_pods(machine):
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {}}
+    near = {**term, "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "default"}}}
+    spread = {**term, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    disk = {
+        "containers": [{**SERVER, "volumeMounts": [{"name": "data", "mountPath": "/data"}]}],
+        "volumes": [{"name": "data", "ephemeral": {"volumeClaimTemplate": {"spec": CLAIM["spec"]}}}],
+    }
+    job = {"managedBy": "example.com/queue", "template": {"spec": {"restartPolicy": "Never", "containers": [SERVER]}}}
+    assert machine.apply(
+        pod("near", affinity={"podAffinity": {REQUIRED: [near]}}, topologySpreadConstraints=[spread]),
+        pod("rejected", os={"name": "windows"}),
+        pod("disk", **disk),
+        pod("disk", **disk) | {"metadata": {"name": "disk", "namespace": "kube-public"}},
+        workload("DaemonSet", "pinned", {"nodeName": "node-1"}),
+        manifest("batch/v1", "Job", "queued", spec=job),
+    )
+
+
+def add_unusual_services(machine):
+    spec = {"selector": {"app": "db"}, "ports": [{"port": 80}]}
+    custom = manifest("discovery.k8s.io/v1", "EndpointSlice", "custom", addressType="IPv4")
+    custom["metadata"]["labels"] = {"kubernetes.io/service-name": "mixed"}
+    assert machine.apply(
+        manifest("v1", "Service", "alias", spec={**spec, "type": "ExternalName", "externalName": "db.example"}),
+        manifest("v1", "Service", "mixed", spec=spec),
+        custom | {"endpoints": [{"addresses": ["192.0.2.1"]}]},
+    )
+
+
+def add_custom_owner(machine):
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    spec = {"group": "example.com", "scope": "Namespaced", "names": {"kind": "Store", "plural": "stores"}}
+    spec["versions"] = [{"name": "v1", "served": True, "storage": True, "schema": schema}]
+    assert machine.apply(
+        manifest("apiextensions.k8s.io/v1", "CustomResourceDefinition", "stores.example.com", spec=spec)
+    )
+    machine.wait(6)
+    for status in ("new", {"size": 1}):
+        assert machine.apply(manifest("example.com/v1", "Store", "a", spec={"replicas": 6}, status=status))
+    uid = machine.cluster.observer.latest["Store"]["default/a"].uid
+    return {"apiVersion": "example.com/v1", "kind": "Store", "name": "a", "uid": uid, "controller": True}
+
+
+def test_the_objects_and_commands_of_a_subclass_break_no_property(monkeypatch):
+    monkeypatch.setattr(WholeClusterMachine, "finish", lambda self: recovery.Recovery(self, self._history).converge())
+    with started(addons=["network-disk"]) as machine:
+        cluster = machine.cluster
+        database = workload("StatefulSet", "db", {"nodeName": "node-1"}, replicas=2)
+        database["metadata"]["ownerReferences"] = [add_custom_owner(machine)]
+        assert machine.apply(database)
+        assert machine.kubectl("create pdb db --selector=app=db --max-unavailable=1")
+        assert machine.kubectl("create quota scoped --hard=pods=1 --scopes=Terminating")
+        assert machine.kubectl("create quota large --hard=pods=1000")
+        machine.wait(10)
+        add_unusual_pods(machine)
+        add_unusual_services(machine)
+        assert machine.kubectl("debug db-0 --image=nginx -- sleep infinity")
+        assert machine.kubectl("drain node-1 --pod-selector=apps.kubernetes.io/pod-index=1")
+        machine.wait(10)
+        cluster.run(Kubectl(cluster.client_for("operator", ADMIN)).run("delete pod near --grace-period=1"))
 
 
 def test_the_pods_of_a_node_that_is_out_of_service_are_garbage():

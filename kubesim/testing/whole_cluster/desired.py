@@ -43,7 +43,8 @@ def daemon_nodes(
         taints = (taint for taint in node.spec.get("taints", ()) if taint["effect"] in effects)
         return all(any(tolerates(each, taint) for each in tolerations) for taint in taints)
 
-    return {node.name for node in state.all("Node") if matches_node(template, node.raw) and is_tolerated(node)}
+    nodes = (node for node in state.all("Node") if template["spec"].get("nodeName") in (None, node.name))
+    return {node.name for node in nodes if matches_node(template, node.raw) and is_tolerated(node)}
 
 
 def ordinal_of(pod: ApiObject) -> int:
@@ -67,8 +68,13 @@ def updated_ordinals(stateful_set: ApiObject) -> range:
 
 def expected_pods(budget: ApiObject, state: State) -> int:
     """The replicas of the workloads whose Pods a PodDisruptionBudget selects."""
+
+    def workload_of(owner: ApiObject) -> ApiObject:
+        parent = state.resolve(owner.controller)
+        return parent if parent and parent.kind == "Deployment" else owner
+
     owners = (state.resolve(pod.controller) for pod in state.selected(budget.spec.get("selector")))
-    workloads = dict.fromkeys(state.resolve(owner.controller) or owner for owner in owners if owner)
+    workloads = dict.fromkeys(workload_of(owner) for owner in owners if owner)
     return sum(each.spec.get("replicas", 0) for each in workloads)
 
 
@@ -78,3 +84,8 @@ def healthy_min(budget: ApiObject, state: State) -> int:
     if "maxUnavailable" in budget.spec:
         return max(0, expected - scaled(budget.spec["maxUnavailable"], expected, round_up=True))
     return scaled(budget.spec.get("minAvailable", 0), expected, round_up=True)
+
+
+def counts_all_pods(quota: ApiObject) -> bool:
+    """Whether a ResourceQuota limits the number of Pods, and has no scope."""
+    return bool(quota.get("spec.hard.pods")) and list(quota.spec) == ["hard"]

@@ -7,19 +7,23 @@ from typing import Any
 
 from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of, field
+from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Object
 from kubesim.testing.checks.placement import placement_problems, selects
 
+BUILT_IN_VERSIONS = frozenset(resource.api_version for resource in RESOURCES)
+
 
 class ApiObject:
-    """One revision of an object of any kind."""
+    """One revision of an object of any kind. The `spec` and `status` of a custom object are left empty."""
 
     def __init__(self, obj: Object) -> None:
         self.raw = obj
         self.kind: str = obj["kind"]
         self.metadata: Object = obj["metadata"]
-        self.spec: Object = obj.get("spec") or {}
-        self.status: Object = obj.get("status") or {}
+        self._typed: Object = obj if obj["apiVersion"] in BUILT_IN_VERSIONS else {}
+        self.spec: Object = self._typed.get("spec") or {}
+        self.status: Object = self._typed.get("status") or {}
         self.name: str = self.metadata["name"]
         self.uid: str = self.metadata["uid"]
         self.labels: Mapping[str, str] = self.metadata.get("labels") or {}
@@ -41,20 +45,22 @@ class ApiObject:
 
     def condition(self, type_: str) -> Object:
         """The condition of that type, or an empty one."""
-        return condition(self.raw, type_)
+        return condition(self._typed, type_)
 
     def has(self, type_: str) -> bool:
         """Whether a condition is True."""
         return self.condition(type_).get("status") == "True"
 
     def containers(self) -> list[Object]:
-        """The statuses of a Pod's init containers and containers."""
-        return [*self.status.get("initContainerStatuses", ()), *self.status.get("containerStatuses", ())]
+        """The statuses of all containers of a Pod."""
+        names = ("initContainerStatuses", "containerStatuses", "ephemeralContainerStatuses")
+        return [status for name in names for status in self.status.get(name, ())]
 
     def claims(self) -> list[str]:
         """The names of a Pod's PersistentVolumeClaims."""
-        sources = (volume.get("persistentVolumeClaim") for volume in self.spec.get("volumes", ()))
-        return [source["claimName"] for source in sources if source]
+        volumes = self.spec.get("volumes", ())
+        named = [each["persistentVolumeClaim"]["claimName"] for each in volumes if "persistentVolumeClaim" in each]
+        return named + [f"{self.name}-{each['name']}" for each in volumes if "ephemeral" in each]
 
 
 class State:
@@ -109,4 +115,5 @@ class State:
             return ["the node does not exist"]
         bound = (each for each in others if each.node in nodes and each.uid != pod.uid and not each.is_finished)
         placed = [(each.raw, nodes[each.node]) for each in bound]
-        return placement_problems(pod.raw, nodes[node_name], placed, list(nodes.values()), {})
+        namespaces = {each.name: each.labels for each in self.all("Namespace")}
+        return placement_problems(pod.raw, nodes[node_name], placed, list(nodes.values()), namespaces)

@@ -62,9 +62,11 @@ def volumes(situation: Situation) -> Iterator[str]:
     claims = [
         each for each in state.all("PersistentVolumeClaim") if each.get("spec.storageClassName") == "network-disk"
     ]
+    # The claims of other namespaces are not checked, so the disks of these nodes cannot be counted.
+    shared = {pod.node for pod in state.all_pods() if pod.metadata["namespace"] != "default" and pod.claims()}
     for node in state.all("Node"):
         pods = [pod for pod in state.all("Pod") if pod.node == node.name and not pod.is_finished]
-        if node.name in situation.lost_nodes or any(map(situation.lacks_claim, pods)):
+        if node.name in situation.lost_nodes or node.name in shared or any(map(situation.lacks_claim, pods)):
             continue
         used = [claim for claim in claims if any(claim.name in pod.claims() for pod in pods)]
         counts = {

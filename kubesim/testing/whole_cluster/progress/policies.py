@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubesim.api.services import SERVICE_NAME
-from kubesim.testing.whole_cluster.desired import expected_pods, healthy_min
+from kubesim.testing.checks.settled import is_managed_slice, publishes_ready_pods
+from kubesim.testing.whole_cluster.desired import counts_all_pods, expected_pods, healthy_min
 from kubesim.testing.whole_cluster.progress.situation import Situation, wrong_counts
 
 
@@ -29,8 +29,7 @@ def quotas(situation: Situation) -> Iterator[str]:
     """Its usage is the number of active Pods."""
     active = sum(pod.is_active for pod in situation.state.all("Pod"))
     for quota in situation.workloads("ResourceQuota"):
-        counts_all_pods = quota.get("spec.hard.pods") and list(quota.spec) == ["hard"]
-        if counts_all_pods and quota.get("status.used.pods") != str(active):
+        if counts_all_pods(quota) and quota.get("status.used.pods") != str(active):
             yield f"{quota} counts {quota.get('status.used.pods')} Pods instead of {active}"
 
 
@@ -48,9 +47,9 @@ def endpoints(situation: Situation) -> Iterator[str]:
     """Its EndpointSlices list each ready Pod as ready, and no other."""
     state = situation.state
     for service in situation.workloads("Service"):
-        if "selector" not in service.spec or service.spec.get("publishNotReadyAddresses"):
+        if not publishes_ready_pods(service.raw):
             continue
-        slices = (each for each in state.all("EndpointSlice") if each.labels.get(SERVICE_NAME) == service.name)
+        slices = (each for each in state.all("EndpointSlice") if is_managed_slice(each.raw, service.name))
         listed = (endpoint for each in slices for endpoint in each.get("endpoints", ()))
         published = {each["addresses"][0] for each in listed if each["conditions"]["ready"]}
         pods = state.selected({"matchLabels": service.spec["selector"]})

@@ -108,7 +108,8 @@ def daemon_sets(situation: Situation) -> Iterator[str]:
 def jobs(situation: Situation) -> Iterator[str]:
     """It completes, fails or is suspended, and then runs nothing. With a TTL, it is deleted."""
     for job in situation.workloads("Job"):
-        if any(map(situation.is_blocked, situation.state.owned(job))):
+        is_external = job.spec.get("managedBy") not in (None, "kubernetes.io/job-controller")
+        if is_external or any(map(situation.is_blocked, situation.state.owned(job))):
             continue
         ends = [name for name in ("Complete", "Failed") if job.has(name)]
         if len(ends) != 1 and not (job.spec["suspend"] and job.has("Suspended")):

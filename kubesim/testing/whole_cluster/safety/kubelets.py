@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubesim.api.stored import Object
+from kubesim.controllers import ALL_CONTROLLERS
 from kubesim.sim.clock import parse_timestamp
 from kubesim.testing.whole_cluster.generators.pods import PRE_STOP_SECONDS, flaw_of, is_generated
 from kubesim.testing.whole_cluster.state import ApiObject
@@ -13,6 +14,8 @@ from kubesim.testing.whole_cluster.store_history import Write
 BACK_OFF_SECONDS = 10
 KILLED = 137
 KILL_SECONDS_MAX = 3  # A container gets 2 s even after a long hook, and timestamps are whole seconds.
+CONTROLLERS = {each.service_account or each.name for each in ALL_CONTROLLERS}
+GRACEFUL_DELETERS = {"scheduler", *CONTROLLERS} - {"pod-garbage-collector"}
 
 
 def is_undisturbed(write: Write) -> bool:
@@ -38,11 +41,11 @@ def healthy_nodes(write: Write) -> Iterator[str]:
 
 
 def admission(write: Write) -> Iterator[str]:
-    """A kubelet rejects only a Pod that does not fit beside the Pods in the API."""
+    """A kubelet rejects a generated Pod only if it does not fit beside the Pods in the API."""
     pod = write.new
     if pod.kind != "Pod" or write.old is None or write.old.is_finished or not is_undisturbed(write):
         return
-    is_rejected = pod.status.get("message", "").startswith("Pod was rejected")
+    is_rejected = is_generated(pod) and pod.status.get("message", "").startswith("Pod was rejected")
     bound = (view for view in write.views if (version := view.version_of(pod)) and version.node)
     if (
         is_rejected
@@ -139,9 +142,9 @@ def termination(write: Write) -> Iterator[str]:
     if pod.kind != "Pod" or write.old is None or not pod.node:
         return
     grace = pod.spec["terminationGracePeriodSeconds"]
-    is_forced = write.by in ("", "kubectl", "pod-garbage-collector")
+    is_graceful = write.by in GRACEFUL_DELETERS or write.by.startswith("kubelet/")
     granted = pod.get("metadata.deletionGracePeriodSeconds", 0)
-    if write.deletes("Pod") and write.old.is_ready and not is_forced and granted != grace:
+    if write.deletes("Pod") and write.old.is_ready and is_graceful and granted != grace:
         yield f"{write.by} deleted {pod} without its grace period"
     if write.is_removal and write.by.startswith("kubelet/") and write.request == "delete pods" and not pod.is_finished:
         yield f"{pod} was removed in the phase {pod.status['phase']}"

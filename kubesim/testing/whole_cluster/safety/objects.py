@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubesim.api.quantity import value
 from kubesim.api.services import SERVICE_NAME
+from kubesim.testing.whole_cluster.desired import counts_all_pods
 from kubesim.testing.whole_cluster.store_history import Write
 
 GRACE_PERIOD = "metadata.deletionGracePeriodSeconds"
@@ -65,8 +67,8 @@ def quotas(write: Write) -> Iterator[str]:
     if not write.creates("Pod") or not write.is_reliable:
         return
     for quota in write.views[0].all("ResourceQuota"):
-        limits = [int(each.get("status.hard.pods", 0)) for each in write.versions(quota)]
-        if not all(limits) or write.after.version_of(quota) is None:
+        limits = [value(each.get("status.hard.pods", 0)) for each in write.versions(quota)]
+        if not counts_all_pods(quota) or not all(limits) or write.after.version_of(quota) is None:
             continue
         # As upstream, the controller can overwrite the usage with a count that lacks the newest Pods.
         older = [pod for pod in write.after.all("Pod") if pod.is_active and write.views[0].version_of(pod)]
