@@ -21,9 +21,9 @@ class Session(NamedTuple):
     process: subprocess.Popen[bytes]
     terminal: int
 
-    def read_until(self, *texts: str) -> str:
+    def read_until(self, text: str) -> str:
         printed = b""
-        while not all(text.encode() in printed for text in texts):
+        while text.encode() not in printed:
             printed += os.read(self.terminal, 1)
         return printed.decode()
 
@@ -58,12 +58,14 @@ def test_a_breakpoint_opens_the_debugger_while_virtual_time_stands_still(
     lab_directory: Path, write_program: Callable[[str], Path]
 ) -> None:
     student = write_program("time.sleep(2)\nbefore = time.time()\nbreakpoint()\ncreate('one')\ntime.sleep(60)")
+    with (lab_directory / "lab.py").open("a") as file:  # The command reads each verdict late, as on a busy machine.
+        file.write("from kubesim.grading.labs import launcher\nlauncher.POLL_SECONDS = 0.5\n")
     with checking(lab_directory, student) as session:
         assert "Virtual time stands still at 0:02.000" in session.read_until("(Pdb)")
         session.enter("p ('passed', time.time() - before)")
         assert "('passed', 0.0)" in session.read_until("(Pdb)")
         session.enter("c")
-        session.read_until("PASS", "(Pdb)")  # Two processes print these, in either order.
+        assert "PASS" in session.read_until("(Pdb)")
         session.enter("q")
         assert session.process.wait() == 130
 

@@ -22,6 +22,7 @@ REQUEST_FILE = "request.json"
 REPORTS_FILE = "reports.jsonl"
 OUTPUT_FILE = "output.txt"  # The standard output and error of the current run.
 RECORDING_FILE = "recording.jsonl"  # Of the last stage.
+WAITING_FILE = "waiting"  # The worker creates it, and its parent deletes it after handling all earlier reports.
 
 # Collecting garbage during the imports would only slow them down. A simulation enables the collector again.
 START = "import gc; gc.disable(); from kubesim.grading.labs.worker import main; main()"
@@ -78,8 +79,12 @@ class WorkerProcess:
             has_exited = False
             while not has_exited:
                 has_exited = self._exits_within(POLL_SECONDS)
+                is_waiting = (self.scratch / WAITING_FILE).exists()  # First, so that its reports are read below.
                 *lines, rest = (rest + reports.read()).split(b"\n")
                 yield from lines
+                if is_waiting:
+                    with suppress(PermissionError):  # On Windows, the worker may not have closed it yet.
+                        (self.scratch / WAITING_FILE).unlink()
 
     def kill(self) -> None:
         """Kills the worker and the processes that it has started. Any thread can call this."""

@@ -51,17 +51,17 @@ class ExitCode(IntEnum):
 
 
 class Monitor:
-    """Applies the limits to this process, and ends it when its parent is gone.
+    """Applies the limits to this process, and ends it when its parent is gone. No time counts while `is_paused`.
 
     Attributes:
         may_be_idle: Whether the process waits in real time for a student's executable.
     """
 
-    def __init__(self, limits: Limits, parent: int, is_debugging: Callable[[], bool]) -> None:
+    def __init__(self, limits: Limits, parent: int, is_paused: Callable[[], bool]) -> None:
         self.may_be_idle = False
         self._limits = limits
         self._parent = parent
-        self._is_debugging = is_debugging
+        self._is_paused = is_paused
         self._process = ProcessLimits(limits.memory_megabytes * MEGABYTE, limits.file_megabytes * MEGABYTE)
         self._stage_began = time.process_time()
         threading.Thread(target=self._watch, name="lab-limits", daemon=True).start()
@@ -78,9 +78,9 @@ class Monitor:
             threading.Event().wait(SAMPLE_SECONDS)
             now = time.process_time()
             idle_samples += 1
-            if self._is_debugging():
+            if self._is_paused():
                 self.begin_stage()
-            if self._is_debugging() or self.may_be_idle or now - idle_since > BLOCKED_CPU_SECONDS_MAX:
+            if self._is_paused() or self.may_be_idle or now - idle_since > BLOCKED_CPU_SECONDS_MAX:
                 idle_samples = 0
                 idle_since = now
             if self._process.has_exceeded_memory():

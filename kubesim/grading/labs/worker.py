@@ -19,7 +19,14 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from kubesim.grading.labs.launcher import OUTPUT_FILE, POLL_SECONDS, RECORDING_FILE, REPORTS_FILE, REQUEST_FILE
+from kubesim.grading.labs.launcher import (
+    OUTPUT_FILE,
+    POLL_SECONDS,
+    RECORDING_FILE,
+    REPORTS_FILE,
+    REQUEST_FILE,
+    WAITING_FILE,
+)
 from kubesim.grading.labs.limits import ExitCode, Monitor, stop_worker
 from kubesim.grading.labs.protocol import Finished, Notice, Problem, Report, Request, StageReport
 from kubesim.labs.checker import check_lab
@@ -46,7 +53,8 @@ class Worker(Supervisor):
         self._output_files: dict[Failure, str] = {}
         terminal = take_terminal() if request.has_terminal else None
         self._debugger = Debugger(terminal, lambda text: self._report(Notice(text)), stop_worker)
-        self._monitor = Monitor(request.limits, parent, lambda: self._debugger.is_open)
+        self._is_waiting = False
+        self._monitor = Monitor(request.limits, parent, lambda: self._debugger.is_open or self._is_waiting)
 
     def check(self) -> None:
         """Checks the stages, and writes the reports."""
@@ -110,7 +118,18 @@ class Worker(Supervisor):
         if stage.failure is not None:
             output_file = self._output_files.get(replace(stage.failure, example=(), seed=None), "")
         self._report(StageReport(shortened(replace(stage, recording="")), output_file))
+        if self._request.has_terminal:
+            self._wait_until_printed()
         self._monitor.begin_stage()
+
+    def _wait_until_printed(self) -> None:
+        """The parent prints the verdicts, and the next stage's debugger writes to the same terminal."""
+        path = self._scratch / WAITING_FILE
+        self._is_waiting = True  # The user may have suspended the parent.
+        path.touch()
+        while os.path.exists(path):
+            threading.Event().wait(POLL_SECONDS)
+        self._is_waiting = False
 
     def _report(self, report: Report) -> None:
         self._reports.write(msgspec.json.encode(report) + b"\n")
