@@ -67,7 +67,7 @@ def check_lab(
     if definition.prepare is not None:
         StageRunner(lab, definition.prepare, submission).check()
     results: list[StageResult] = []
-    for number in sorted(stages) or range(1, count + 1):
+    for number in sorted(set(stages)) or range(1, count + 1):
         result = check_stage(lab, number, submission, records=records, seed=seed)
         results.append(result)
         if on_stage is not None:

@@ -47,6 +47,7 @@ class Connection:
         before_write: Coroutine functions that are called before each write, except of Events and Leases. They can
             change the cluster first, or raise an `ApiError` that the program receives.
         last_error: The last failed request, for messages.
+        senders: The processes that have sent a request since they last exited.
     """
 
     def __init__(
@@ -59,6 +60,7 @@ class Connection:
         self.requests = Counter[str]()
         self.before_write: list[Callable[[Write], Awaitable[None]]] = []
         self.last_error = ""
+        self.senders: set[str] = set()
         self.delay_seconds: dict[Resource, float] = {}
         self.streams: dict[ProgramStream, None] = {}  # The open watches.
         self.drops_events = False
@@ -68,6 +70,7 @@ class Connection:
         self._submission = submission
         self._judge = judge
         self._fail = fail
+        self._intercepted: set[str] = set()
         self._request_times = deque[float](maxlen=REQUESTS_PER_SECOND_MAX)
         self._sent = deque[tuple[str, str, str]](maxlen=SENT_REQUESTS_KEPT)  # Method, path and location.
 
@@ -98,6 +101,9 @@ class Connection:
 
     def intercept(self, program: str) -> None:
         """Routes a process's requests through this connection. Faults of a fault search are injected before it."""
+        if program in self._intercepted:
+            return
+        self._intercepted.add(program)
         outer = self._cluster.between.get(program)
 
         def wrap(transport: Transport) -> Transport:
@@ -112,9 +118,10 @@ class Connection:
             location = self._submission.location_in_stack(inspect.currentframe())
             self._sent.append((match[1].decode(), match[2].decode(errors="replace"), location))
 
-    async def count(self, request: Request) -> None:
+    async def count(self, program: str, request: Request) -> None:
         """Counts a request, and ends the run if the program is in a busy loop."""
         self.requests[request.verb] += 1
+        self.senders.add(program)
         times = self._request_times
         times.append(self._cluster.sim.clock.now())
         if len(times) == times.maxlen and times[-1] - times[0] < 1:
@@ -133,6 +140,7 @@ class Connection:
             for hook in () if is_routine else tuple(self.before_write):
                 await hook(write)
                 write = self._describe(program, request)
+            candidates = stored_objects(self._cluster, write.resource) if write.verb == "deletecollection" else []
             response = await transport.request(msgspec.structs.replace(request, causes=self._causes_of(write)))
         except ApiError as error:
             outcome = f"failed with {error.code}: {textwrap.shorten(error.message, ERROR_LENGTH_MAX)}"
@@ -144,7 +152,8 @@ class Connection:
             self._record(program, summary_of(write), location)
         try:
             if not request.options.dry_run:
-                self._judge(write)
+                for each in (*self._deletions(write, candidates), write):
+                    self._judge(each)
         except Exception as error:
             if isinstance(error, RuleViolationError):
                 error.location = error.location or location
@@ -169,6 +178,15 @@ class Connection:
         if write.verb == "create" and not write.subresource and response.stored is not None:
             return replace(write, name=response.stored.name, after=response.stored.object)
         return replace(write, after=self._find(write.resource, write.namespace, write.name))
+
+    def _deletions(self, write: Write, candidates: Sequence[Stored]) -> Iterator[Write]:
+        """A `delete` for each object that a `deletecollection` has removed, or has marked as terminating."""
+        for stored in candidates:
+            if stored.namespace != write.namespace or "deletionTimestamp" in stored.object["metadata"]:
+                continue
+            after = self._find(write.resource, stored.namespace, stored.name)
+            if after is None or "deletionTimestamp" in after["metadata"]:
+                yield replace(write, verb="delete", name=stored.name, before=stored.object, after=after)
 
     def _find(self, resource: Resource, namespace: str, name: str) -> Object | None:
         found = (each for each in stored_objects(self._cluster, resource) if each.name == name)
@@ -218,14 +236,14 @@ class ProgramTransport:
 
     async def request(self, request: Request) -> Response:
         """Sends a request with any verb except watch."""
-        await self._connection.count(request)
+        await self._connection.count(self._program, request)
         if request.verb in WRITES:
             return await self._connection.write(self._program, request, self._transport)
         return await self._transport.request(request)
 
     async def watch(self, request: Request) -> WatchStream:
         """Starts a watch."""
-        await self._connection.count(request)
+        await self._connection.count(self._program, request)
         stream = ProgramStream(self._connection, await self._transport.watch(request), request.resource)
         self._connection.streams[stream] = None
         if starts_before(request, self._connection.compacted_revision):

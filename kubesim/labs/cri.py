@@ -6,6 +6,7 @@ Upstream: k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 
 from __future__ import annotations
 
+import asyncio
 import os
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
@@ -18,8 +19,8 @@ from kubesim.api.views import Container as ContainerSpec
 from kubesim.history.recording.moments import PROGRAM
 from kubesim.labs.connection import REQUEST
 from kubesim.labs.definition import CriCall
-from kubesim.labs.errors import LabError
-from kubesim.labs.run import current_run
+from kubesim.labs.errors import LabError, RuleViolationError
+from kubesim.labs.run import apply_rules, current_run
 from kubesim.runtime.cri import Container, ContainerState, CriError, Sandbox, SandboxConfig
 
 __all__ = ["Client", "ContainerStatus", "CriError", "PodSandboxStatus"]
@@ -95,7 +96,7 @@ class Client:
         return self._change(f"RunPodSandbox {name}", run_sandbox)
 
     def list_pod_sandbox(self) -> list[PodSandboxStatus]:
-        """All sandboxes of the node, oldest first."""
+        """All sandboxes of the node. Those of one Pod are listed oldest first."""
         return self._run.call_blocking(lambda: [sandbox_status(each) for each in self._sandboxes()])
 
     def pod_sandbox_status(self, pod_sandbox_id: str) -> PodSandboxStatus:
@@ -159,7 +160,8 @@ class Client:
         self._change(f"StartContainer {self._name_of(container_id)}", start)
 
     def list_containers(self, pod_sandbox_id: str | None = None) -> list[ContainerStatus]:
-        """The containers of the node or of one sandbox, including those that have exited. The oldest comes first."""
+        """The containers of the node or of one sandbox, also exited ones. Those of one Pod are listed oldest first."""
+        checked("the ID", pod_sandbox_id or "", str)
         containers = self._run.call_blocking(lambda: [container_status(each) for each in self._containers()])
         return [each for each in containers if pod_sandbox_id in (None, each.pod_sandbox_id)]
 
@@ -220,8 +222,13 @@ class Client:
     # -- in the cluster -------------------------------------------------------------------------------
 
     def _judge(self, call: CriCall) -> None:
-        for rule in self._run.cri_rules:
-            rule(self._run, call)
+        try:
+            apply_rules(self._run.cri_rules, self._run, call)
+        except RuleViolationError:
+            raise
+        except Exception as error:  # An error in the lab, which the program must neither catch nor be blamed for.
+            self._run.fail(error)
+            raise asyncio.CancelledError from None
 
     async def _stop(self, container: Container, seconds: float) -> None:
         if container.state is ContainerState.RUNNING:

@@ -26,6 +26,7 @@ class Write:
     """A write by a student's program. Both ways to create a Binding are the subresource `binding` of the Pod.
 
     `before` is None for a new object. `after` is None if the object is gone, or the write has not happened yet.
+    For a `deletecollection`, the rules also receive a `delete` of each object.
     """
 
     program: str
@@ -56,7 +57,7 @@ class CriCall:
 
 @dataclass(frozen=True)
 class StudentProgram:
-    """A Python program that the student writes.
+    """A program that the student writes.
 
     Attributes:
         name: Its process name, in the timeline and for `cluster.faults`.

@@ -101,6 +101,12 @@ def import_definition(path: Path) -> Lab:
     definition = getattr(sys.modules[name], "LAB", None)
     if not isinstance(definition, Lab) or not definition.stages:
         raise LabError(f"{path} must define `LAB = Lab(stages=[...])` with at least one stage")
+    if not all(isinstance(stage, Stage) for stage in definition.stages):
+        raise LabError(f"{path}: each item of `stages` must be `Stage(SCRIPT)`")
+    programs = [program.name for program in definition.programs]
+    for stage in definition.stages:
+        if unknown := [each for each in stage.programs if each not in programs]:
+            raise LabError(f'{path}: the stage {stage.name} names the unknown program "{unknown[0]}"')
     return definition
 
 
@@ -114,7 +120,7 @@ def error_in_lab(directory: Path, error: BaseException) -> LabError:
 def read_text(path: Path) -> str:
     """Reads a text file. Raises LabError if that fails."""
     try:
-        return path.read_text(encoding="utf-8")
+        return path.read_text(encoding="utf-8-sig")
     except OSError as error:
         raise LabError(f"cannot read {path}: {error.strerror}") from None
     except UnicodeDecodeError:

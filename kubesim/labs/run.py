@@ -6,9 +6,9 @@ import asyncio
 import inspect
 import runpy
 import sys
-import textwrap
 import threading
-from collections.abc import Awaitable, Callable
+from collections import Counter
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent.futures import Future
 from contextvars import Context, ContextVar, copy_context
 from dataclasses import replace
@@ -23,10 +23,11 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording.moments import FAULT, PROGRAM
 from kubesim.labs.connection import Connection, stored_objects
 from kubesim.labs.definition import CriRule, Lab, Rule, Stage, StudentProgram, Write
-from kubesim.labs.errors import CRASH, NO_REQUESTS, POLLING, UNHANDLED_ERROR, LabError, RuleViolationError
+from kubesim.labs.errors import CRASH, ENDLESS_LOOP, NO_REQUESTS, POLLING, UNHANDLED_ERROR, LabError, RuleViolationError
 from kubesim.labs.results import Crash
 from kubesim.labs.run_log import RunLog
 from kubesim.labs.submission import Submission
+from kubesim.labs.watchdog import MESSAGE as ENDLESS_LOOP_MESSAGE
 from kubesim.testing.errors import ExitError, MistakeError, PanicError
 from kubesim.testing.hosting.programs import Program, isolated_imports, program
 
@@ -36,8 +37,10 @@ if TYPE_CHECKING:
 LAB = "lab"  # The actor of a script's steps in the timeline.
 POLL_SECONDS = 0.25
 ERROR_LENGTH_MAX = 400
+CALLS_PER_SECOND_MAX = 10_000
 
 Result = TypeVar("Result")
+Change = TypeVar("Change")
 CURRENT: ContextVar[Run] = ContextVar("kubesim_lab_run")
 
 
@@ -80,6 +83,7 @@ class Run:
         self.on_started: dict[str, Callable[[], None]] = {}  # By process.
         self.log = RunLog(submission, lambda: self.now)
         self._last_exit = ""
+        self._calls = Counter[int]()  # Of `call_blocking`, by virtual second.
         self._programs = {each.name: each for each in lab.programs_of(stage)}
         self._modules_before = set(sys.modules)
 
@@ -209,6 +213,7 @@ class Run:
 
         async def call() -> None:
             try:
+                self._count_call()
                 result = function()
                 outcome.set_result(await result if isinstance(result, Awaitable) else result)
             except RuleViolationError as violation:
@@ -227,6 +232,13 @@ class Run:
             task.cancel()  # The program may have been killed.
         return outcome.result()
 
+    def _count_call(self) -> None:
+        """The watchdog misses a loop of such calls, because the thread waits for each of them."""
+        second = int(self.now)
+        self._calls[second] += 1
+        if self._calls[second] > CALLS_PER_SECOND_MAX:
+            raise RuleViolationError(ENDLESS_LOOP, ENDLESS_LOOP_MESSAGE)
+
     # -- the student's programs -----------------------------------------------------------------------
 
     def _make_program(self, definition: StudentProgram, client: Client) -> Program | StudentExecutable:
@@ -236,7 +248,7 @@ class Run:
         except MistakeError as error:
             raise LabError(f"cannot start {definition.name}: {error.args[0]}") from None
         made.on_output = partial(self.log.write, client.name)
-        made.on_exit = self._program_exited
+        made.on_exit = partial(self._program_exited, client.name)
         return made
 
     def _make_executable(self, definition: StudentProgram, client: Client) -> StudentExecutable:
@@ -262,8 +274,10 @@ class Run:
             if self.submission.owns(file) and name.partition(".")[0] != "kubesim":
                 del sys.modules[name]
 
-    def _program_exited(self, error: Exception | None) -> None:
+    def _program_exited(self, process: str, error: Exception | None) -> None:
         """A program may exit and be restarted, but an exception that no fault explains is a bug."""
+        has_sent_request = process in self.connection.senders
+        self.connection.senders.discard(process)
         if error is not None and not isinstance(error, ExitError):
             self.log.write_traceback(error)
         follows_fault = any(record.event == FAULT for record in self.cluster.sim.trace.records)
@@ -271,7 +285,7 @@ class Run:
             self.fail(unhandled_error(error, self.submission))
         if error is None:
             self._last_exit = f"Your program exited at {self.now:g} s, and is restarted 10 s after each exit."
-            if not self.connection.requests:
+            if not has_sent_request and not (follows_fault and self.connection.requests):  # A fault can block it.
                 self.fail(RuleViolationError(NO_REQUESTS, "Your program exited without sending a request."))
             return
         crash = crash_violation(error, self.submission)
@@ -283,8 +297,8 @@ class Run:
             self.fail(crash)
 
     def _judge(self, write: Write) -> None:
-        for rule in () if self.is_built_in else tuple(self.rules):
-            rule(self, write)
+        if not self.is_built_in:
+            apply_rules(self.rules, self, write)
 
     def _clues(self) -> str:
         """What may explain a missed deadline."""
@@ -300,6 +314,14 @@ def current_run() -> Run:
     if run is None:
         raise LabError("this works only inside a lab: run your program with `kubesim lab check`")
     return run
+
+
+def apply_rules(rules: Sequence[Callable[[Run, Change], None]], run: Run, change: Change) -> None:
+    """Calls each rule with a write or a CRI call."""
+    for rule in tuple(rules):
+        if inspect.iscoroutinefunction(rule):  # Calling it would check nothing.
+            raise LabError("the lab has an error: a rule must be defined with `def`, not `async def`")
+        rule(run, change)
 
 
 def crash_violation(error: BaseException, submission: Submission) -> RuleViolationError:
@@ -323,5 +345,7 @@ def unhandled_error(error: Exception | None, submission: Submission) -> RuleViol
 
 def describe_error(error: BaseException) -> str:
     """An exception's type and message in one line."""
-    summary = textwrap.shorten(str(error), ERROR_LENGTH_MAX, placeholder=" …")
+    summary = " ".join(str(error).split())
+    if len(summary) > ERROR_LENGTH_MAX:
+        summary = f"{summary[:ERROR_LENGTH_MAX]} …"
     return f"{type(error).__name__}: {summary}".removesuffix(": ")

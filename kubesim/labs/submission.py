@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import linecache
 import os
-import shlex
 import traceback
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
@@ -19,14 +18,15 @@ from kubesim.api import go_yaml
 from kubesim.cluster import CONTROL_PLANE
 from kubesim.labs.definition import Lab, StudentProgram
 from kubesim.labs.errors import LabError
-from kubesim.labs.library import read_text
-from kubesim.system import IS_WINDOWS
+from kubesim.system import IS_WINDOWS, processes
 from kubesim.system.files import with_slashes
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.hosting.executables import is_python, parse_command
 
 CONFIG_FILE = "kubesim-lab.yaml"
 BUILD_DIRECTORY = ".kubesim-lab-build"
+# The student's directory may contain a virtual environment, or a conda environment with a whole Python.
+STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 
 Value = TypeVar("Value")
 
@@ -54,9 +54,20 @@ def read_config(directory: Path) -> Config:
     if not path.exists():
         return Config()
     try:
-        return msgspec.convert(go_yaml.load(read_text(path), go_yaml.TextLoader) or {}, Config)
-    except (yaml.YAMLError, msgspec.ValidationError, ValueError) as error:
+        return decode_config(path.read_bytes())
+    except OSError as error:
+        raise LabError(f"cannot read {path}: {error.strerror}") from None
+    except LabError as error:
         raise LabError(f"{path}: {error}") from None
+
+
+def decode_config(content: bytes) -> Config:
+    """Parses a kubesim-lab.yaml, whose sections may be empty. Raises LabError if it is invalid."""
+    try:
+        fields = msgspec.convert(go_yaml.load(content, go_yaml.TextLoader) or {}, dict[str, object])
+        return msgspec.convert({name: value for name, value in fields.items() if value != ""}, Config)
+    except (yaml.YAMLError, msgspec.ValidationError, ValueError) as error:
+        raise LabError(str(error)) from None
 
 
 class Submission:
@@ -82,12 +93,13 @@ class Submission:
         changed = {name: value for name, value in config.settings.items() if value != lab.settings.get(name)}
         self.settings = self._override("settings", settings, changed)
         self.executables: dict[str, Executable] = {}  # The programs that are not Python.
+        homes = []
         for program in lab.programs:
             home = self.directory if program.name in given else (self.directory / program.directory).resolve()
+            homes.append(home)
             if executable := executable_of(program, lab, self.commands[program.name], home):
                 self.executables[program.name] = executable
-        scripts = [Path(word) for words in self.commands.values() for word in words if word.endswith(".py")]
-        homes = [executable.directory for executable in self.executables.values()]
+        scripts = [Path(word) for words in self.commands.values() for word in words if is_script(word)]
         self._directories = list(dict.fromkeys([self.directory, *(script.parent for script in scripts), *homes]))
         self._prefixes = tuple(f"{each}{os.sep}" for each in self._directories)
 
@@ -109,7 +121,8 @@ class Submission:
 
     def owns(self, filename: str) -> bool:
         """Whether a code object's file is the student's."""
-        return filename.startswith(self._prefixes) and "-packages" not in filename
+        is_library = filename.startswith(STANDARD_LIBRARY) or "site-packages" in filename or "dist-packages" in filename
+        return filename.startswith(self._prefixes) and not is_library
 
     def location_in_stack(self, frame: FrameType | None) -> str:
         """The student's innermost line in a stack, as `file.py:12`; "" if there is none."""
@@ -180,7 +193,12 @@ def executable_of(program: StudentProgram, lab: Lab, command: Sequence[str], dir
 def split_command(command: str, directory: Path) -> list[str]:
     """Splits a command of a directory into words, and makes the paths of its Python files absolute."""
     try:
-        words = shlex.split(command)
+        words = processes.split_command(command)
     except ValueError as error:
         raise LabError(f"{directory / CONFIG_FILE}: invalid command `{command}`: {error}") from None
-    return [str((directory / word).resolve()) if word.endswith(".py") else word for word in words]
+    return [str((directory / word).resolve()) if is_script(word) else word for word in words]
+
+
+def is_script(word: str) -> bool:
+    """Whether a word of a command is a Python file."""
+    return word.endswith(".py") and not word.startswith("-")

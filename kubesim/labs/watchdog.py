@@ -94,9 +94,9 @@ class Watchdog:
         """The innermost `while` around the sampled line, which does not depend on the moment of the sample."""
         for frame in frames:
             filename = frame.f_code.co_filename
-            if line := enclosing_while(filename, frame.f_lineno):
+            if line := enclosing_while(filename, line_of(frame)):
                 return self._submission.format_location(filename, line)
-        return self._submission.location_in_stack(frames[0])
+        return self._submission.format_location(frames[0].f_code.co_filename, line_of(frames[0]))
 
 
 class Interrupted(BaseException):
@@ -126,6 +126,12 @@ def all_stacks() -> dict[int, list[FrameType]]:
 def stack_of(frame: FrameType) -> list[FrameType]:
     """A thread's frames, the innermost first."""
     return [each for each, _ in traceback.walk_stack(frame)]
+
+
+def line_of(frame: FrameType) -> int:
+    """The last line up to a frame's instruction. `f_lineno` can be None at the jump that repeats a loop."""
+    lines = [line for start, _, line in frame.f_code.co_lines() if line and start <= frame.f_lasti]
+    return lines[-1] if lines else frame.f_code.co_firstlineno
 
 
 def enclosing_while(filename: str, line: int) -> int:

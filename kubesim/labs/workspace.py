@@ -41,7 +41,9 @@ def create_workspace(lab: LoadedLab, directory: Path) -> None:
             if source.is_file() and "__pycache__" not in source.parts:
                 target = directory / source.relative_to(starter)
                 target.parent.mkdir(parents=True, exist_ok=True)
-                shutil.copyfile(source, target)
+                shutil.copyfile(source, target)  # Without its mode, which may be read-only.
+                if executable_bits := source.stat().st_mode & 0o111:
+                    target.chmod(target.stat().st_mode | executable_bits)
     except OSError as error:
         raise LabError(f"cannot create {directory}: {error.strerror}") from None
     text = yaml_writer.dump({key: value for key, value in config.items() if value})

@@ -1,5 +1,6 @@
 """The verdicts that apply in every lab, and the interfaces for labs whose code does more than use the API."""
 
+import os
 from collections.abc import Callable
 from pathlib import Path
 
@@ -13,6 +14,8 @@ from kubesim.labs import load_lab, watchdog
 from kubesim.labs.checker import check_lab
 from kubesim.labs.errors import LabError
 from kubesim.labs.results import Failure, LabResult
+from kubesim.labs.run import describe_error
+from kubesim.labs.submission import Config, Submission, read_config, split_command
 
 WriteProgram = Callable[[str], Path]
 
@@ -85,7 +88,7 @@ def test_a_program_that_cannot_work_gets_a_rule_with_hints(
 @pytest.mark.parametrize(
     "code",
     [
-        "while True:\n    total = 1\n    total += 1",
+        "while True:\n    for number in range(10**9):\n        if number:\n            last = number",
         "while True:\n    try:\n        sum(range(10))\n    except BaseException:\n        pass",
         "def spin():\n    while True: pass\nthreading.Thread(target=spin).start()\ntime.sleep(60)",
         "while True: time.sleep(0)",
@@ -187,3 +190,92 @@ def test_the_watchdog_does_not_keep_the_students_variables_alive(
         """
     )
     assert check_lab(load_lab(str(lab_directory)), student).failed_stage is None
+
+
+def test_a_stage_that_is_named_twice_counts_once(lab_directory: Path, write_program: WriteProgram) -> None:
+    assert len(check_lab(load_lab(str(lab_directory)), write_program("create('one')"), stages=[1, 1]).stages) == 1
+
+
+@pytest.mark.parametrize(
+    ("code", "message"),
+    [
+        ("LAB.stages.append(first)", r"Stage\(SCRIPT\)"),
+        ("LAB.stages.append(Stage(first, programs=['typo']))", 'unknown program "typo"'),
+        ("async def rule(run, write): pass\nLAB.rules.append(rule)", "not `async def`"),
+    ],
+)
+def test_a_lab_that_cannot_check_is_rejected(
+    code: str, message: str, lab_directory: Path, write_program: WriteProgram
+) -> None:
+    extend_lab(lab_directory, code)
+    with pytest.raises(LabError, match=message):
+        check_lab(load_lab(str(lab_directory)), write_program("create('one')"))
+
+
+def test_one_of_two_programs_that_sends_no_request_gets_a_verdict(
+    lab_directory: Path, write_program: WriteProgram
+) -> None:
+    extend_lab(lab_directory, "LAB.programs.append(StudentProgram('idle', 'python main.py'))")
+    student = write_program("import os\ncreate('other') if os.environ['HOSTNAME'] == 'mine' else time.sleep(1)")
+    assert failure_of(lab_directory, student).rule == "no-requests"
+
+
+def test_a_request_counts_once_after_a_second_start(lab_directory: Path, write_program: WriteProgram) -> None:
+    script = """
+async def expect(run, name):
+    await run.start()
+    await run.cluster.remove("mine")
+    await run.start()
+    raise RuleViolationError("count", str(run.connection.requests.total()))
+"""
+    extend_lab(lab_directory, script)
+    assert failure_of(lab_directory, write_program("create(f'at-{time.time()}')")).message == "2"
+
+
+def test_the_rules_see_each_object_of_a_deleted_collection(lab_directory: Path, write_program: WriteProgram) -> None:
+    rule = """
+@LAB.rules.append
+def rule(run, write):
+    if write.verb == "delete":
+        raise RuleViolationError("deleted", write.before["metadata"]["name"])
+"""
+    extend_lab(lab_directory, rule)
+    student = write_program("import deleting\ncreate('kept')\ncreate('gone')\ndeleting.create('')")
+    request = (student / "api.py").read_text()
+    (student / "deleting.py").write_text(
+        request.replace('", body, headers', '?fieldSelector=metadata.name=gone", method="DELETE"')
+    )
+    assert failure_of(lab_directory, student).message == "gone"
+
+
+def test_a_text_may_begin_with_a_byte_order_mark(lab_directory: Path) -> None:
+    (lab_directory / "README.md").write_text("# Title", encoding="utf-8-sig")
+    assert load_lab(str(lab_directory)).introduction == "# Title"
+
+
+@pytest.mark.parametrize("content", [b"lab: store\ncommands:\nsettings:\n  # a: b\n", "lab: store".encode("utf-16")])
+def test_a_configuration_may_have_empty_sections_or_be_utf_16(content: bytes, tmp_path: Path) -> None:
+    (tmp_path / "kubesim-lab.yaml").write_bytes(content)
+    assert read_config(tmp_path) == Config("store")
+
+
+def test_a_command_keeps_its_options_and_windows_paths(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.system.processes.IS_WINDOWS", True)
+    assert split_command(r"bin\mine --plugin=a.py", tmp_path) == [r"bin\mine", "--plugin=a.py"]
+
+
+def test_a_python_installation_in_the_students_directory_is_not_their_code(lab_directory: Path) -> None:
+    submission = Submission(Path(os.__file__).parents[2], load_lab(str(lab_directory)).definition)
+    files = (os.__file__, ".venv/lib/site-packages/six.py", "my-packages/main.py")
+    assert [submission.owns(str(submission.directory / file)) for file in files] == [False, False, True]
+
+
+def test_a_module_of_a_neighboring_solution_is_the_students_code(tmp_path: Path) -> None:
+    (tmp_path / "finale").mkdir()
+    (tmp_path / "kubelet").mkdir()
+    (tmp_path / "kubelet" / "kubesim-lab.yaml").write_text("commands: {my-kubelet: python -m main}")
+    assert Submission(tmp_path / "finale", load_lab("finale").definition).owns(str(tmp_path / "kubelet" / "main.py"))
+
+
+def test_a_long_error_without_spaces_keeps_its_beginning() -> None:
+    assert describe_error(ValueError("x" * 500)) == f"ValueError: {'x' * 400} …"

@@ -209,3 +209,9 @@ def test_a_stage_that_passes_lists_the_crashes_after_its_faults(call: Call, lab_
 def test_start_prints_a_cd_that_works(call: Call) -> None:
     assert "  cd 'my lab'\n" in call("lab", "start", "store", "my lab").out
     assert "  cd ./-lab\n" in call("lab", "start", "store", "./-lab").out
+
+
+def test_a_script_of_the_starter_stays_executable(call: Call, lab_directory: Path) -> None:
+    (lab_directory / "starter" / "main.py").chmod(0o555)
+    call("lab", "start", str(lab_directory))
+    assert [Path("configmaps", name).stat().st_mode & 0o700 for name in ("main.py", "api.py")] == [0o700, 0o600]

@@ -1,5 +1,7 @@
 """The CRI client, as a student's program uses it. A failed assertion in the program fails the stage."""
 
+import inspect
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -59,6 +61,13 @@ for _ in range(2):
     runtime.remove_pod_sandbox(sandbox)
 assert [each.id for each in runtime.list_pod_sandbox()] == [second]
 assert runtime.list_containers() == []
+
+other = runtime.run_pod_sandbox(namespace="default", name="db", uid="2")
+for name, parent in (("a", second), ("b", other), ("c", second)):
+    runtime.create_container(parent, name=name, image="busybox")
+assert [each.name for each in runtime.list_containers()] == ["a", "c", "b"]
+with pytest.raises(TypeError, match="invalid value for the ID"):
+    runtime.list_containers(runtime.pod_sandbox_status(other))
 create("done")
 """
 
@@ -76,3 +85,36 @@ def test_the_life_cycle_of_a_container_and_its_errors(
 def test_the_client_says_that_it_needs_a_lab() -> None:
     with pytest.raises(LabError, match="kubesim lab check"):
         cri.Client()
+
+
+def test_the_starter_documents_the_names_of_the_parameters() -> None:
+    text = (load_lab("kubelet").directory / "starter" / "CRI.md").read_text()
+    for method, parameters in re.findall(r"\| `(\w+)\((.*?)\)`", text):
+        documented = re.findall(r"(?:^|, )(\w+)", parameters)
+        assert ["self", *documented] == list(inspect.signature(getattr(cri.Client, method)).parameters)
+
+
+def test_an_error_in_a_rule_is_not_blamed_on_the_student(
+    lab_directory: Path, write_program: Callable[[str], Path]
+) -> None:
+    (lab_directory / "lab.py").write_text(LAB.replace("stages=", "cri_rules=[lambda run, call: call.typo], stages="))
+    with pytest.raises(LabError, match="the lab has an error"):
+        check_lab(load_lab(str(lab_directory)), write_program(PROGRAM))
+
+
+def test_calling_the_runtime_without_ever_waiting_is_an_endless_loop(
+    lab_directory: Path, write_program: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kubesim.sim.threads.POLLS_MAX", 5)  # A busy thread lets a little time pass.
+    monkeypatch.setattr("kubesim.labs.run.CALLS_PER_SECOND_MAX", 20)
+    (lab_directory / "lab.py").write_text(LAB)
+    student = write_program(
+        """
+        from kubesim.labs import cri
+        for _ in range(30): cri.Client().list_containers(), time.sleep(0.1)
+        while True: cri.Client().list_containers()
+        """
+    )
+    [stage] = check_lab(load_lab(str(lab_directory)), student).stages
+    assert stage.failure is not None
+    assert (stage.failure.rule, stage.failure.location) == ("endless-loop", "main.py:5")
