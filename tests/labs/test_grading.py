@@ -6,11 +6,16 @@ from collections.abc import Mapping
 from pathlib import Path
 from zipfile import ZipFile
 
+import msgspec
 import pytest
 
+from kubesim.grading.labs.process import location_in_stacks
 from kubesim.grading.labs.submissions import LabSubmission, prepare, read_students
+from kubesim.grading.labs.worker import shortened
 from kubesim.labs import load_lab
-from kubesim.labs.submission import Config, read_config
+from kubesim.labs.results import Crash, Failure, StageResult
+from kubesim.labs.submission import Config, Submission, read_config
+from kubesim.sim import threads
 from tests.cli.conftest import Call, call
 from tests.labs.conftest import API
 
@@ -148,6 +153,8 @@ def test_an_exercise_in_a_directory_with_the_name_of_a_lab_stays_an_exercise(
         {"ana_12_assignsubmission_file_/work/store/store.py": "mine", "ben_13_assignsubmission_file_/store.py": ""},
         {"ana/a/store.py": "", "ana/b/store.py": "mine", "ana/b/kubesim-lab.yaml": "lab: store", "ben/store.py": ""},
         {"ana/store.py": "mine", "ana/tests/test.py": "", "ana/old/store.py": "", "ben/store.py": ""},
+        {"ana/store.py": "mine", "ana/store_tests/test.py": "", "ben/store.py": ""},
+        {"ana/old-store/store.py": "", "ana/store/store.py": "mine", "ben/store.py": ""},
     ],
 )
 def test_the_solution_is_found_in_each_layout(tmp_path: Path, files: dict[str, str]) -> None:
@@ -195,3 +202,48 @@ def test_a_lack_of_memory_is_not_blamed_on_the_lab(call: Call, lab_directory: Pa
     file.write_text(file.read_text().replace('await expect(run, "one")', "raise MemoryError"))
     students = write_class(tmp_path / "class", {"ana": FIRST})
     assert "MB of memory" in call("grade", str(lab_directory), "--students", students, "--allow-scripts", "-ojson").out
+
+
+def test_the_configuration_of_a_neighboring_solution_cannot_change_the_checks(tmp_path: Path) -> None:
+    files = {
+        "ana/finale/kubesim-lab.yaml": "lab: finale",
+        "ana/scheduler/kubesim-lab.yaml": "{commands: {my-scheduler: ./mine}, settings: {schedulerName: other}}",
+        "ana/scheduler/go.mod": "",
+        "ana/scheduler/main.go": "",
+        "ana/replicaset/kubesim-lab.yaml": "commands: {my-replicaset: python ../../ben/replicaset.py}",
+        "ana/kubelet/kubelet (1).py": "mine",
+        "ben/replicaset.py": "",
+    }
+    found = submissions_in(tmp_path, files, "finale")["ana", "finale"]
+    assert found.directory is not None
+    used = Submission(found.directory, found.lab.definition)
+    assert (used.commands["my-scheduler"], used.settings) == (["go", "run", "."], {"schedulerName": ""})
+    assert Path(used.commands["my-replicaset"][1]).parent.name == "replicaset"
+    assert Path(used.commands["my-kubelet"][1]).read_text() == "mine"
+    assert len(found.notes) == 2
+
+
+def test_a_configuration_that_canvas_has_renamed_is_used(tmp_path: Path) -> None:
+    files = {
+        "ana_12_3456_kubesim-lab-1.yaml": "commands: {my-scheduler: ./mine}",
+        "ana_12_3457_go-1.mod": "",
+        "ana_12_3458_main-1.go": "",
+    }
+    directory = submissions_in(tmp_path, files, "scheduler")["ana", "scheduler"].directory
+    assert directory is not None
+    assert read_config(directory).commands == {"my-scheduler": "go run ."}
+    assert len(list(directory.glob("*.go"))) == 1
+
+
+@pytest.mark.parametrize(("name", "escaped"), [("ana", "ana"), ("josé", r"jos\xe9")])
+def test_a_limit_names_the_line_of_the_thread_that_was_running(tmp_path: Path, name: str, escaped: str) -> None:
+    main = f'  File "{tmp_path / escaped / "main.py"}"'
+    waiting = f'Thread 0x2:\n  File "{threads.__file__}", line 1 in wait\n{main}, line 3 in watch\n'
+    (tmp_path / "output").write_text(f"{waiting}\nThread 0x1:\n{main}, line 9 in main\n")
+    submission = Submission(tmp_path / name, load_lab("store").definition)
+    assert location_in_stacks(tmp_path / "output", submission) == "main.py:9"
+
+
+def test_a_message_with_undecodable_bytes_can_be_reported() -> None:
+    stage = StageResult(1, "first", "First", 1, Failure("crash", "a\udcff"), crashes=(Crash("a\udcff"),))
+    assert msgspec.json.encode(shortened(stage)).count(b'"a?"') == 2

@@ -25,6 +25,8 @@ from kubesim.labs.workloads import DEFAULT_SEED
 from kubesim.system.limits import Limit, exceeded_limit
 
 STACK_LINE = re.compile(r'^  File "(.+)", line (\d+) in ', re.MULTILINE)  # As `faulthandler` writes it.
+ESCAPED_CHARACTER = re.compile(r"\\x[89a-f][0-9a-f]|\\u[0-9a-f]{4}")
+WAITING_FRAME = re.compile(r'sim[/\\]threads\.py", line \d+ in wait$', re.MULTILINE)  # It waits in virtual time.
 
 
 class Ending(NamedTuple):
@@ -99,7 +101,7 @@ class Check:
         if not self.request.keep_going and any(stage.failure for stage in self.stages):
             return []
         every = range(1, len(self.lab.definition.stages) + 1)
-        return [number for number in sorted(self.request.stages) or every if number in every][len(self.stages) :]
+        return [number for number in sorted(set(self.request.stages)) or every if number in every][len(self.stages) :]
 
     def _fail(self, ending: Ending, failure: Failure) -> None:
         self.ending = ending
@@ -190,7 +192,10 @@ def decoded(lines: Iterator[bytes]) -> Iterator[Report]:
 
 def location_in_stacks(output_file: Path, submission: Submission) -> str:
     """The student's innermost line in the stacks that a worker writes before it is killed."""
-    for filename, line in STACK_LINE.findall(output_file.read_text(encoding="utf-8", errors="replace")):
+    stacks = output_file.read_text(encoding="utf-8", errors="replace").split("\n\n")
+    running = "\n".join(stack for stack in stacks if not WAITING_FRAME.search(stack))
+    for escaped, line in STACK_LINE.findall(running):
+        filename = ESCAPED_CHARACTER.sub(lambda match: chr(int(match[0][2:], 16)), escaped)
         if submission.owns(filename):
             return submission.format_location(filename, int(line))
     return ""

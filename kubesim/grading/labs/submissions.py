@@ -8,17 +8,14 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
-import msgspec
-import yaml
-
-from kubesim.api import go_yaml, yaml_writer
+from kubesim.api import yaml_writer
 from kubesim.grading.submissions.entries import DiskEntry, Ignored, StudentFiles, SubmittedFile, UnreadableError
 from kubesim.grading.submissions.grading import write_files
 from kubesim.grading.submissions.names import COPY_NUMBER, ExerciseNames
 from kubesim.grading.submissions.students import Roster, Student
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import LoadedLab, library
-from kubesim.labs.submission import BUILD_DIRECTORY, CONFIG_FILE, Config
+from kubesim.labs.submission import BUILD_DIRECTORY, CONFIG_FILE, Config, decode_config
 
 CODE_SUFFIXES = (".py", ".go")
 SUFFIXES = (*CODE_SUFFIXES, ".yaml")
@@ -68,10 +65,19 @@ def prepare(name: str, student: Student, lab: LoadedLab, graded: Sequence[str], 
     directory = find_directory(files, lab, is_only_lab=len(graded) == 1)
     if directory is None:
         return LabSubmission(name, lab, None, ignored=ignored)
-    files = with_expected_names(files, directory, lab)
-    commands, notes = allowed_commands(files, directory, lab)
-    contents = {str(path): file.content for path, file in files.items()}
-    contents[str(directory / CONFIG_FILE)] = yaml_writer.dump({"commands": commands}, sort_keys=True).encode()
+    homes = {directory: starter_files(lab)}
+    for program in lab.definition.programs:  # The solution of another lab has a separate configuration.
+        home = PurePosixPath(posixpath.normpath(directory / program.directory))
+        if any(path.parent == home for path in files):
+            homes.setdefault(home, [word for word in program.command.split() if word.endswith(".py")])
+    configs: dict[str, bytes] = {}
+    notes: list[str] = []
+    for home, expected in homes.items():
+        files = with_expected_names(files, home, expected)
+        commands, remarks = allowed_commands(files, home, lab)
+        configs[str(home / CONFIG_FILE)] = yaml_writer.dump({"commands": commands}, sort_keys=True).encode()
+        notes += remarks
+    contents = {str(path): file.content for path, file in files.items()} | configs
     ignored += write_files(contents, scratch / "files")
     origins = [file.origin for path, file in files.items() if path.suffix in CODE_SUFFIXES]
     return LabSubmission(name, lab, scratch / "files" / directory, origins, notes, ignored)
@@ -83,14 +89,17 @@ def find_directory(files: Files, lab: LoadedLab, *, is_only_lab: bool) -> PurePo
     configured = {path.parent: lab_named_in(file, names) for path, file in files.items() if path.name == CONFIG_FILE}
     code = [path for path in files if path.suffix in CODE_SUFFIXES and configured.get(path.parent) is None]
     starter = starter_files(lab)
+    with_starter = {path.parent for path in code if COPY_NUMBER.sub("", path.name) in starter}
+    named = {path.parent for path in code if names.found_in(path.parent.name) == lab.name}
     for candidates in (
         [directory for directory, name in configured.items() if name == lab.name],
-        [path.parent for path in code if names.found_in(path.parent.name) == lab.name],
-        [path.parent for path in code if COPY_NUMBER.sub("", path.name) in starter],
+        sorted(named & with_starter),
+        [directory for directory in named if with_starter.isdisjoint(directory.parents)],  # Not its `store_tests`.
+        sorted(with_starter),
         [path.parent for path in code if is_only_lab],
     ):
         if candidates:
-            return min(candidates, key=lambda directory: (len(directory.parts), directory))
+            return min(candidates, key=lambda directory: (len(directory.parts), directory.name != lab.name, directory))
     return None
 
 
@@ -105,13 +114,16 @@ def starter_files(lab: LoadedLab) -> list[str]:
     return sorted(path.name for path in (lab.directory / "starter").glob("*.py"))
 
 
-def with_expected_names(files: Files, directory: PurePosixPath, lab: LoadedLab) -> dict[PurePosixPath, SubmittedFile]:
-    """Adds the starter's files under their original names, if a platform or the student has renamed them."""
-    code = [file for path, file in files.items() if path.parent == directory and path.suffix == ".py"]
-    expected = starter_files(lab)
-    renamed = {directory / COPY_NUMBER.sub("", file.path.name): file for file in code}
+def with_expected_names(
+    files: Files, directory: PurePosixPath, expected: Sequence[str]
+) -> dict[PurePosixPath, SubmittedFile]:
+    """Adds the solution's files under their original names, if a platform or the student has renamed them."""
+    # Go compiles every file of a package, so it would reject a second copy.
+    own = [file for path, file in files.items() if path.parent == directory and path.suffix != ".go"]
+    code = [file for file in own if file.path.suffix == ".py"]
+    renamed = {directory / COPY_NUMBER.sub("", file.path.name): file for file in own}
     if len(code) == len(expected) == 1:
-        renamed = {directory / expected[0]: code[0]}
+        renamed[directory / expected[0]] = code[0]
     return {**renamed, **files}
 
 
@@ -120,8 +132,8 @@ def parse_config(file: SubmittedFile) -> Config | None:
     if len(file.content) > CONFIG_BYTES_MAX:
         return None
     try:
-        return msgspec.convert(go_yaml.load(file.content, go_yaml.TextLoader) or {}, Config)
-    except (yaml.YAMLError, msgspec.ValidationError, ValueError):
+        return decode_config(file.content)
+    except LabError:
         return None
 
 

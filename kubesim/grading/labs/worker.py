@@ -147,12 +147,17 @@ def take_terminal() -> Terminal:
 
 
 def shortened(stage: StageResult) -> StageResult:
-    """Cuts the texts that the student's code controls."""
+    """Cuts the texts that the student's code controls, and replaces the surrogates that JSON cannot encode."""
+
+    def cut(text: str) -> str:
+        return text[:TEXT_LENGTH_MAX].encode(errors="replace").decode()
+
+    stage = replace(stage, crashes=tuple(replace(crash, message=cut(crash.message)) for crash in stage.crashes))
     if (failure := stage.failure) is None:
         return stage
-    timeline = tuple(replace(line, text=line.text[:TEXT_LENGTH_MAX]) for line in failure.timeline)
-    message = failure.message[:TEXT_LENGTH_MAX]
-    source = failure.source[:TEXT_LENGTH_MAX]
+    timeline = tuple(replace(line, text=cut(line.text)) for line in failure.timeline)
+    message = cut(failure.message)
+    source = cut(failure.source)
     return replace(stage, failure=replace(failure, message=message, source=source, timeline=timeline))
 
 
