@@ -48,5 +48,9 @@ def replay_test(file: Path, until: float | None, pdb: bool) -> None:
     if until is not None:
         environment[UNTIL] = str(until)
     options = ["--pdb"] if pdb else []
-    command = [sys.executable, "-m", "pytest", "-q", "-rN", "--capture=no", *options, failure.test]
+    test = failure.test
+    source = test.partition("::")[0]  # It is relative to pytest's root directory.
+    if not os.path.exists(source):
+        test = next((os.path.join(root, test) for root in Path.cwd().parents if os.path.exists(root / source)), test)
+    command = [sys.executable, "-m", "pytest", "-q", "-rN", "--capture=no", *options, test]
     raise SystemExit(min(subprocess.run(command, env=environment, check=False).returncode, 2))

@@ -36,6 +36,10 @@ class ThreadCrashError(BrokenInvariantError):
     """A thread of the operator ended with an uncaught exception, which is this error's `__cause__`."""
 
 
+class CrashLoopError(BrokenInvariantError):
+    """The operator's process exits right after each start."""
+
+
 class ExitError(RuntimeError):
     """The operator exited with a status other than 0."""
 

@@ -4,8 +4,13 @@ from __future__ import annotations
 
 from io import BytesIO
 
+import pytest
+
+from kubesim.testing.conditions import PRESENT
+from kubesim.testing.errors import MistakeError
 from kubesim.testing.hosting.child_output import Output
-from kubesim.testing.hosting.external_program import refuse_other_hosts
+from kubesim.testing.hosting.executables import check_cluster_access, is_python
+from kubesim.testing.hosting.external_program import ExternalProgram, refuse_other_hosts
 
 
 def test_the_stack_trace_of_a_logged_error_is_left_out_but_not_that_of_a_panic() -> None:
@@ -19,3 +24,25 @@ def test_the_stack_trace_of_a_logged_error_is_left_out_but_not_that_of_a_panic()
 def test_only_webhooks_on_loopback_may_be_called() -> None:
     urls = ["https://127.0.0.1:8443/", "https://[::1]/", "https://localhost/", "https://localhost.example.com/"]
     assert [bool(refuse_other_hosts({"clientConfig": {"url": url}})) for url in urls] == [False, False, False, True]
+
+
+def test_a_switch_names_no_kubeconfig() -> None:
+    check_cluster_access(["manager", "--use-kubeconfig", "--verbose"], {"USE_KUBECONFIG": "true"})
+
+
+def test_a_name_may_begin_with_python() -> None:
+    assert [is_python(each) for each in ("bin/python-operator", "python3.13t", "python.exe")] == [False, True, True]
+
+
+async def test_a_certificate_in_the_log_is_not_taken_for_a_missing_one(cluster) -> None:
+    def exit_after(log: bytes) -> None:
+        output = Output(BytesIO(log), print, print)
+        output.read()
+        program._exited(1, output, is_crash_loop=False)
+
+    PRESENT.set(cluster)
+    program = ExternalProgram(cluster.client, ["manager"], {}, None)
+    program._has_connected = True
+    exit_after(b'Updated current TLS certificate {"cert": "/tmp/serving-certs/tls.crt"}\nleader election lost')
+    with pytest.raises(MistakeError, match="finds no serving certificate"):
+        exit_after(b"open /tmp/serving-certs/tls.crt: no such file or directory")

@@ -5,11 +5,15 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
+from click.testing import CliRunner
+from hypothesis import strategies as st
 
+from kubesim.cli.replay_test import replay_test
 from kubesim.testing import crd, simulate
-from kubesim.testing.fault_search.failure_file import DIFFERENCE, REPLAY, read_failure
+from kubesim.testing.fault_search.failure_file import DIFFERENCE, REPLAY, FailureFile, read_failure
 from tests.testing import mistakes
 from tests.testing.operators import DEFINITION
 
@@ -95,3 +99,35 @@ def test_a_format_1_reason_matches_despite_its_old_wording() -> None:
     error = read_failure(STORED / "RetriesAtOnce.json")
     assert error.has_reason("retries-at-once retries without backoff")
     assert not error.has_reason(f"{DIFFERENCE}  Site blog: status.port is 8002 instead of 8001")
+
+
+@pytest.mark.usefixtures("replay")
+def test_each_case_of_a_test_has_a_separate_file() -> None:
+    tests = [f"tests/test_a.py::test_a[{case}]" for case in ("apps/v1", "batch/v1", "<1", ">1", "a" * 300)]
+    files = [FailureFile(test=test, faults=(), arguments={}, reason="").write() for test in tests]
+    assert [file and read_failure(file).test for file in files] == tests
+
+
+@pytest.mark.usefixtures("replay")
+def test_a_replay_gets_arguments_of_their_original_types(monkeypatch: pytest.MonkeyPatch) -> None:
+    values = st.just([b"a", {"b", "c"}, (1, 2)])
+
+    @simulate(nodes=0)
+    async def test(cluster: Any, items: Any = values) -> None:
+        assert items != [b"a", {"b", "c"}], "reproduced"
+
+    file = FailureFile(test="test", faults=(), arguments={"items": [b"a", {"b", "c"}]}, reason="").write()
+    monkeypatch.setenv(REPLAY, str(file))
+    monkeypatch.setenv("PYTEST_CURRENT_TEST", "test (call)")
+    with pytest.raises(AssertionError, match=r"^reproduced"):
+        test()
+
+
+def test_a_test_that_ran_below_the_root_directory_is_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "tests").mkdir()
+    monkeypatch.chdir(tmp_path / "tests")
+    Path("test_a.py").touch()
+    file = FailureFile(test="tests/test_a.py::test_a", faults=(), arguments={}, reason="").write()
+    monkeypatch.setattr("subprocess.run", run := Mock(return_value=Mock(returncode=0)))
+    assert CliRunner().invoke(replay_test, [str(file)]).exit_code == 0
+    assert Path(run.call_args.args[0][-1].removesuffix("::test_a")).is_file()

@@ -1,7 +1,10 @@
 """What goes wrong in a user's program is visible: in the verdict, and under the program's name in the narration."""
 
+import signal
+import sys
 import threading
 import time
+from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -12,9 +15,10 @@ from kubesim.history.narration.events import Line
 from kubesim.sim import run
 from kubesim.testing import program
 from kubesim.testing.conditions import PRESENT
-from kubesim.testing.errors import ThreadCrashError
+from kubesim.testing.errors import MistakeError, ThreadCrashError
 from kubesim.testing.fault import MISS, Fault
 from kubesim.testing.fault_search.play import OperatorTest, Runner
+from kubesim.testing.hosting.programs import isolated_imports
 from kubesim.testing.story import Story, last_lines
 
 PROGRAMS = Path(__file__).with_name("programs")
@@ -78,6 +82,19 @@ def test_missed_events_reach_the_official_client() -> None:
     assert "ADDED a" in told
     assert "DELETED a" not in told
     assert any(text.startswith("crashes with ApiException: (410)") for text in told)
+
+
+def test_a_broken_watch_closes_its_connection() -> None:
+    async def crashes(cluster: SimCluster) -> None:
+        await cluster.run_for(1)
+        cluster.faults.crash("apiserver")
+        await cluster.run_for(1)
+        cluster.faults.restart("apiserver")
+
+    test = OperatorTest(crashes, program(f"python {PROGRAMS / 'plain_watch.py'}"), (), {"nodes": 0})
+    story = str(Runner(test, [], {}).run().story)
+    assert "crashes with ProtocolError" in story
+    assert "HTTP/1.1 500" not in story
 
 
 def start_a_thread_that_crashes() -> None:
@@ -169,3 +186,66 @@ async def test_the_timeline_reports_missing_heartbeats_but_not_skipped_ones(clus
     await cluster.run_for(3000)
     assert cluster.sim.loop.idle.skips
     assert [line.actor for line in story.lines() if "heartbeats" in line.text] == ["kubelet/node-2"]
+
+
+CONNECT = "import os, signal, socket, sys, time\nconnection = socket.create_connection(('127.0.0.1', 1))\n"
+
+
+@pytest.fixture
+def main_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.chdir(tmp_path)
+    return Path("mine.py")
+
+
+def texts_of(command: str, seconds: float = 5) -> list[str]:
+    return [text for _, _, text in lines_of(command, seconds)]
+
+
+@pytest.mark.parametrize(
+    ("call", "text"),
+    [
+        ("os._exit(0)", "exits"),
+        ("os._exit(3)", "exits with 3"),
+        ("os.kill(os.getpid(), signal.SIGTERM)", "exits with 143"),
+        ("signal.raise_signal(signal.SIGTERM)", "exits with 143"),
+    ],
+)
+def test_a_program_ends_only_itself(main_file: Path, call: str, text: str) -> None:
+    main_file.write_text(CONNECT + call)
+    before = signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    try:
+        assert texts_of("python mine.py") == [text]
+    finally:
+        signal.signal(signal.SIGTERM, before)
+
+
+@pytest.mark.parametrize("more", ["", "os.chdir('parts')"])
+def test_a_restart_resets_namespace_packages_and_the_working_directory(main_file: Path, more: str) -> None:
+    Path("parts").mkdir()
+    Path("parts/state.py").write_text("print('imported')")
+    main_file.write_text(f"{CONNECT}from parts import state\n{more}")
+    assert texts_of("python mine.py", 15).count("imported") == 2
+
+
+def test_modules_below_the_prefix_of_python_are_reset(main_file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "base_prefix", str(Path.cwd().parent))  # As /usr is for /usr/src/app.
+    main_file.touch()
+    with isolated_imports(["mine.py"], "", may_use_kopf=False):
+        import_module("mine")
+    assert sys.modules.pop("mine", None) is None
+
+
+def test_a_module_runs_as_main_and_gets_the_path_of_the_kubeconfig(main_file: Path) -> None:
+    main_file.write_text(f"{CONNECT}print(vars(sys.modules[__name__]) is globals(), os.path.isfile(sys.argv[1]))")
+    assert texts_of("python -m mine {kubeconfig}") == ["True True", "exits"]
+
+
+@pytest.mark.parametrize("command", ["python3 -B -u mine.py", "python -W ignore -um mine", "kopf run --module=mine"])
+def test_the_source_is_found_among_options(main_file: Path, command: str) -> None:
+    main_file.touch()
+    assert program(command).__name__ == "mine"
+
+
+def test_a_command_cannot_name_another_cluster() -> None:
+    with pytest.raises(MistakeError, match="could connect the operator to a real cluster"):
+        program("KUBECONFIG=other.yaml python -m mine")

@@ -21,7 +21,7 @@ from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault_search.play import OperatorTest
 from kubesim.testing.fault_search.search import Search
 from kubesim.testing.fault_search.search_workers import requested_workers
-from kubesim.testing.fault_search.side_effects import fingerprint
+from kubesim.testing.fault_search.side_effects import EffectGuard, fingerprint
 from tests.testing.operators import DEFINITION, SiteController, site
 
 pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
@@ -268,3 +268,12 @@ def test_a_busy_worker_ends_when_its_parent_is_killed():
         assert parent.stderr.readline() == "1\n"
         parent.kill()
         assert parent.stderr.read() == ""
+
+
+def test_renaming_a_temporary_file_is_a_side_effect(monkeypatch):
+    hooks = []
+    monkeypatch.setattr("sys.addaudithook", hooks.append)
+    EffectGuard()
+    hooks[0]("tempfile.mkstemp", ("temporary",))
+    with pytest.raises(PermissionError, match="writes shared"):
+        hooks[0]("os.rename", ("temporary", "shared", -1, -1))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+import sys
 from contextlib import nullcontext, suppress
 from itertools import count
 from pathlib import Path
@@ -12,13 +13,18 @@ import pytest
 import yaml
 
 from kubesim.api.errors import ApiError, TransportError
-from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, NODES, SERVICES
+from kubesim.api.meta import with_fields
+from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, NODES, SERVICES, Resource
+from kubesim.api.wire import APPLY_PATCH, Options
 from kubesim.testing import always, crd, eventually, faults, leads_to, never, simulate
+from kubesim.testing.coverage import Tried
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.fault import CRASH
+from kubesim.testing.fault import AGAIN, CONFLICT, CRASH, DELETE, NODE, REPLICA, Fault, InjectionPoints, Write
 from kubesim.testing.fault_search.failure_file import DIFFERENCE, FailureFile
-from kubesim.testing.fault_search.play import OperatorTest
-from kubesim.testing.fault_search.search import Search
+from kubesim.testing.fault_search.operator_command import OperatorCommand
+from kubesim.testing.fault_search.operator_process import is_counted, is_over
+from kubesim.testing.fault_search.play import OperatorTest, Runner
+from kubesim.testing.fault_search.search import Search, may_be_intended
 from tests.testing.operators import DEFINITION, SITES, SiteController, site
 
 OPTIONS = {"nodes": 1, "behavior": "hollow", "without": ["leader-election"]}
@@ -275,3 +281,160 @@ def test_init_containers_complete_but_sidecars_and_jobs_keep_running():
         assert states == ["terminated", "running", "running"]
 
     test()
+
+
+# -- unusual operators and tests ----------------------------------------------------------------------------
+
+BARE = {"nodes": 0, "without": ["leader-election", "controller-manager", "scheduler"]}
+OWNER = {"apiVersion": "v1", "kind": "Namespace", "name": "default", "uid": "1"}
+
+
+def run_of(operator, *planned, test=one_site, kinds=(DEFINITION,), **settings):
+    return Runner(OperatorTest(test, operator, list(map(crd, kinds)), BARE, **settings), planned, {}).run()
+
+
+def creates(resource, body):
+    async def operator(client):
+        await client.create(resource, body)
+        await asyncio.Event().wait()
+
+    return operator
+
+
+def test_a_fault_is_injected_only_where_it_is_possible():
+    """Another fault can change the numbers of the writes."""
+    run = run_of(creates(CONFIG_MAPS, config_map("a")), Fault(CONFLICT, 1), Fault(DELETE, 1), Fault(NODE, 1))
+    assert (run.failure, run.injected) == (None, [])
+
+
+def test_an_object_from_server_side_apply_can_be_deleted_by_a_fault():
+    async def applies(client):
+        await client.watch(CONFIG_MAPS)
+        body = with_fields(config_map("a"), {"ownerReferences": [OWNER]}, "metadata")
+        for _ in range(2):
+            await client.patch(
+                CONFIG_MAPS, "a", body, "default", patch_type=APPLY_PATCH, options=Options(field_manager="mine")
+            )
+        await asyncio.Event().wait()
+
+    assert [write.creates_owned_object for write in run_of(applies).seen.writes] == [True, False]
+
+
+def test_a_custom_kind_may_be_named_event():
+    assert is_counted(Resource("example.com", "v1", "Event", "events", custom=True))
+
+
+def test_a_custom_status_may_have_any_form():
+    for status in ("ok", {"conditions": ["ok", {"status": "True"}]}, {"conditions": {"Ready": True}}):
+        assert not is_over({"spec": "text", "status": status})
+
+
+def test_a_custom_kind_can_be_kept():
+    assert run_of(creates(SITES, site("blog-backup")), keeps=[crd(DEFINITION)]).failure is None
+
+
+def test_the_fault_partitions_the_replica_that_writes():
+    async def second_leads(client):
+        if client.name.endswith("-2"):
+            await client.create(CONFIG_MAPS, config_map("a"))
+        await asyncio.Event().wait()
+
+    async def checks(cluster):
+        await one_site(cluster)
+        assert cluster.sim.network.is_cut("second-leads-2", "apiserver")
+
+    assert run_of(second_leads, Fault(REPLICA, 1, 60), test=checks).failure is None
+
+
+def test_a_built_in_component_gets_no_second_replica():
+    simulate(operator="kubelet/node-1", explore=faults.second_replica(), runs=3, **{**BARE, "nodes": 1})(cordons)()
+
+
+def test_an_operator_does_not_take_the_name_of_a_running_component():
+    operator = type("Scheduler", (), {})
+    assert [OperatorTest(empty, operator, [], each).name for each in ({}, BARE)] == ["external-scheduler", "scheduler"]
+
+
+def test_a_test_can_skip_itself():
+    async def skips(cluster):
+        pytest.skip("not today")
+
+    with pytest.raises(pytest.skip.Exception):
+        run_of(does_nothing, test=skips)
+
+
+def test_a_failure_in_the_second_run_without_faults_is_reported():
+    starts = count()
+
+    async def fails_later(client):
+        assert next(starts) != 1, "unlucky"
+        await asyncio.Event().wait()
+
+    with pytest.raises(AssertionError, match=r"(?s)^unlucky.*1\. different random numbers"):
+        simulate(operator=fails_later, explore=faults.conflicts(), kinds=[DEFINITION], **BARE)(one_site)()
+
+
+def test_a_forbidden_request_is_not_intended_after_a_detour():
+    rules = [{"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}]
+    run = run_of(creates(CONFIG_MAPS, config_map("a")), rules=rules)
+    assert "is not allowed to create" in str(run.failure)
+    assert not may_be_intended((Fault(AGAIN, 1),), run, run)
+
+
+def test_a_failure_is_not_shrunk_to_arguments_that_fail_without_faults():
+    async def never_retries(client):
+        with suppress(ApiError):
+            await client.create(CONFIG_MAPS, config_map("a"))
+        await asyncio.Event().wait()
+
+    async def needs_two(cluster, names):
+        await cluster.run_for(1)
+        assert len(names) == 2
+        assert cluster.get(CONFIG_MAPS, "default/a")
+
+    search = Search(OperatorTest(needs_two, never_retries, [], BARE), faults.refused_writes(), 0, 3)
+    assert search.find([{"names": ["a", "b"]}]).faults
+
+
+def test_rules_that_would_not_be_checked_are_a_setup_error():
+    Path("rbac").mkdir()
+    Path("rbac/kustomization.yaml").write_text("resources: []")
+    Path("rbac/other.yaml").write_text(yaml.safe_dump(config_map("a")))
+    for path in ("rbac/other.yaml", "rbac"):
+        with pytest.raises(MistakeError, match="`rules` expects a Role"):
+            simulate(rules=path)
+
+
+def test_the_default_life_cycle_allows_that_the_operator_deletes_an_object():
+    async def deletes(client):
+        await asyncio.sleep(5)
+        await client.delete(SITES, "blog", "default")
+        await asyncio.Event().wait()
+
+    assert run_of(deletes, test=empty).failure is None
+
+
+def test_a_default_object_that_the_operator_creates_too_is_a_setup_error():
+    with pytest.raises(MistakeError, match="the test must create"):
+        run_of(creates(SITES, site("shop")), test=empty)
+
+
+def test_an_invalid_sample_is_a_setup_error_even_after_a_write():
+    Path("first.yaml").write_text(yaml.safe_dump(config_map("first")))
+    Path("second.yaml").write_text(yaml.safe_dump(config_map("IN VALID")))
+    unused = dict.fromkeys(("crd", "rbac", "keep", "fail_on", "skip"), ())
+    files = [Path("first.yaml"), Path("second.yaml")]
+    subject = OperatorCommand(command=[sys.executable], apply=files, speed=1, **unused, **BARE).subject()
+    with pytest.raises(MistakeError, match="IN VALID"):
+        Runner(subject._replace(operator=creates(CONFIG_MAPS, config_map("a"))), (), {}).run()
+
+
+def test_the_plan_ends_if_only_pairs_with_a_skipped_family_remain(monkeypatch):
+    pair = (Fault(REPLICA, 1), Fault(CRASH, 1))
+    pairs = iter([pair] * 2)  # The real ones never end.
+    monkeypatch.setattr(faults, "pairs", lambda *_: pairs)
+    search = search_of(does_nothing, faults.second_replica() | faults.repeated_events())
+    search.skipped = "its port is in use"
+    seen = InjectionPoints((Write(1, "", False),), (), elects=True)
+    assert len(list(search._plan({}, Tried(seen, [], [])))) == 1
+    assert next(pairs, None)

@@ -10,7 +10,8 @@ import os
 import re
 import textwrap
 import zlib
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from importlib.metadata import version
 from pathlib import Path
 from typing import Any
@@ -25,6 +26,7 @@ REPLAY = "KUBESIM_REPLAY"
 UNTIL = "KUBESIM_REPLAY_UNTIL"
 COMMAND = "kubesim test operator "
 FOLDER = Path(".kubesim")
+NAME_LENGTH_MAX = 150
 DIFFERENCE = "the final state differs from the run without faults:\n"
 FORMAT_1_DIFFERENCE = "it ends otherwise than without faults:\n"
 NAMESPACE = re.compile(r"^(  \S+ )[^\s/]+/", re.MULTILINE)  # In a line of a difference.
@@ -51,19 +53,50 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
         # Error messages have been reworded since, so any error counts rather than letting a bug pass.
         return not reason.startswith(DIFFERENCE)
 
+    def arguments_among(self, examples: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+        """The arguments as they were generated. In JSON, a set or a dataclass has lost its type."""
+        return {
+            name: original_of(value, [each[name] for each in examples if name in each])
+            for name, value in self.arguments.items()
+        }
+
     def write(self, suffix: str = "") -> Path | None:
         """Writes the file below the working directory. Returns None if it cannot be serialized or written."""
-        name = re.sub(r"[^\w.-]+", "-", self.test.rpartition("/")[2])
+        function, bracket, case = self.test.partition("[")
+        name = re.sub(r"[^\w.-]+", "-", function.rpartition("/")[2] + bracket + case)
+        checksum = f"{zlib.crc32(self.test.encode(errors='replace')):08x}"
         if self.test.startswith(COMMAND):
-            name = f"operator-{zlib.crc32(self.test.encode(errors='replace')):08x}"
+            name = f"operator-{checksum}"
+        elif len(name) > NAME_LENGTH_MAX or re.search(r"[^\w.-]", case[:-1]):  # Another case may get the same name.
+            name = name[:NAME_LENGTH_MAX] + checksum
         path = FOLDER / f"{name}{suffix}.json"
         try:
-            text = msgspec.json.format(msgspec.json.encode(self), indent=1)
+            text = msgspec.json.format(encoded(self), indent=1)
             FOLDER.mkdir(exist_ok=True)
             path.write_bytes(text)
         except (TypeError, OSError):
             return None
         return path
+
+
+def encoded(value: object) -> bytes:
+    """JSON that does not depend on the order of a set."""
+    try:
+        return msgspec.json.encode(value, order="deterministic")
+    except TypeError:  # Some keys cannot be sorted.
+        return msgspec.json.encode(value)
+
+
+def original_of(value: Any, candidates: Sequence[Any]) -> Any:
+    """The candidate that has the same JSON, or else the value itself."""
+    for candidate in candidates:
+        with suppress(TypeError):
+            if encoded(candidate) == encoded(value):
+                return candidate
+    if isinstance(value, list):  # Shrinking removes items.
+        items = [item for each in candidates if isinstance(each, list) for item in each]
+        return [original_of(each, items) for each in value]
+    return value
 
 
 def read_failure(path: Path) -> FailureFile:

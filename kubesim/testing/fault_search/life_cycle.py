@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from kubesim.api.errors import ApiError, InvalidError
+from kubesim.api.errors import AlreadyExistsError, ApiError, InvalidError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.testing.custom_kind import SIZES, CustomKind
@@ -25,6 +25,10 @@ async def default_life_cycle(
         for name in names:
             try:
                 await cluster.client.create(kind.row, kind.example(name))
+            except AlreadyExistsError:
+                raise MistakeError(
+                    f"the test must create its objects: the operator has created {kind.kind} {name}, a default one"
+                ) from None
             except ApiError as error:
                 if not (isinstance(error, InvalidError) or is_from_webhook(error)):
                     raise
@@ -37,6 +41,8 @@ async def default_life_cycle(
             namespace = "default" if kind.namespaced else ""
             try:
                 await cluster.client.merge_patch(kind.row, names[0], {"spec": grown}, namespace)
+            except NotFoundError:
+                continue  # The operator has deleted it, like a request that is done.
             except ApiError as error:
                 if not is_rejection(error):  # Otherwise the size is immutable.
                     raise

@@ -15,24 +15,20 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.kubectl.manifests import read_manifests
 from kubesim.sim import Chance
 from kubesim.testing import faults
 from kubesim.testing.custom_kind import CustomKind, custom_kinds, install_crd
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault_search.life_cycle import STEP_SECONDS
 from kubesim.testing.fault_search.play import Make, OperatorTest
-from kubesim.testing.fault_search.simulated import CLUSTER_OPTIONS
-from kubesim.testing.hosting.container import account_folder
+from kubesim.testing.fault_search.simulated import CLUSTER_OPTIONS, rules_in
 from kubesim.testing.hosting.executables import (
-    KUBECONFIG,
-    check_cluster_access,
     executable,
     is_python,
-    parse_command,
     webhooks_of,
 )
 from kubesim.testing.hosting.programs import Program, program
+from kubesim.testing.hosting.webhook_manifests import objects_in
 
 # The advice in messages names the arguments of `simulate`. These are the command's options for the same purpose.
 OPTION_NAMES = {
@@ -44,12 +40,12 @@ OPTION_NAMES = {
     "with executable(COMMAND)": "with --speed 20",
     "in `kinds`": "with --crd",
     "`webhooks`": "--webhooks",
+    "`rules` expects": "--rbac expects",
     "`speed`": "--speed",
     "`webhook_port`": "--webhook-port",
     "`seconds` or `runs`": "--seconds or --runs",
     "`seconds`": "--seconds or --runs",
 }
-KUSTOMIZE_FILES = ("kustomization", "kustomizeconfig")  # Kubebuilder puts them beside the manifests.
 PREFIX_LENGTH_MAX = 58  # The API server cuts `generateName`, so that the name is a DNS label.
 FAILING_FAMILIES: dict[str, Callable[[], faults.Exploration]] = {
     "detours": faults.detours,
@@ -93,6 +89,7 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
             keeps=keeps if keeps or "leftovers" in self.fail_on else None,
             rests=True if "changes" in self.fail_on else None,
             webhooks=webhooks,
+            only_applies_files=True,
         )
 
     def exploration(self) -> faults.Exploration:
@@ -113,17 +110,7 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
             return executable(self.command, env={"PYTHONUNBUFFERED": "1"}, speed=self.speed)
         if find_spec("time_machine") is None:
             raise MistakeError('a Python program needs the extra "testing": pip install ".[testing]" in the checkout')
-        variables, words = parse_command(self.command)
-        check_cluster_access(words, variables)
-        kubeconfig = str(account_folder() / "kubeconfig")
-        return WithoutTerminal(program([word.replace(KUBECONFIG, kubeconfig) for word in self.command]))
-
-
-def objects_in(path: Path) -> list[Object]:
-    """The objects in a file or a directory."""
-    files = [file for file in sorted(path.glob("*")) if file.suffix in (".yaml", ".yml", ".json")]
-    manifests = [file for file in files if file.stem not in KUSTOMIZE_FILES]
-    return [each.object for file in manifests or [path] for each in read_manifests(file)]
+        return WithoutTerminal(program(self.command))
 
 
 def with_name(sample: Object, chance: Chance) -> Object:
@@ -146,15 +133,6 @@ def kinds_in(path: Path) -> list[CustomKind]:
         return custom_kinds(definitions)
     except (LookupError, TypeError, AttributeError, StopIteration):
         raise MistakeError(f"{path}: a CRD needs spec.group, names, scope, and a version with storage: true") from None
-
-
-def rules_in(path: Path) -> list[Object]:
-    """The rules of the Roles and ClusterRoles in a file or a directory."""
-    roles = [each for each in objects_in(path) if each["kind"] in ("Role", "ClusterRole")]
-    rules = [rule for role in roles for rule in role.get("rules") or ()]
-    if not rules:
-        raise MistakeError(f"{path}: --rbac expects a Role or a ClusterRole with rules")
-    return rules
 
 
 async def apply_in_turn(steps: Sequence[Sequence[Object]], cluster: SimCluster) -> None:

@@ -14,6 +14,7 @@ from http import HTTPStatus
 
 import msgspec
 
+from kubesim.api.conditions import condition
 from kubesim.api.errors import (
     ApiError,
     ConflictError,
@@ -23,6 +24,7 @@ from kubesim.api.errors import (
     NotFoundError,
     TransportError,
 )
+from kubesim.api.meta import field
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, LEASES, NAMESPACES, Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
@@ -168,7 +170,7 @@ class OperatorProcess:
             self._crash(self.name, fault.seconds)
         if self._planned_fault(verbs.MISS, number, f"the watches of {self.name} break") is not None:
             self._watches.expire()
-        if (fault := self._planned_fault(verbs.NODE, number)) is not None:
+        if self.cluster.nodes and (fault := self._planned_fault(verbs.NODE, number)) is not None:
             node = self.cluster.nodes[number % len(self.cluster.nodes)].name
             self.cluster.faults.crash(node)
             self._restart_after(fault.seconds, node)
@@ -199,8 +201,10 @@ class OperatorProcess:
         if is_created and not request.subresource and response.stored is not None:
             place = (request.resource, response.stored.key)
             self.made[place] = response.stored
-            if (fault := self._planned_fault(verbs.DELETE, number)) is not None:
-                self._to_delete.append((fault, place))
+            if request.resource in self._watches.resources and has_owner(response.stored.object):
+                self.writes[number - 1] = msgspec.structs.replace(write, creates_owned_object=True)
+                if (fault := self._planned_fault(verbs.DELETE, number)) is not None:
+                    self._to_delete.append((fault, place))
         elif request.verb in ("update", "patch"):
             self.changed[request.resource.qualified] = None
         await self._interrupt(replica, number, what, before)
@@ -212,13 +216,11 @@ class OperatorProcess:
         is_update = request.verb == "update" and not request.subresource
         key = f"{request.namespace}/{request.name}".lstrip("/")
         is_shared = (request.resource, key) not in self.made  # An operator may overwrite what it has created.
-        is_watched = request.resource in self._watches.resources
         return Write(
             number=len(self.writes) + 1,
             kind=f"{self.steps.kind}: {request.verb} {request.resource.qualified} {request.subresource} {name}",
             has_resource_version=has_resource_version(request),
             is_blind=is_update and is_shared and not has_resource_version(request),
-            creates_owned_object=request.verb == "create" and is_watched and has_owner(request.body),
             is_to_test_object=self.steps.has_made(request.resource, key),
             adds_finalizer=adds_finalizer(request.body),
         )
@@ -255,7 +257,8 @@ class OperatorProcess:
             self._hot_loops.failed(what)
             await next_turn()
             raise InternalError("etcdserver: leader changed")
-        if self._planned_fault(verbs.CONFLICT, number, what) is not None:
+        # After another fault, this number may belong to a write that cannot conflict.
+        if has_resource_version(request) and self._planned_fault(verbs.CONFLICT, number, what) is not None:
             await next_turn()
             raise ConflictError(
                 f'Operation cannot be fulfilled on {request.resource.qualified} "{request.name}": the object has been '
@@ -278,8 +281,8 @@ class OperatorProcess:
             self.cluster.sim.loop.call_later(fault.seconds + STALE_SECONDS, self._catch_up)
             await self._crash_and_block(replica, fault.seconds)
         if (fault := self._planned_fault(verbs.REPLICA, number, what)) is not None:
-            self.cluster.faults.partition(self.name, "apiserver")
-            self.cluster.sim.loop.call_later(fault.seconds, self.cluster.faults.repair, self.name, "apiserver")
+            self.cluster.faults.partition(replica, "apiserver")
+            self.cluster.sim.loop.call_later(fault.seconds, self.cluster.faults.repair, replica, "apiserver")
             self._recovered_at = self.cluster.sim.clock.now() + fault.seconds + RECONNECTED_SECONDS
         if (fault := self._planned_fault(verbs.TIME_OUT, number, what)) is not None:
             self._recovered_at = max(self._recovered_at, self.cluster.sim.clock.now() + fault.seconds + BACK_SECONDS)
@@ -351,7 +354,7 @@ class OperatorProcess:
 
 def is_counted(resource: Resource) -> bool:
     """Whether a write to a resource is part of the operator's work."""
-    return resource.plural not in UNCOUNTED and not is_kopf_peering(resource)
+    return (resource.custom or resource.plural not in UNCOUNTED) and not is_kopf_peering(resource)
 
 
 def name_of(request: Request) -> str:
@@ -379,11 +382,9 @@ def has_owner(body: object) -> bool:
 
 def is_over(obj: Object) -> bool:
     """Whether an object is finished, such as a succeeded Pod or the ReplicaSet of an old revision."""
-    if (obj.get("spec") or {}).get("replicas") == 0:
+    if field(obj, "spec.replicas") == 0 or field(obj, "status.phase") in ("Succeeded", "Failed"):
         return True
-    status = obj.get("status") or {}
-    conditions = {each["type"] for each in status.get("conditions") or () if each.get("status") == "True"}
-    return status.get("phase") in ("Succeeded", "Failed") or not conditions.isdisjoint(("Complete", "Failed"))
+    return any(condition(obj, name).get("status") == "True" for name in ("Complete", "Failed"))
 
 
 class OperatorTransport:

@@ -32,13 +32,20 @@ from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.custom_kind import CustomKind, install_crd
-from kubesim.testing.errors import BrokenInvariantError, MistakeError, SimulatorError, is_internal
+from kubesim.testing.errors import (
+    BrokenInvariantError,
+    CrashLoopError,
+    MistakeError,
+    SimulatorError,
+    ThreadCrashError,
+    is_internal,
+)
 from kubesim.testing.fault import Fault, InjectionPoints
 from kubesim.testing.fault_search.life_cycle import LIFE, default_life_cycle
 from kubesim.testing.fault_search.operator_process import OperatorProcess, has_owner
 from kubesim.testing.final_state import LeftoverObject, compare, existing_state_of, final_state_of, left_behind
 from kubesim.testing.hosting.container import Container
-from kubesim.testing.hosting.executables import Executable
+from kubesim.testing.hosting.executables import BUILT_IN_PROCESSES, Executable
 from kubesim.testing.hosting.interpreters import check_imports
 from kubesim.testing.hosting.programs import Program
 from kubesim.testing.hosting.webhook_manifests import OperatorWebhooks, has_own_port
@@ -60,6 +67,7 @@ PATIENCE_SECONDS = 660
 LATER_SECONDS = 7  # The run with another seed starts this much later, so that its timestamps differ too.
 GENERATIONS_MAX = 20
 SETUP_ERRORS = (KubectlError, InvalidError, UnknownKindError, NameError)  # Until the operator has written something.
+SKIPS = ("Skipped", "XFailed", "SkipTest")  # The exceptions of pytest and unittest.
 SERVING = (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, REPLICA_SETS, SERVICES)  # They hold no data that is worth keeping.
 
 Make = Callable[..., Any]
@@ -77,6 +85,7 @@ class OperatorTest(NamedTuple):
     rests: bool | None = None  # Whether the operator must become idle; None if unspecified.
     webhooks: OperatorWebhooks | None = None  # Those that the operator serves itself.
     is_slow: bool = False  # It was seen to finish its work minutes after the cluster was quiet.
+    only_applies_files: bool = False  # Then an object that is rejected without faults is a mistake in its file.
 
     @property
     def executable(self) -> Executable | None:
@@ -100,7 +109,9 @@ class OperatorTest(NamedTuple):
         if isinstance(self.operator, str):
             return self.operator
         name = getattr(self.operator, "__name__", "operator")
-        return "".join(f"-{each.lower()}" if each.isupper() else each for each in name).strip("-_").replace("_", "-")
+        name = "".join(f"-{each.lower()}" if each.isupper() else each for each in name).strip("-_").replace("_", "-")
+        is_taken = name in BUILT_IN_PROCESSES and name not in self.options.get("without", ())
+        return f"external-{name}" if is_taken else name
 
 
 class Run(NamedTuple):
@@ -119,6 +130,7 @@ class Run(NamedTuple):
     injected: Sequence[Fault] = ()  # The faults at writes and steps that the run has reached.
     changed: Sequence[str] = ()  # The resources of the objects that the operator has updated or patched.
     uses_kopf: bool = False
+    is_always_a_bug: bool = False  # The failure is a hot loop, a forbidden request or a crash, for example.
 
 
 class Baseline(NamedTuple):
@@ -175,6 +187,8 @@ class Runner:
         except (KeyboardInterrupt, SystemExit, MistakeError, SimulatorError):
             raise
         except BaseException as error:
+            if type(error).__name__ in SKIPS:
+                raise
             if self._story is None or self._process is None:
                 raise  # The cluster or its CRDs failed before the operator started.
             if self._is_program and is_internal(error):
@@ -185,6 +199,8 @@ class Runner:
         assert self._story is not None, "set as soon as there is a cluster"
         assert self._process is not None
         seen = self._process.seen(order, waits=not self._has_usual_life)
+        if isinstance(self._subject.operator, str):  # A built-in component has only one replica.
+            seen = msgspec.structs.replace(seen, elects=False)
         return Run(
             failure=failure,
             story=self._story,
@@ -199,6 +215,7 @@ class Runner:
             injected=self._process.injected,
             changed=self._changed,
             uses_kopf=self._uses_kopf,
+            is_always_a_bug=self._failure is not None or isinstance(failure, ThreadCrashError | CrashLoopError),
         )
 
     async def _run_cluster(self, order: DelayedOrder | PriorityOrder) -> None:
@@ -279,8 +296,8 @@ class Runner:
                     raise MistakeError(f"the test created nothing, so the operator has no work ({error})") from error
             raise
         except Exception as error:
-            is_early = not process.writes and isinstance(error, SETUP_ERRORS)
-            if self._planned or not (is_early or isinstance(error, ImportError) or is_from_webhook(error)):
+            is_setup = isinstance(error, SETUP_ERRORS) and (self._subject.only_applies_files or not process.writes)
+            if self._planned or not (is_setup or isinstance(error, ImportError) or is_from_webhook(error)):
                 raise
             raise MistakeError(str(error)) from error
 
@@ -365,7 +382,8 @@ class Runner:
         for resource, key in roots:
             if (stored := cluster.get(resource, key)) is not None and stored.uid == roots[resource, key].uid:
                 return stuck_deletion_error(resource, stored)
-        made = {place: stored for place, stored in process.made.items() if place[0] not in (keeps or ())}
+        kept = {resource.qualified for resource in keeps or ()}
+        made = {place: stored for place, stored in process.made.items() if place[0].qualified not in kept}
         wrong = self._left = left_behind(cluster, made, roots.values())
         if self._baseline is not None:  # Whatever the operator removes without faults must also be removed with them.
             usual, now = (Counter(each.resource for each in left) for left in (self._baseline.run.left, wrong))

@@ -182,10 +182,15 @@ class Search:
 
     def _plan(self, arguments: Arguments, tried: Tried) -> Iterator[PlannedRun]:
         """The runs for one example, the most promising first."""
-        if self._exploration is not None:
-            for faults in self._exploration.faults_of(tried.seen.other_objects_first()):
-                if not (self.skipped and has_second_replica(faults)):
-                    yield PlannedRun(faults, arguments, tried)
+        if self._exploration is None:
+            return
+        other_verbs: set[str] = set()
+        for faults in self._exploration.faults_of(tried.seen.other_objects_first()):
+            other_verbs |= {fault.verb for fault in faults if len(faults) == 1} - {REPLICA}
+            if not (self.skipped and has_second_replica(faults)):
+                yield PlannedRun(faults, arguments, tried)
+            elif len(faults) > 1 and len(other_verbs) < 2:
+                return  # All of the endless pairs would be skipped.
 
     def _explore(self, plan: Iterator[PlannedRun], workers: SearchWorkers) -> None:
         if self._is_over():
@@ -286,6 +291,8 @@ class Search:
         if run.failure is not None or (self._exploration is None and not self._subject.rests):
             return Baseline(run, VaryingValues()), ""
         other = self._play(OTHER_DRAWS, arguments)
+        if other.failure is not None:
+            return Baseline(other._replace(steps=[(0, str(OTHER_DRAWS[0])), *other.steps]), VaryingValues()), ""
         drawn = with_periodic(find_random_values(run.ending, other.ending), other.ending, other.later)
         return Baseline(run, drawn), compare(other.ending, other.later, VaryingValues())
 
@@ -302,7 +309,8 @@ class Search:
             return Failure(faults, arguments, run, reason, known_bug)
         is_asking = self._is_asking(detours)
         if reason and is_asking and may_be_intended(faults, run, without.run):
-            question = f"Should the final state differ with {faults[0]} ({first_line(str(reason))})?"
+            tried = " and ".join(map(str, faults))
+            question = f"Should the final state differ with {tried} ({first_line(str(reason))})?"
             advice = "If not, set explore=faults.everything() | faults.detours()"
             self._questions.setdefault("detours", f"{question} {advice}")
             reason = ""
@@ -327,7 +335,8 @@ class Search:
             is_smaller = False
             for faults, arguments in smaller(failure):
                 found = self.play(faults, arguments)
-                is_other = found.known_bug or any(map(found.is_like, self._own))
+                needs_no_fault = faults and not found.faults  # The test does not allow these arguments.
+                is_other = needs_no_fault or found.known_bug or any(map(found.is_like, self._own))
                 if found.reason and type(found.reason) is type(failure.reason) and not is_other:
                     failure = found
                     is_smaller = True
@@ -398,6 +407,6 @@ def may_be_intended(faults: Faults, run: Run, without: Run) -> bool:
     """
     taken = {fault.verb for fault in faults} & {AGAIN, GROWN}
     if run.failure is not None:
-        return bool(taken) and isinstance(run.failure, AssertionError | NotReachedError)
+        return bool(taken) and isinstance(run.failure, AssertionError | NotReachedError) and not run.is_always_a_bug
     forgets = taken == {AGAIN} and not without.left and run.ending.keys() < without.ending.keys()
     return bool(taken) and not forgets

@@ -171,6 +171,8 @@ class EffectGuard:
     def _effect_of(self, event: str, arguments: tuple[Any, ...]) -> str:
         if event in PROCESS_EVENTS:
             return "starts a program"
+        if event == "os.rename" and self._changes_shared_file(event, arguments[1:]):
+            return f"writes {arguments[1]}"
         if event in FILE_EVENTS:
             return f"writes {arguments[0]}" if self._changes_shared_file(event, arguments) else ""
         if event in TEMPORARY_EVENTS:

@@ -19,7 +19,6 @@ from typing import Any, Literal, NoReturn
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
-from kubesim.kubectl.manifests import read_manifests
 from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
 from kubesim.testing.custom_kind import CustomKind, custom_kinds
@@ -31,6 +30,7 @@ from kubesim.testing.fault_search.search import FINDINGS, Arguments, Failure, Se
 from kubesim.testing.faults import Exploration, everything
 from kubesim.testing.hosting.executables import executable, is_python, webhooks_of
 from kubesim.testing.hosting.programs import program
+from kubesim.testing.hosting.webhook_manifests import objects_in
 from kubesim.testing.story import as_text
 from kubesim.testing.sweep_runs import swept
 
@@ -193,7 +193,8 @@ def replay(
     A passing run alone proves little: after a change to kubesim or the operator the same faults can miss the bug.
     """
     __tracebackhide__ = True
-    replayed = search.play(recorded.faults, recorded.arguments)
+    generated = generate_examples(strategies, examples)
+    replayed = search.play(recorded.faults, recorded.arguments_among(generated))
     show("\n".join(as_text(line) for line in replayed.run.story.lines() if line.seconds <= until))
     outcome = replayed.run.failure or replayed.run.difference
     if outcome and recorded.has_reason(describe(outcome)):
@@ -204,7 +205,7 @@ def replay(
     notice = not_reproduced(recorded, [step for _, step in replayed.run.steps])
     search = search.with_new_budget()
     with collecting_rarely():
-        failure = search.find(generate_examples(strategies, examples))
+        failure = search.find(generated)
     if failure is not None:
         found = report_findings(recorded.test, search.findings, file_suffix="-new")
         fail(f"{notice}\nThe test still fails. A new search found:\n{found}", reason_of(failure))
@@ -262,6 +263,9 @@ def generate_examples(strategies: dict[str, Any], count: int) -> list[Arguments]
 
 
 def rules_in(path: Path) -> tuple[Object, ...]:
-    """The rules of all Roles and ClusterRoles in a file."""
-    roles = [each.object for each in read_manifests(path) if each.object["kind"] in ("Role", "ClusterRole")]
-    return tuple(rule for role in roles for rule in role.get("rules") or ())
+    """The rules of the Roles and ClusterRoles in a file or a directory."""
+    roles = [each for each in objects_in(path) if each["kind"] in ("Role", "ClusterRole")]
+    rules = tuple(rule for role in roles for rule in role.get("rules") or ())
+    if not rules:
+        raise MistakeError(f"{path}: `rules` expects a Role or a ClusterRole with rules")
+    return rules

@@ -15,6 +15,7 @@ import logging
 import os
 import pkgutil
 import random
+import signal
 import socket
 import ssl
 import sys
@@ -49,6 +50,7 @@ if TYPE_CHECKING:
 HOST = "127.0.0.1"
 PLAIN_PORT = 1
 TLS_PORT = 2
+FATAL_SIGNALS = (signal.SIGINT, signal.SIGTERM, 9)  # Windows has no name for the last one.
 ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 KUBECONFIG = {
     "apiVersion": "v1",
@@ -78,6 +80,7 @@ class Container(Threads):
         self.at_end = ExitStack()
         self.client_defaults: ClientDefaults | None = None  # None if the operator also runs outside its threads.
         self.hidden_modules: HiddenTestRunners | None = None
+        self.first_directory: str | None = None  # Once the operator has changed its working directory.
         self._cluster = cluster
         self._client = client
         self._context = copy_context()
@@ -392,8 +395,25 @@ def exit_with(code: int, container: Container, real: Call, *arguments: Any) -> N
     if (thread := running()) is None:
         real(*arguments)
     else:
-        container.end(ExitError(code))
+        container.end(ExitError(code) if code else None)
         thread.wait()
+
+
+def send_signal(container: Container, real: Call, *arguments: int) -> None:
+    """A fatal signal to this process ends only the operator. The arguments are an optional PID and the signal."""
+    *process, number = arguments
+    if process in ([], [os.getpid()]) and number in FATAL_SIGNALS:
+        exit_with(128 + number, container, real, *arguments)
+    else:
+        real(*arguments)
+
+
+def change_directory(container: Container, real: Call, path: Any) -> None:
+    """Changes the working directory until the operator exits."""
+    if container.first_directory is None:
+        container.first_directory = os.getcwd()
+        container.at_end.callback(real, container.first_directory)
+    real(path)
 
 
 def on_the_clusters_loop(container: Container, real: Call, *arguments: Any) -> Any:
@@ -434,7 +454,10 @@ REPLACED: dict[str, Call] = {
     "socket:getaddrinfo": resolve,
     "socketserver:BaseServer.serve_forever": in_a_thread(threads.Turns.wait),
     "signal:signal": in_a_thread(lambda _: None),  # No signal comes, and only the main thread may ask for one.
-    "os:_exit": partial(exit_with, 1),
+    "os:_exit": lambda container, real, status: exit_with(status, container, real, status),
+    "os:kill": send_signal,
+    "signal:raise_signal": send_signal,
+    "os:chdir": change_directory,
     "asyncio:SelectorEventLoop.add_signal_handler": in_a_thread(lambda _: None),
     "kubesim.client.in_process:InProcessTransport.request": on_the_clusters_loop,
 }

@@ -7,28 +7,34 @@ checks the command and decides between virtual and paced time; `external_program
 from __future__ import annotations
 
 import os
-import re
 import shutil
 from collections.abc import Mapping, Sequence
-from importlib.metadata import entry_points
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kubesim.client.client import Client
 from kubesim.sim import Simulation
-from kubesim.system.processes import quote_path, split_command
+from kubesim.system.processes import quote_path
 from kubesim.testing.custom_kind import CustomKind
 from kubesim.testing.errors import MistakeError
+from kubesim.testing.hosting.commands import check_cluster_access, is_python, parse_command
 from kubesim.testing.hosting.webhook_manifests import CERTIFICATES, PORT, OperatorWebhooks, has_own_port, read_webhooks
 
 if TYPE_CHECKING:
     from kubesim.testing.hosting.external_program import ExternalProgram
 
+__all__ = [
+    "BUILT_IN_PROCESSES",
+    "Executable",
+    "check_cluster_access",
+    "executable",
+    "find_executable",
+    "is_python",
+    "parse_command",
+    "webhooks_of",
+]
+
 PACED_SPEED = 20.0  # The eleven virtual minutes for converging then outlast a Lease of 15 real seconds.
-KUBECONFIG = "{kubeconfig}"
-ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
-CLUSTER_FLAG = re.compile(r"--?([\w-]*kube-?config|master)")
-CLUSTER_VARIABLE = re.compile(r"\w*KUBECONFIG|KUBERNETES_(MASTER|SERVICE_HOST|SERVICE_PORT)")
 BUILT_IN_PROCESSES = ("apiserver", "controller-manager", "etcd", "scheduler")
 
 
@@ -85,41 +91,6 @@ def executable(
     if why_paced and speed is None:
         speed = PACED_SPEED
     return Executable([str(path), *words[1:]], variables, speed, why_paced)
-
-
-def is_python(command: str | Sequence[str]) -> bool:
-    """Whether a command starts Python, a Python file or the script of an installed package."""
-    first = Path(parse_command(command)[1][0]).name
-    return (
-        first.startswith("python") or first.endswith(".py") or bool(entry_points(group="console_scripts", name=first))
-    )
-
-
-def parse_command(command: str | Sequence[str]) -> tuple[dict[str, str], list[str]]:
-    """Splits a command into its leading `NAME=value` assignments and its other words."""
-    words = split_command(command) if isinstance(command, str) else list(map(str, command))
-    variables = {}
-    while words and ASSIGNMENT.fullmatch(words[0]):
-        name, _, value = words.pop(0).partition("=")
-        variables[name] = value
-    if not words:
-        raise MistakeError("the operator's command names no program")
-    return variables, words
-
-
-def check_cluster_access(words: Sequence[str], variables: Mapping[str, str]) -> None:
-    """Rejects a command that points the program at another cluster: it would be crashed there hundreds of times."""
-    settings = [(name, value) for name, value in variables.items() if CLUSTER_VARIABLE.fullmatch(name)]
-    for word, following in zip(words, [*words[1:], ""], strict=True):
-        flag, equals, value = word.partition("=")
-        if CLUSTER_FLAG.fullmatch(flag):
-            settings.append((flag, value if equals else following))
-    for name, value in settings:
-        if value not in (KUBECONFIG, ""):
-            raise MistakeError(
-                f"{name}={value} could connect the operator to a real cluster: remove it, because kubesim sets "
-                f"$KUBECONFIG, or write {KUBECONFIG} where the program needs the path of a kubeconfig"
-            )
 
 
 def webhooks_of(

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import re
 import socket
 import subprocess
 import weakref
@@ -28,7 +29,7 @@ from kubesim.system.child_clock import ChildClock
 from kubesim.system.processes import detached, kill_group, tied_to_parent
 from kubesim.system.sockets import is_port_free, reserved_port
 from kubesim.testing.conditions import present
-from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.errors import CrashLoopError, MistakeError
 from kubesim.testing.hosting.child_output import Output
 from kubesim.testing.hosting.container import HOST, KUBECONFIG
 from kubesim.testing.hosting.lockstep import Gate, Lockstep
@@ -53,7 +54,7 @@ HINTS = {
         "outside a Pod, controller-runtime needs the manager option LeaderElectionNamespace; set it, or turn off "
         "leader election"
     ),
-    "serving-certs": (
+    "serving-certs.*(no such file|cannot find)": (
         f"it finds no serving certificate. Give its webhook configurations with `webhooks`, which writes one to "
         f"{CERTIFICATES}, or turn its webhooks off: ENABLE_WEBHOOKS=false"
     ),
@@ -99,7 +100,7 @@ class ExternalProgram:
         """Raises an error if the program is not to be restarted."""
         exits = f"{self._client.name} exits with {status}"
         for symptom, hint in HINTS.items():
-            if status and any(symptom in line for line in output.last_lines):
+            if status and any(re.search(symptom, line, re.IGNORECASE) for line in output.last_lines):
                 raise MistakeError(output.after(f"{exits}: {hint}"))
         if not self._has_connected:
             raise MistakeError(output.after(f"{exits} before its first request: {NO_CONNECTION}"))
@@ -107,7 +108,7 @@ class ExternalProgram:
             advice = "if it generates its own certificate, turn that off"
             raise MistakeError(output.after(f"{exits} before its webhook server answers; {advice}"))
         if is_crash_loop:
-            raise BrokenInvariantError(output.after(f"crash loop: {exits} right after each start"))
+            raise CrashLoopError(output.after(f"crash loop: {exits} right after each start"))
 
     def _printed(self, text: str) -> None:
         """Called with all of the program's output, of which the trace has only a part."""

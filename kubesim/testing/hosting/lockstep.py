@@ -15,7 +15,6 @@ from enum import IntEnum
 from typing import TypeVar
 from weakref import WeakValueDictionary
 
-from kubesim.api.errors import TransportError
 from kubesim.api.session import Session
 from kubesim.api.wire import Request, Response, Transport, WatchEvent, WatchStream
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
@@ -204,10 +203,7 @@ class GatedStream:
 
     async def next(self) -> Sequence[WatchEvent]:
         """The next events; empty when the watch ended."""
-        try:
-            return await self._gate.hold_result(self._stream.next(), Message.EVENT, self._request)
-        except TransportError as error:
-            raise ConnectionResetError from error  # The response has begun, so it cannot become an error status.
+        return await self._gate.hold_result(self._stream.next(), Message.EVENT, self._request)
 
     def close(self) -> None:
         """Stops watching."""

@@ -34,12 +34,12 @@ from kubesim.client.informer import Informers
 from kubesim.history.recording.moments import PROGRAM
 from kubesim.sim import Simulation
 from kubesim.sim.threads import Call
-from kubesim.system.processes import split_command
 from kubesim.system.worker_main import RECIPE
 from kubesim.testing.conditions import present
 from kubesim.testing.errors import ExitError, MistakeError
 from kubesim.testing.hosting.client_defaults import ClientDefaults
-from kubesim.testing.hosting.container import Container
+from kubesim.testing.hosting.commands import INTERPRETER, KUBECONFIG, check_cluster_access, parse_command
+from kubesim.testing.hosting.container import Container, account_folder
 from kubesim.testing.hosting.interpreters import HiddenTestRunners, other_interpreter_notice
 from kubesim.testing.program_output import ProgramOutput
 
@@ -51,7 +51,8 @@ RESTART_SECONDS = 10.0
 SHORT_SECONDS = 5.0
 SHORT_LIVES_MAX = 4
 ERROR_LENGTH_MAX = 160
-ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
+STANDARD_LIBRARY = (os.path.dirname(os.__file__), os.path.join(sys.base_prefix, "DLLs"))
+PYTHON_OPTIONS = re.compile(r"-[bBEIOPqsu]*(?P<last>m|[WX].*|)")
 
 Make = Callable[..., "Program"]
 
@@ -70,16 +71,16 @@ def program_factory(command: str | Sequence[str] | Callable[[], object], variabl
     if callable(command):
         name = getattr(command, "__name__", "operator")
         return operator_factory(name, command, [name], variables)
-    words = split_command(command) if isinstance(command, str) else list(map(str, command))
-    while words and ASSIGNMENT.fullmatch(words[0]):
-        name, _, variables[name] = words.pop(0).partition("=")
-    notice = other_interpreter_notice(words[0]) if words else ""
-    if words and Path(words[0]).name.startswith("python") and not words[0].endswith(".py"):
-        words = words[2:] if words[1:2] == ["-u"] else words[1:]
+    assigned, words = parse_command(command)
+    variables |= assigned
+    check_cluster_access(words, variables)
+    notice = other_interpreter_notice(words[0])
+    if INTERPRETER.fullmatch(Path(words[0]).name):
+        words = without_python_options(words[1:])
     files, modules = sources_of(words)
     main: Callable[[], object]
     if words[:1] == ["-m"] and modules:
-        main = partial(runpy.run_module, words[1], run_name="__main__")
+        main = partial(runpy.run_module, words[1], run_name="__main__", alter_sys=True)
     elif words and words[0].endswith(".py"):
         main = partial(runpy.run_path, str(files[0]), run_name="__main__")
     elif words and (scripts := entry_points(group="console_scripts", name=Path(words[0]).name)):
@@ -91,6 +92,15 @@ def program_factory(command: str | Sequence[str] | Callable[[], object], variabl
         )
     name = next(iter([*(file.stem for file in files), *modules[-1:], Path(words[0]).name]))
     return operator_factory(name, main, words, variables, notice)
+
+
+def without_python_options(words: list[str]) -> list[str]:
+    """Skips options such as -u, which cannot change an interpreter that is already running."""
+    while words and (options := PYTHON_OPTIONS.fullmatch(words[0])):
+        if options["last"] == "m":
+            return ["-m", *words[1:]]
+        words = words[2:] if options["last"] in ("W", "X") else words[1:]
+    return words
 
 
 def kopf_operator(handlers: str | Path | kopf.OperatorRegistry, **options: Any) -> Make:
@@ -166,8 +176,8 @@ class Program:
         while True:
             container = Container(self._cluster, self._client)
             began = clock.now()
-            container.arguments = [*self._words[self._words[0] == "-m" :]]
-            container.environment.update(self._variables)
+            container.arguments = [with_kubeconfig(word) for word in self._words[self._words[0] == "-m" :]]
+            container.environment = {name: with_kubeconfig(value) for name, value in self._variables.items()}
             container.on_send = self.on_send
             self._capture_output(container)
             if self.on_start is not None:
@@ -216,6 +226,11 @@ class Program:
                 return await container.ended
 
 
+def with_kubeconfig(word: str) -> str:
+    """Replaces the placeholder with the path of the simulated cluster's kubeconfig."""
+    return word.replace(KUBECONFIG, str(account_folder() / "kubeconfig"))
+
+
 def describe_exit(error: Exception | None) -> str:
     """The narration of a program's exit."""
     if error is None:
@@ -245,7 +260,8 @@ def sources_of(words: Sequence[str]) -> tuple[list[Path], list[str]]:
     for file in files:
         if not file.is_file():
             raise MistakeError(f"there is no file {file}")
-    return files, [name for flag, name in pairwise(words) if flag in ("-m", "--module")]
+    modules = [name for flag, name in pairwise(words) if flag in ("-m", "--module")]
+    return files, modules + [word.removeprefix("--module=") for word in words if word.startswith("--module=")]
 
 
 @cache
@@ -279,8 +295,17 @@ def isolated_imports(words: Sequence[str], python_path: str, *, may_use_kopf: bo
                 top = name.partition(".")[0]
                 file = getattr(sys.modules[name], "__file__", None) or ""
                 is_beside = file.startswith(tuple(folders)) and "-packages" not in file and top != "kubesim"
-                if top in packages or (is_beside and not file.startswith(sys.base_prefix)):
-                    del sys.modules[name]
+                if top in packages or (is_beside and not file.startswith(STANDARD_LIBRARY)):
+                    unload(name)
+
+
+def unload(name: str) -> None:
+    """Also removes a module from its package, which stays loaded if it has no `__init__.py`."""
+    del sys.modules[name]
+    package, _, attribute = name.rpartition(".")
+    variables = getattr(sys.modules.get(package), "__dict__", {})
+    if not variables.get("__file__"):
+        variables.pop(attribute, None)
 
 
 class KopfHandlers:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from kubesim.api.errors import TransportError
 from kubesim.api.session import Session
-from kubesim.api.wire import APPLY_PATCH, Request, Response, WatchStream
+from kubesim.api.wire import APPLY_PATCH, Request, Response, WatchEvent, WatchStream
 from kubesim.apiserver import ApiServer
 from kubesim.apiserver.auth.users import User
 from kubesim.apiserver.component_statuses import is_component_status
@@ -126,7 +126,7 @@ class ServerProxy:
     async def watch(self, request: Request) -> WatchStream:
         """Starts a watch."""
         try:
-            return await self._transport.watch(sent_by(self._name, request))
+            return ServedStream(await self._transport.watch(sent_by(self._name, request)))
         except TransportError as error:
             raise ConnectionResetError from error
 
@@ -136,6 +136,24 @@ class ServerProxy:
             return await self._transport.connect(request)
         except TransportError as error:
             raise ConnectionResetError from error
+
+
+class ServedStream:
+    """A watch whose HTTP response has begun, so that a transport error cannot become an error status."""
+
+    def __init__(self, stream: WatchStream) -> None:
+        self._stream = stream
+
+    async def next(self) -> Sequence[WatchEvent]:
+        """The next events; empty when the watch ended."""
+        try:
+            return await self._stream.next()
+        except TransportError as error:
+            raise ConnectionAbortedError from error  # After a ConnectionResetError, the response would end normally.
+
+    def close(self) -> None:
+        """Stops watching."""
+        self._stream.close()
 
 
 def sent_by(name: str, request: Request) -> Request:

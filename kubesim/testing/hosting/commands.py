@@ -1,0 +1,53 @@
+"""Parses and checks the command of an operator, for Python programs and child processes alike."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from importlib.metadata import entry_points
+from pathlib import Path
+
+from kubesim.system.processes import split_command
+from kubesim.testing.errors import MistakeError
+
+KUBECONFIG = "{kubeconfig}"
+ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
+INTERPRETER = re.compile(r"python[\d.]*[dtw]?(\.exe)?", re.IGNORECASE)
+CLUSTER_FLAG = re.compile(r"--?([\w-]*kube-?config|master)")
+CLUSTER_VARIABLE = re.compile(r"\w*KUBECONFIG|KUBERNETES_(MASTER|SERVICE_HOST|SERVICE_PORT)")
+
+
+def is_python(command: str | Sequence[str]) -> bool:
+    """Whether a command starts Python, a Python file or the script of an installed package."""
+    first = Path(parse_command(command)[1][0]).name
+    return bool(
+        INTERPRETER.fullmatch(first) or first.endswith(".py") or entry_points(group="console_scripts", name=first)
+    )
+
+
+def parse_command(command: str | Sequence[str]) -> tuple[dict[str, str], list[str]]:
+    """Splits a command into its leading `NAME=value` assignments and its other words."""
+    words = split_command(command) if isinstance(command, str) else list(map(str, command))
+    variables = {}
+    while words and ASSIGNMENT.fullmatch(words[0]):
+        name, _, value = words.pop(0).partition("=")
+        variables[name] = value
+    if not words:
+        raise MistakeError("the operator's command names no program")
+    return variables, words
+
+
+def check_cluster_access(words: Sequence[str], variables: Mapping[str, str]) -> None:
+    """Rejects a command that points the program at another cluster: it would be crashed there hundreds of times."""
+    settings = [(name, value) for name, value in variables.items() if CLUSTER_VARIABLE.fullmatch(name)]
+    for word, following in zip(words, [*words[1:], ""], strict=True):
+        flag, equals, value = word.partition("=")
+        if CLUSTER_FLAG.fullmatch(flag):
+            settings.append((flag, value if equals else following))
+    for name, value in settings:
+        is_switch = value.lower() in ("", "true", "false") or value.startswith("-")
+        if value != KUBECONFIG and not is_switch:
+            raise MistakeError(
+                f"{name}={value} could connect the operator to a real cluster: remove it, because kubesim sets "
+                f"$KUBECONFIG, or write {KUBECONFIG} where the program needs the path of a kubeconfig"
+            )
