@@ -28,6 +28,7 @@ class Waiter:
         self.sim = sim
         self.observer = observer
         self._last_change_ns = 0
+        self._waits: list[Callable[[object], None]] = []
         observer.listen(self._note_change, needs_heartbeats=False)
 
     async def run_until(
@@ -46,7 +47,7 @@ class Waiter:
         """
         reached: asyncio.Future[Exception | None] = self.sim.loop.create_future()
 
-        def ask(_: Change) -> None:
+        def ask(_: object) -> None:
             try:
                 if not reached.done() and is_true(holds()):
                     reached.set_result(None)
@@ -54,6 +55,7 @@ class Waiter:
                 reached.set_result(error)
 
         unsubscribe = self.observer.listen(ask, needs_heartbeats=needs_heartbeats)
+        self._waits.append(ask)
         started_ns = self.sim.clock.now_ns()
         deadline_ns = started_ns + nanoseconds(timeout_seconds)
         try:
@@ -73,8 +75,15 @@ class Waiter:
                         await asyncio.shield(reached)
         finally:
             unsubscribe()
+            self._waits.remove(ask)
         if reached.done() and (error := reached.result()) is not None:
             raise error
+
+    def evaluate_conditions(self) -> None:
+        """Evaluates the conditions of `run_until` after a change that the observer does not see."""
+        for ask in self._waits:
+            self.observer.flush()
+            ask(None)
 
     async def settle(self, quiet_seconds: float = 30, *, timeout_seconds: float = 3600) -> None:
         """Waits until only heartbeats have been written for `quiet_seconds`."""

@@ -16,12 +16,13 @@ from pathlib import Path
 
 import msgspec
 
+from kubesim.api.resources import SERVICES
 from kubesim.api.stored import Object
 from kubesim.availability.application import Application, find_workloads
 from kubesim.availability.assumptions import BEHAVIOR, install
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, describe_sequence
 from kubesim.availability.manifests import read_application
-from kubesim.availability.monitor import OutageMonitor, answering_pods
+from kubesim.availability.monitor import Outage, OutageMonitor, answering_pods
 from kubesim.availability.placement import placement_of
 from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
@@ -111,7 +112,9 @@ class _DowntimeLimit:
     """A class, because `contextmanager` would add its frame to the traceback of a failure."""
 
     def __init__(self, services: Sequence[str], max_downtime: float) -> None:
-        self._monitor = OutageMonitor(present(), services)
+        self._cluster = present()
+        self._monitor = OutageMonitor(self._cluster, services)
+        self._missing = [key for key in services if self._cluster.get(SERVICES, key) is None]
         self._max_downtime = max_downtime
         self._mistakes = current_scope().mistakes
         self._mistakes.append(NOT_ENTERED)
@@ -123,15 +126,24 @@ class _DowntimeLimit:
 
     def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
         self._monitor.__exit__()
-        downtime: dict[str, float] = {}
+        if error_type is not None:
+            return
+        for key in self._missing:
+            if self._cluster.get(SERVICES, key) is None:
+                raise BrokenInvariantError(f"there is no Service {key}")
+        by_subject: dict[str, list[Outage]] = {}
         for outage in self._monitor.outages:
-            downtime[outage.subject] = downtime.get(outage.subject, 0) + outage.seconds
-        lines = [
-            f"{subject} had no endpoint that answers for {seconds:g} s; max_downtime is {self._max_downtime:g}"
-            for subject, seconds in downtime.items()
-            if seconds > self._max_downtime
-        ]
-        if lines and error_type is None:
+            by_subject.setdefault(outage.subject, []).append(outage)
+        lines = []
+        for subject, outages in by_subject.items():
+            seconds = round(sum(each.seconds for each in outages), 9)
+            what = f"{subject} had no endpoint that answers"
+            if all(each.is_partial for each in outages):
+                ports = sorted({port for each in outages for port in each.ports})
+                what += f" on port {' or '.join(map(str, ports))}"
+            if seconds > self._max_downtime:
+                lines.append(f"{what} for {seconds:g} s; max_downtime is {self._max_downtime:g}")
+        if lines:
             raise BrokenInvariantError("\n".join(lines))
 
 

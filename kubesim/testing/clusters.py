@@ -13,6 +13,7 @@ from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.counterexamples.detection import record_if_final
 from kubesim.testing.errors import BROKEN_INVARIANTS, is_finding
 from kubesim.testing.story import Story
+from kubesim.testing.sweep_runs import swept
 from kubesim.testing.tested_cluster import TestedCluster
 
 QUIET_SECONDS = 25
@@ -56,8 +57,10 @@ async def checked_cluster(*, settle: bool = True, **options: Any) -> AsyncIterat
 
     `settle=False` skips the invariants that hold only in a settled cluster, and `addons` enables addons.
     """
-    cluster = TestedCluster(**options)
+    cluster = TestedCluster(**{**options, **swept()})
     invariants = Invariants(cluster)
+    outer_cluster = PRESENT.get(None)
+    outer_scope = SCOPE.get(None)
     PRESENT.set(cluster)
     SCOPE.set(invariants.conditions)
     async with cluster:
@@ -70,3 +73,7 @@ async def checked_cluster(*, settle: bool = True, **options: Any) -> AsyncIterat
             if final_run is not None and is_finding(error):
                 error.add_note(f"\n{story}\n\n{final_run.save(error)}\n")
             raise
+        finally:
+            invariants.conditions.end()
+            PRESENT.set(outer_cluster)  # Not `reset`, because a fixture may end in another context.
+            SCOPE.set(outer_scope)

@@ -1,6 +1,6 @@
 """Conditions over time: `always`, `never`, `eventually`, `until` and `leads_to`.
 
-Each takes a function of the cluster, which is evaluated at the end of every instant in which something changed. Use
+Each takes a function of the cluster, which is evaluated for each change, at the end of its instant. Use
 them with the `cluster` fixture, in a `ClusterMachine` or under `simulate`. `what` names the condition in a failure.
 
 A test does not pass while a condition is undecided: it waits for an effect that is due, and fails if an `await` is
@@ -27,10 +27,10 @@ from kubesim.testing.watched_cluster import WatchedCluster
 Arguments = ParamSpec("Arguments")
 Check = Coroutine[Any, Any, None]
 Holds = Callable[[SimCluster], object]
-PRESENT: ContextVar[SimCluster] = ContextVar("kubesim_present_cluster")
+PRESENT: ContextVar[SimCluster | None] = ContextVar("kubesim_present_cluster")
 # Returns the cluster of a state machine, which starts on first use.
 START_CLUSTER: ContextVar[Callable[[], SimCluster]] = ContextVar("kubesim_start_cluster")
-SCOPE: ContextVar[ConditionScope] = ContextVar("kubesim_condition_scope")
+SCOPE: ContextVar[ConditionScope | None] = ContextVar("kubesim_condition_scope")
 
 
 class ConditionScope:
@@ -58,10 +58,12 @@ class ConditionScope:
             raise MistakeError(self.mistakes[0])
         for see in self.listeners:
             see(None)
-        undecided = [each for each in self.due_effects if not each.is_set()]
-        for decided in undecided:
-            await decided.wait()
-        return bool(undecided)
+        # An effect may cause another one. Each is awaited only once, because a cause may recur forever.
+        remaining = list(self.due_effects)
+        while due := next((each for each in remaining if not each.is_set()), None):
+            remaining.remove(due)
+            await due.wait()
+        return len(remaining) < len(self.due_effects)
 
     def end(self) -> None:
         """Stops checking the conditions."""
@@ -208,8 +210,13 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
         if rest > 1e-6:
             due = cluster.sim.loop.call_later(rest, late)
             return
-        decided.set()
-        raise BrokenInvariantError(f"not within {within:g} s: {text}")
+        cluster.sim.loop.call_at_ns(cluster.sim.loop.now_ns + 1, fail_if_still_due, due)  # The deadline is in time.
+
+    def fail_if_still_due(expired: asyncio.TimerHandle | None) -> None:
+        if due is expired:
+            stop_waiting()
+            if not is_true(effect(cluster)):
+                raise BrokenInvariantError(f"not within {within:g} s: {text}")
 
     def stop_waiting() -> None:
         nonlocal due
@@ -253,7 +260,9 @@ def source_of(function: Callable[..., object]) -> str:
     if not places:
         return "the condition"
     (first, begin), (last, end) = min(place[:2] for place in places), max(place[2:] for place in places)
-    lines = [line.encode() for line in getlines(code.co_filename)[first - 1 : last]] or [b"the condition"]
+    lines = [line.encode() for line in getlines(code.co_filename)[first - 1 : last]]
+    if not lines:
+        return "the condition"
     lines[-1] = lines[-1][:end]  # Columns are counted in bytes.
     lines[0] = lines[0][begin:]
     return " ".join(b"".join(lines).decode().split())

@@ -57,6 +57,8 @@ class Coverage(msgspec.Struct, frozen=True, rename="camel"):
         lines = [f"{head}, {begun} of {len(shares)} families, faults at {self.writes_hit} of {self.writes} writes"]
         if not self.families:
             lines = [f'{head} without faults; explore="all" tries them']
+        elif not shares:
+            lines = [f"{head} without faults; none of the selected faults applies to this test"]
         elif left:
             untried = ", ".join(name for name, share in shares.items() if not share.tried)
             lines.append(

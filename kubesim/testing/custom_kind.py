@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -23,6 +24,21 @@ if TYPE_CHECKING:
 NAMES = ("blog", "shop", "docs", "wiki", "mail", "chat", "news", "maps")
 USUAL_NUMBER = 2  # For replicas and similar fields: many bugs need more than one.
 SIZES = ("replicas", "size", "count", "instances", "members")
+NUMBERS_MAX = 3  # Above the minimum: large sizes cost time and show nothing new.
+FORMAT_EXAMPLES = {
+    "date-time": ["2024-01-13T09:00:00Z"],
+    "date": ["2024-01-13"],
+    "duration": ["1s", "5m", "1h"],
+    "byte": ["YQ=="],
+    "ipv4": ["10.1.2.3"],
+    "ipv6": ["fd00::1"],
+    "cidr": ["10.1.2.0/24"],
+    "mac": ["02:00:00:00:00:01"],
+    "hostname": ["example.com"],
+    "email": ["user@example.com"],
+    "uri": ["https://example.com/"],
+    "uuid": ["00000000-0000-4000-8000-000000000001"],
+}
 
 
 class CustomKind(Resource, frozen=True, eq=False):
@@ -34,6 +50,9 @@ class CustomKind(Resource, frozen=True, eq=False):
         """Compares equal to the plain `Resource` that the cluster uses."""
         return self.row == (other.row if isinstance(other, CustomKind) else other)
 
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
     def __hash__(self) -> int:
         return hash(self.row)
 
@@ -42,10 +61,15 @@ class CustomKind(Resource, frozen=True, eq=False):
         """The plain `Resource`, as the cluster uses it."""
         return storage_row(self.definition)
 
-    def object(self, name: str, **spec: Any) -> Object:
+    def object(self, name: str = "", /, **spec: Any) -> Object:
         """Builds an object of this kind with the given spec fields."""
+        name = name or spec.pop("name", "")  # After a positional name, `name=` is a field of the spec.
         metadata = {"name": name, **({"namespace": "default"} if self.namespaced else {})}
-        return {"apiVersion": self.api_version, "kind": self.kind, "metadata": metadata, "spec": spec}
+        built: Object = {"apiVersion": self.api_version, "kind": self.kind, "metadata": metadata}
+        schema = self._schema()
+        if spec or "spec" in schema.get("properties", {}) or schema.get("x-kubernetes-preserve-unknown-fields"):
+            built["spec"] = spec
+        return built
 
     def example(self, name: str) -> Object:
         """Builds a minimal valid object: the required fields, and 2 for size fields such as `replicas`."""
@@ -56,11 +80,12 @@ class CustomKind(Resource, frozen=True, eq=False):
         """A Hypothesis strategy for lists of uniquely named objects whose specs match the schema."""
         from hypothesis import strategies as st
 
-        from kubesim.testing.schema_strategies import values_of
+        from kubesim.testing.schema_strategies import objects_of
 
-        spec = values_of(self._schema().get("properties", {}).get("spec") or {"type": "object"})
-        return st.lists(spec, min_size=min_size, max_size=min(max_size, len(NAMES))).map(
-            lambda specs: [self.object(name, **each) for name, each in zip(NAMES, specs, strict=False)]
+        spec = objects_of(self._schema().get("properties", {}).get("spec") or {})
+        names = [*NAMES, *(f"item{number}" for number in range(len(NAMES), max_size))]
+        return st.lists(spec, min_size=min_size, max_size=max_size).map(
+            lambda specs: [self.object(name, **each) for name, each in zip(names, specs, strict=False)]
         )
 
     def _schema(self) -> Object:
@@ -106,7 +131,11 @@ def kinds_in(path: Path) -> list[CustomKind]:
 
 def from_definition(definition: Object) -> CustomKind:
     """The kind that a CustomResourceDefinition defines."""
-    row = storage_row(definition)
+    try:
+        row = storage_row(definition)
+    except (LookupError, StopIteration, TypeError):
+        name = (definition.get("metadata") or {}).get("name")
+        raise ValueError(f"{name} is not a complete CustomResourceDefinition of apiextensions.k8s.io/v1") from None
     fields = {name: getattr(row, name) for name in row.__struct_fields__}
     return CustomKind(**fields, definition=definition)
 
@@ -132,12 +161,32 @@ def example_of(schema: Object) -> Any:
     if kind == "object":
         required = schema.get("required") or ()
         fields: Object = schema.get("properties") or {}
-        wanted = [name for name in fields if name in required or (name in SIZES and "default" not in fields[name])]
-        return {name: example_of(fields[name]) for name in wanted}
+        if not fields and isinstance(values := schema.get("additionalProperties"), dict):
+            return {f"a{number}": example_of(values) for number in range(schema.get("minProperties", 0))}
+        return {name: example_of(each) for name, each in fields.items() if name in required or is_size(name, each)}
     if kind == "array":
         return [example_of(schema.get("items") or {}) for _ in range(schema.get("minItems", 0))]
     if kind in ("integer", "number"):
-        return max(schema.get("minimum", 0), min(USUAL_NUMBER, schema.get("maximum", USUAL_NUMBER)))
+        return min(numbers_of(schema), key=lambda number: abs(number - USUAL_NUMBER))
     if kind == "boolean":
         return False
+    if schema.get("format") in FORMAT_EXAMPLES:
+        return FORMAT_EXAMPLES[schema["format"]][0]
     return "a" * max(1, schema.get("minLength", 1)) if kind == "string" else USUAL_NUMBER
+
+
+def is_size(name: str, schema: Object) -> bool:
+    """Whether an optional field is a size without a default. A text such as `size: 1Gi` is none."""
+    return name in SIZES and "default" not in schema and (schema.get("type") != "string" or "enum" in schema)
+
+
+def numbers_of(schema: Object) -> list[float]:
+    """A few numbers that a schema allows, near its lower limit and near 0. They are whole numbers if possible."""
+    step = schema.get("multipleOf") or 1
+    most = schema.get("maximum", math.inf)
+    least = schema.get("minimum", most - step if most <= 0 else 0)
+    first = least // step + 1 if schema.get("exclusiveMinimum") else -(-least // step)
+    factors = {int(start) + offset for start in (first, max(first, -1)) for offset in range(NUMBERS_MAX + 1)}
+    numbers = [factor * step for factor in sorted(factors)]
+    allowed = [each for each in numbers if each < most or (each == most and not schema.get("exclusiveMaximum"))]
+    return allowed or [(least + most) / 2]

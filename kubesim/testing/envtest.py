@@ -43,7 +43,10 @@ HELP = """A simulated kube-apiserver for envtest. Other flags are accepted and h
 
 
 def install(folder: Path) -> None:
-    """Writes the scripts into a directory."""
+    """Writes the scripts into a directory. Raises FileExistsError if it has a real etcd or kube-apiserver."""
+    for path in (folder / program for program in PROGRAMS):
+        if path.exists() and b" -m kubesim." not in path.read_bytes():
+            raise FileExistsError(f"it already has another {path.name}")
     folder.mkdir(parents=True, exist_ok=True)
     for program in PROGRAMS:
         path = folder / program
@@ -55,9 +58,12 @@ def install(folder: Path) -> None:
 
 
 def flags_of(arguments: Sequence[str]) -> dict[str, str]:
-    """`--name=value`, the last one of each name."""
-    pairs = (argument.removeprefix("--").partition("=") for argument in arguments if argument.startswith("--"))
-    return {name: value for name, _, value in pairs}
+    """`--name=value`, the last one of each name. envtest repeats a flag for each admission plugin."""
+    flags: dict[str, str] = {}
+    for name, _, value in (each[2:].partition("=") for each in arguments if each.startswith("--")):
+        is_repeated_list = name == "disable-admission-plugins" and name in flags
+        flags[name] = f"{flags[name]},{value}" if is_repeated_list else value
+    return flags
 
 
 async def answer_as_etcd(flags: Mapping[str, str]) -> None:

@@ -90,6 +90,7 @@ class Exploration:
 
         few = Exploration()
         few.families = {cut(family): name for family, name in self.families.items()}
+        few.asking = self.asking
         return few
 
 

@@ -16,13 +16,13 @@ from kubesim.api.differences import Pair, find_differences, format_path
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
-from kubesim.testing.varying import FinalState, VaryingValues, may_be_random
+from kubesim.testing.varying import FinalState, VaryingValues, may_be_random, sort_key
 
 # Fields that legitimately differ between runs: UIDs, addresses, placement and times.
 VOLATILE_FIELDS = re.compile(
     "uid|.*-uid|resourceVersion|managedFields|(observedG|g)eneration|.*IPs?|ip|addresses|nodeName|zone|containerID"
-    "|started?At|finishedAt|.*[tT]ime(stamp)?|.*-time|last[A-Z].*|nodePort|healthCheckNodePort|finalizers"
-    "|deployment.kubernetes.io/revision|kubectl.kubernetes.io/last-applied-configuration"
+    "|started?At|finishedAt|.*[tT]ime(stamp)?(?<![rR]untime)|last[A-Z].*|nodePort|healthCheckNodePort"
+    "|finalizers|deployment.kubernetes.io/revision|kubectl.kubernetes.io/last-applied-configuration"
 )
 DRAWN_SUFFIX = re.compile("-[bcdfghjklmnpqrstvwxz2456789]{5}$")
 DATE = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d.*")
@@ -32,7 +32,9 @@ BOOKKEEPING = re.compile(r"kubesim\.dev/.*|.*kopf.*|.*/(last-handled-configurati
 SHOWN_MAX = 3
 
 
-def final_state_of(cluster: SimCluster, made: Iterable[tuple[Resource, str]], roots: Iterable[Resource]) -> FinalState:
+def final_state_of(
+    cluster: SimCluster, made: Collection[tuple[Resource, str]], roots: Iterable[Resource]
+) -> FinalState:
     """The final state: the objects that the test created, and the remaining objects that the operator created."""
     kept = dict.fromkeys(roots)
     found = [(resource, stored) for resource in kept for stored in cluster.all(resource)]
@@ -42,8 +44,13 @@ def final_state_of(cluster: SimCluster, made: Iterable[tuple[Resource, str]], ro
             found.append((resource, stored))
     ending: dict[str, list[Any]] = {}
     for resource, stored in found:
-        ending.setdefault(head_of(stored), []).append(described(resource, stored))
-    return {head: sorted(values, key=str) for head, values in ending.items()}
+        contents = described(resource, stored)
+        metadata = stored.object["metadata"]
+        # The labels of created and owned objects may have revisions, which depend on the history.
+        has_own_labels = (resource, stored.key) not in made and not metadata.get("ownerReferences")
+        contents["metadata"] = {"labels": plain(metadata.get("labels") or {}) if has_own_labels else {}}
+        ending.setdefault(head_of(stored), []).append(contents)
+    return {head: sorted(values, key=sort_key) for head, values in ending.items()}
 
 
 def existing_state_of(cluster: SimCluster, resources: Collection[str], before: str) -> FinalState:
@@ -81,18 +88,14 @@ def described(resource: Resource, stored: Stored) -> Any:
 def plain(value: Any, drawn: str = "") -> Any:
     """Removes the fields that differ between runs. `drawn` replaces a random suffix."""
     if isinstance(value, dict):
-        kept = {name: each for name, each in value.items() if not (is_empty(each) or VOLATILE_FIELDS.fullmatch(name))}
-        return with_plain_keys({name: plain(each) for name, each in kept.items()})
+        kept = {name: plain(each) for name, each in value.items() if not VOLATILE_FIELDS.fullmatch(name)}
+        # Empty values say nothing: kopf leaves `{"progress": {}}` after it has retried a handler.
+        return with_plain_keys({name: each for name, each in kept.items() if each})
     if isinstance(value, list):
-        return sorted(map(plain, value), key=str)
+        return sorted(map(plain, value), key=sort_key)
     if isinstance(value, str):
         return "a date" if DATE.fullmatch(value) else UID.sub("…", DRAWN_SUFFIX.sub(drawn, value))
     return value
-
-
-def is_empty(value: Any) -> bool:
-    """Whether a value says nothing, as `{"progress": {}}` does after kopf has retried a handler."""
-    return all(map(is_empty, value.values())) if isinstance(value, dict) else not value
 
 
 def with_plain_keys(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -103,7 +106,7 @@ def with_plain_keys(values: Mapping[str, Any]) -> dict[str, Any]:
     return {
         key if number == 1 else f"{key} ({number})": value
         for key, group in groups.items()
-        for number, value in enumerate(sorted(group, key=str) if len(group) > 1 else group, 1)
+        for number, value in enumerate(sorted(group, key=sort_key) if len(group) > 1 else group, 1)
     }
 
 
@@ -122,7 +125,7 @@ def compare(undisturbed: FinalState, disturbed: FinalState, drawn: VaryingValues
             found += [(head, each) for pair in zip(old, new, strict=True) for each in sorted_differences(*pair)]
     for head, each in found:
         if not is_permutation(head, each, found):
-            lines.setdefault(head, describe_difference(each))
+            lines.setdefault(head, describe_difference(with_zero_value(each)))
     return "\n".join(f"  {head}: {lines[head]}" for head in sorted(lines)[:SHOWN_MAX])
 
 
@@ -133,6 +136,15 @@ def is_permutation(head: str, difference: Pair, found: Sequence[tuple[str, Pair]
     olds = [each.old for each in alike]
     news = [each.new for each in alike]
     return all(map(may_be_random, (*olds, *news))) and sorted(map(str, olds)) == sorted(map(str, news))
+
+
+def with_zero_value(pair: Pair) -> Pair:
+    """A final state has no 0 and no False, so a field that it lacks may have had that value."""
+    if pair.new is None and isinstance(pair.old, int):
+        return pair._replace(new=f"{type(pair.old)()} or missing")
+    if pair.old is None and isinstance(pair.new, int):
+        return pair._replace(old=f"{type(pair.new)()} or missing")
+    return pair
 
 
 def sorted_differences(old: Any, new: Any) -> list[Pair]:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from itertools import takewhile
 
 from kubesim.api.resources import LEASES
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Request, Response
 from kubesim.client.observer import is_heartbeat
 from kubesim.cluster import SimCluster
+from kubesim.cluster.waiting import HEARTBEAT_REQUESTS
 from kubesim.history.recording import Change
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.testing.errors import BrokenInvariantError
@@ -34,12 +36,14 @@ class HotLoopDetector:
         self, cluster: SimCluster, name: str, fail: Callable[[BrokenInvariantError], None], *, at_once: bool = False
     ) -> None:
         self._clock = cluster.sim.clock
+        self._trace = cluster.sim.trace
         self._name = name
         self._fail = fail
         self._window_ns = 0 if at_once else HOT_SECONDS * NANOSECONDS_PER_SECOND
         self._since_ns = 0
         self._own: set[int] = set()  # Revisions that this process wrote. Only used for membership tests.
         self._written: dict[str, list[Stored]] = {}  # By object, since others did anything.
+        self._allowed = HOT_WRITES  # Writes to one object, as last computed.
         self._made = 0  # Objects, since others did anything.
         self._failed: dict[str, int] = {}  # Refused writes of the instant `_failed_ns`.
         self._failed_ns = 0
@@ -73,7 +77,9 @@ class HotLoopDetector:
             self._fail(BrokenInvariantError(f"{self._name} creates objects in an endless loop: {what}"))
         written = self._written.setdefault(f"{request.resource.qualified} {stored.key}", [])
         written.append(stored)
-        if len(written) > HOT_WRITES:
+        if len(written) > self._allowed:
+            self._allowed = HOT_WRITES + self._independent_writes()
+        if len(written) > self._allowed:
             what = f"{self._name} wrote {request.resource.kind} {stored.key} {HOT_WRITES} times"
             change = difference(written[-2].object, written[-1].object)
             self._fail(
@@ -92,6 +98,21 @@ class HotLoopDetector:
             text = f"{self._name} retries without backoff: {FAILURES_AT_ONCE} failures at the same instant ({what})"
             self._fail(BrokenInvariantError(text))
 
+    def _independent_writes(self) -> int:
+        """Counts the recent writes that this process did not cause. Each is a reason for one more write.
+
+        The observer reports them only at the end of an instant, and not for every kind.
+        """
+        recent = takewhile(lambda item: item[1].time_ns >= self._since_ns, reversed(self._trace.origins.items()))
+        effects: set[object] = set()
+        count = 0
+        for revision, origin in reversed(list(recent)):
+            if revision in self._own or not effects.isdisjoint(origin.causes):
+                effects.add(revision)
+            elif origin.by != self._name and not origin.request.endswith((*HEARTBEAT_REQUESTS, " events")):
+                count += 1
+        return count
+
     def _see(self, change: Change) -> None:
         """Another client changed something: the process has a reason to write again."""
         is_relevant = change.resource is not LEASES and change.kind != "Event" and not is_heartbeat(change)
@@ -101,4 +122,5 @@ class HotLoopDetector:
     def _reset(self) -> None:
         self._since_ns = self._clock.now_ns()
         self._written.clear()
+        self._allowed = HOT_WRITES
         self._made = 0

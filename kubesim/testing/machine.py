@@ -130,7 +130,7 @@ class ClusterMachine(RuleBasedStateMachine):
         """Applies `manifests`, and returns whether that succeeded. An unknown kind or field fails the test."""
         if any("kind" not in each or "metadata" not in each for each in manifests):
             raise MistakeError("`apply` takes dictionaries with apiVersion, kind and metadata")
-        return self._act(succeeds(self.cluster.apply(*manifests), "apply"))
+        return not manifests or self._act(succeeds(self.cluster.apply(*manifests), "apply"))
 
     def fault(self, verb: str, *arguments: object, **named: object) -> None:
         """Calls the method `verb` of `cluster.faults`, as in `self.fault("partition", "node-1", "control-plane")`."""

@@ -6,11 +6,14 @@ This catches operators that rely on the garbage collector, the scheduler or a ku
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from functools import partial
 from typing import Any
 
 from kubesim.api.resources import BY_PLURAL, PODS
 from kubesim.api.stored import Object
+from kubesim.api.wire import Transport
 from kubesim.apiserver.admission.webhook_call import endpoint_name
+from kubesim.cluster import ADMIN
 from kubesim.flags.delays import extra_delays
 from kubesim.history.recording import Change
 from kubesim.sim.network import Link
@@ -43,6 +46,11 @@ class RecoveringCluster(WatchedCluster):
         if self._lost_seconds():
             await self.run_for(0)
         await super().settle(quiet_seconds, timeout_seconds=timeout_seconds)
+
+    def set_user_transport(self, transport: Transport) -> None:
+        """Sends the requests of `client`, `kubectl.run(...)` and `kubectl(...)` through a transport."""
+        self.client.transport = transport
+        self.kubectl.make_connection = partial(self._apiservers.connection, transport, ADMIN)
 
     def _lost_seconds(self) -> float:
         return max(0.0, self.recovered_at - self.sim.clock.now())

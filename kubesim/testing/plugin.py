@@ -82,8 +82,7 @@ def kubesim_server(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[S
     """A cluster served over HTTPS to programs in any language; see its `kubeconfig`. Time advances by itself."""
     from kubesim.testing.server import Server
 
-    marker = request.node.get_closest_marker("cluster")
-    server = Server(tmp_path, **{"seed": SEED, **(marker.kwargs if marker is not None else {})})
+    server = Server(tmp_path, **cluster_options(request.node))
     server.start()
     yield server
     server.stop()
@@ -117,21 +116,20 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
     if not isinstance(item, pytest.Function):
         return (yield)
     is_async = inspect.iscoroutinefunction(inner_of(item))
-    if not has_world(item) and not (is_async and item.config.getini("kubesim_async") == "auto"):
-        return (yield)
-    world = item.stash.get(WORLD, None)
+    is_ours = has_world(item) or (is_async and item.config.getini("kubesim_async") == "auto")
     with ExitStack() as undoing:
-        if is_given(item):
+        if is_ours and is_given(item):
             undoing.enter_context(world_per_example(item))
-        elif is_async:
+        elif is_ours and is_async:
             undoing.callback(setattr, item, "obj", item.obj)
-            item.obj = synchronous(item.obj, world)
-        # Another plugin for coroutines may have made a subclass of this item, with a method of its own.
-        item.runtest = partial(pytest.Function.runtest, item)  # type: ignore[method-assign]
-        undoing.callback(delattr, item, "runtest")
+            item.obj = synchronous(item.obj, item.stash.get(WORLD, None))
+        if is_ours and is_async:
+            # Another plugin for coroutines may have made a subclass of this item, with a method of its own.
+            item.runtest = partial(pytest.Function.runtest, item)  # type: ignore[method-assign]
+            undoing.callback(delattr, item, "runtest")
         result = yield
-        if world is not None:
-            world.check()
+        if WORLD in item.stash:  # The test may have requested the cluster with `getfixturevalue`.
+            item.stash[WORLD].check()
         return result
 
 
@@ -139,11 +137,13 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Adds the cluster's last events to a failure report."""
+    """Ends the test's conditions, and adds the cluster's last events to a failure report."""
     report = yield
     world = item.stash.get(WORLD, None)
-    if call.when == "call" and report.failed and world is not None and (story := world.story()):
-        report.sections.append(("kubesim", story))
+    if call.when == "call" and world is not None:
+        world.end_conditions()
+        if report.failed and (story := world.story()):
+            report.sections.append(("kubesim", story))
     return report
 
 
@@ -183,11 +183,19 @@ def has_world(item: pytest.Item) -> bool:
 
 def make_world(item: pytest.Item) -> World:
     """Creates a test's environment from its `cluster` marker."""
-    from kubesim.testing.sweep_runs import swept
     from kubesim.testing.world import World
 
-    marker = item.get_closest_marker("cluster")
-    return World({"seed": SEED, **(marker.kwargs if marker is not None else {}), **swept()})
+    return World(cluster_options(item))
+
+
+def cluster_options(item: pytest.Item) -> dict[str, Any]:
+    """The arguments of the closest `cluster` marker, and those of a sweep."""
+    from kubesim.testing.sweep_runs import swept
+
+    marker = item.get_closest_marker("cluster", pytest.mark.cluster.mark)
+    if marker.args:
+        pytest.fail("@pytest.mark.cluster takes only keyword arguments, such as nodes=5", pytrace=False)
+    return {"seed": SEED, **marker.kwargs, **swept()}
 
 
 def run_fixture(function: Callable[..., Any], world: World, request: pytest.FixtureRequest, /, **arguments: Any) -> Any:
@@ -237,7 +245,7 @@ def inner_of(item: pytest.Function) -> Callable[..., Any]:
 def reject_dependent_fixtures(item: pytest.Function) -> None:
     """Rejects fixtures that depend on the cluster: they are created once, but each example has a new cluster."""
     for name, definitions in item._fixtureinfo.name2fixturedefs.items():
-        if name not in ON_LOOP and set(ON_LOOP) & set(definitions[-1].argnames):
+        if set(ON_LOOP) & set(definitions[-1].argnames):
             pytest.fail(
                 f"with @given every example gets a new cluster, so the fixture {name} cannot depend on it: "
                 "move its code into the test",

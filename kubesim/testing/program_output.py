@@ -16,6 +16,9 @@ class ProgramOutput(io.TextIOBase):
     `on_text` receives all text, without the limits on lines.
     """
 
+    encoding = "utf-8"
+    errors = "strict"
+
     def __init__(self, original: TextIO, on_line: Callable[[str], None], *, echoes: bool) -> None:
         self.on_text: Callable[[str], None] | None = None
         self._original = original
@@ -28,8 +31,10 @@ class ProgramOutput(io.TextIOBase):
     def __getattr__(self, name: str) -> Any:
         return getattr(self._original, name)  # Such as `buffer` and `reconfigure`.
 
-    def write(self, text: str) -> int:
+    def write(self, text: object) -> int:
         """Writes text, which may end in the middle of a line."""
+        if not isinstance(text, str):  # click writes b"" to detect a binary stream.
+            raise TypeError(f"write() argument must be str, not {type(text).__name__}")
         if self._echoes or self._is_reporting:
             self._original.write(text)
         if self._is_reporting:
@@ -39,15 +44,21 @@ class ProgramOutput(io.TextIOBase):
         *lines, unfinished = (self._unfinished + text).split("\n")
         self._unfinished = unfinished[:LINE_LENGTH_MAX]
         for line in lines:
-            if line.strip() and self._lines_left:
-                self._lines_left -= 1
-                self._report(line[:LINE_LENGTH_MAX].rstrip())
+            self._report(line)
         return len(text)
 
+    def flush(self) -> None:
+        """Shows what was echoed, such as a prompt."""
+        if self._echoes and not self._original.closed:
+            self._original.flush()
+
     def _report(self, line: str) -> None:
+        if not line.strip() or not self._lines_left:
+            return
+        self._lines_left -= 1
         self._is_reporting = True
         try:
-            self._on_line(line)
+            self._on_line(line[:LINE_LENGTH_MAX].rstrip())
         finally:
             self._is_reporting = False
 
@@ -61,5 +72,6 @@ class ProgramOutput(io.TextIOBase):
 
     def end(self) -> None:
         """Stops passing lines on. A logging handler may keep this stream after the program has ended."""
+        self._report(self._unfinished)
         self.on_text = None
         self._lines_left = 0

@@ -1,6 +1,6 @@
 """Hypothesis strategies from the structural schemas of CustomResourceDefinitions.
 
-CEL rules (x-kubernetes-validations) are ignored: filter out objects that violate them, or the API server rejects them.
+CEL rules, oneOf, anyOf and allOf are ignored: filter out objects that violate them, or the API server rejects them.
 """
 
 from __future__ import annotations
@@ -11,17 +11,10 @@ from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
 from kubesim.api.stored import Object
+from kubesim.testing.custom_kind import FORMAT_EXAMPLES, NUMBERS_MAX, numbers_of
 
-NUMBERS_MAX = 3  # Above the minimum: large sizes cost time and show nothing new.
 TEXTS = st.from_regex(r"[a-z]([a-z0-9]{0,6}[a-z0-9])?", fullmatch=True)
-FORMATS = {
-    "date-time": st.just("2024-01-13T09:00:00Z"),
-    "date": st.just("2024-01-13"),
-    "duration": st.sampled_from(["1s", "5m", "1h"]),
-    "byte": st.just("YQ=="),
-    "ipv4": st.just("10.1.2.3"),
-    "uri": st.just("https://example.com/"),
-}
+PRINTABLE_ASCII = st.characters(min_codepoint=32, max_codepoint=126)  # In Go, \w and \d match only ASCII.
 
 
 def values_of(schema: Object) -> SearchStrategy[Any]:
@@ -42,7 +35,7 @@ def values_of(schema: Object) -> SearchStrategy[Any]:
         by = (lambda item: tuple(str(item.get(key)) for key in keys)) if keys else str
         return st.lists(items, min_size=least, max_size=most, unique_by=by if unique else None)
     if kind in ("integer", "number"):
-        return numbers_of(schema)
+        return st.sampled_from(numbers_of(schema))
     if kind == "boolean":
         return st.booleans()
     return texts_of(schema)
@@ -52,7 +45,9 @@ def objects_of(schema: Object) -> SearchStrategy[Object]:
     """Objects with all required fields, and some of the others."""
     fields = {name: values_of(each) for name, each in (schema.get("properties") or {}).items()}
     if not fields and isinstance(schema.get("additionalProperties"), dict):
-        return st.dictionaries(TEXTS, values_of(schema["additionalProperties"]), max_size=2)
+        least = schema.get("minProperties", 0)
+        most = min(schema.get("maxProperties", least + 2), least + 2)
+        return st.dictionaries(TEXTS, values_of(schema["additionalProperties"]), min_size=least, max_size=most)
     required = set(schema.get("required") or ())
     return st.fixed_dictionaries(
         {name: each for name, each in fields.items() if name in required},
@@ -60,19 +55,13 @@ def objects_of(schema: Object) -> SearchStrategy[Object]:
     )
 
 
-def numbers_of(schema: Object) -> SearchStrategy[int]:
-    """Whole numbers near the lower limit."""
-    least = int(schema.get("minimum", 0)) + bool(schema.get("exclusiveMinimum"))
-    most = int(schema.get("maximum", least + NUMBERS_MAX)) - bool(schema.get("exclusiveMaximum"))
-    return st.integers(least, min(most, least + NUMBERS_MAX))
-
-
 def texts_of(schema: Object) -> SearchStrategy[str]:
     """Short strings, or strings that match the schema's pattern or format."""
-    if "pattern" in schema:
-        return st.from_regex(str(schema["pattern"])).filter(str.isprintable)
-    if schema.get("format") in FORMATS:
-        return FORMATS[schema["format"]]
     least = schema.get("minLength", 0)
     most = schema.get("maxLength")
+    if pattern := schema.get("pattern"):
+        texts = st.from_regex(pattern, alphabet=PRINTABLE_ASCII | st.sampled_from(sorted(set(pattern))))
+        return texts.filter(lambda text: text.isprintable() and len(text) >= least and text == text[:most])
+    if schema.get("format") in FORMAT_EXAMPLES:
+        return st.sampled_from(FORMAT_EXAMPLES[schema["format"]])
     return TEXTS.map(lambda text: text.ljust(least, "a")[:most])

@@ -9,6 +9,7 @@ import asyncio
 import re
 from collections.abc import Callable
 from contextlib import AbstractContextManager
+from http import HTTPStatus
 
 from kubesim.api.errors import ApiError, InvalidError, NotFoundError
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, Resource
@@ -17,11 +18,12 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Request, Response, Transport, WatchStream
 from kubesim.client.client import Client
 from kubesim.client.gate import WRITES
-from kubesim.cluster import ADMIN, SimCluster
+from kubesim.cluster import ADMIN
 from kubesim.testing.custom_kind import SIZES
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.fault import AGAIN, GROWN, Fault, Step
 from kubesim.testing.leadership import is_kopf_peering
+from kubesim.testing.others import RecoveringCluster
 
 SCAFFOLDING = (CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES)
 DETOUR_SECONDS = 20.0  # After each part of a detour.
@@ -38,7 +40,7 @@ class Steps:
 
     def __init__(
         self,
-        cluster: SimCluster,
+        cluster: RecoveringCluster,
         around: Callable[[int], AbstractContextManager[None]],
         happens: Callable[[str, int, str], Fault | None],
     ) -> None:
@@ -50,7 +52,7 @@ class Steps:
         self._around = around
         self._happens = happens
         self._transport = cluster.client.transport
-        cluster.client.transport = StepTransport(self, self._transport)
+        cluster.set_user_transport(StepTransport(self, self._transport))
 
     @property
     def roots(self) -> dict[Place, Stored]:
@@ -78,13 +80,14 @@ class Steps:
     async def write(self, request: Request) -> Response:
         """Performs one step, with a detour if one is planned."""
         number = len(self.seen) + 1
-        makes = request.verb == "create" and not request.subresource
+        makes = request.verb == "create" and not request.subresource and not request.options.dry_run
         is_custom = makes and request.resource.custom
         self.kind = f"{request.verb} {request.resource.qualified}"
         self.seen.append(Step(number, self.kind, is_custom, is_custom and smaller(request.body) is not None))
         with self._around(number):
             response = await self._perform(request, number, is_custom=is_custom)
-        if makes and response.stored is not None:
+        is_applied = request.verb == "patch" and response.code == HTTPStatus.CREATED and not request.options.dry_run
+        if (makes or is_applied) and response.stored is not None:
             self.made[request.resource, response.stored.key] = response.stored
         return response
 
@@ -109,7 +112,7 @@ class Steps:
         assert small is not None, "its size can be smaller"
         client = self._client()
         try:
-            stored = await client.create(request.resource, small)
+            stored = await client.create(request.resource, small, request.namespace, options=request.options)
         except ApiError as error:
             if not is_rejection(error):
                 raise
@@ -157,11 +160,12 @@ class Steps:
             await client.delete(resource, stored.name, stored.namespace, propagation_policy="Background")
             for _ in range(GONE_SECONDS_MAX):
                 await asyncio.sleep(1)
-                if (await client.get(resource, stored.name, stored.namespace)).uid != stored.uid:
+                latest = await client.get(resource, stored.name, stored.namespace)
+                if latest.uid != stored.uid:
                     return
         except NotFoundError:
             return
-        raise stuck_deletion_error(resource, stored)
+        raise stuck_deletion_error(resource, latest)
 
     def _client(self) -> Client:
         """A client whose writes do not count as steps."""

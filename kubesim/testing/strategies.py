@@ -5,6 +5,7 @@ Use them with `@given(deployments(), fault_schedules(nodes=3))`.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
@@ -132,7 +133,8 @@ def fault_schedules(
     they begin and end at any time up to then.
     """
     schedule: list[FaultAt] = []
-    latest_seconds = BEGIN_SECONDS_MAX if until_seconds is None else until_seconds
+    # A repair comes 0.1 s after its drawn time, so that it never precedes its fault.
+    latest_seconds = BEGIN_SECONDS_MAX if until_seconds is None else max(0, math.floor(until_seconds * 10) - 1) / 10
     times = st.floats(0, latest_seconds, allow_nan=False).map(lambda seconds: round(seconds, 1))
     targets = [*(f"node-{number}" for number in range(1, nodes + 1)), *processes]
     for target in draw(st.lists(st.sampled_from(targets), unique=True, max_size=faults_max)):

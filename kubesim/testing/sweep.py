@@ -39,7 +39,7 @@ def play_scenario(target: str, planned: Planned) -> Outcome:
         if loaded.experiment is not None:
             return play_experiment(loaded, planned)
         result = run(lambda: run_scenario(loaded, lambda _: None, seed=planned.seed))
-    except (SimulationError, NotReachedError) as error:
+    except (SimulationError, NotReachedError, ScenarioError) as error:
         return Outcome(seed=planned.seed, settings=planned.settings, failure=str(error))
     failed = [f"{entry.text}: {entry.seen}" for entry in result.judged if entry.verdict is not Verdict.MET]
     met = {
@@ -81,7 +81,9 @@ def play_test(target: str, runs: Sequence[Planned]) -> list[Outcome]:
     session = Session(runs)
     output = io.StringIO()
     with redirect_stdout(output), redirect_stderr(output):
-        pytest.main(["-q", "-p", "no:cacheprovider", "-p", "no:xdist", "--capture=no", target], plugins=[session])
+        pytest.main(["-q", "-p", "no:cacheprovider", "--capture=no", target], plugins=[session])
+    if session.is_interrupted:
+        raise KeyboardInterrupt
     if len(session.outcomes) < len(runs):
         raise ValueError(f"{target}: pytest cannot run this as one test\n{output.getvalue().strip()}")
     return session.outcomes

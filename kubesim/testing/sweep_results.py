@@ -11,6 +11,8 @@ import msgspec
 
 from kubesim.testing.sweep_runs import Outcome
 
+LINE_START = b'{"seed":'
+
 
 def read_results(path: Path) -> list[Outcome]:
     """Reads a results file, ignoring a truncated last line. Raises ValueError if the file is invalid."""
@@ -20,7 +22,8 @@ def read_results(path: Path) -> list[Outcome]:
         try:
             outcomes.append(msgspec.json.decode(line, type=Outcome))
         except msgspec.DecodeError as error:
-            if number == len(lines) and not line.endswith(b"\n"):
+            is_result = number > 1 or LINE_START.startswith(line[: len(LINE_START)])
+            if is_result and number == len(lines) and not line.endswith(b"\n"):
                 break
             raise ValueError(f"{path}: line {number} is not a sweep result ({error})") from None
     return outcomes

@@ -16,8 +16,8 @@ from kubesim.testing.sweep_sources import check_same_files, digests_of
 
 RUNS_OF_A_CHUNK = 10  # pytest starts once for them.
 CAUSE_LINES = 2
-# What differs between two failures with the same cause: numbers and random suffixes.
-VARYING = re.compile(r"(?<=-)[bcdfghjklmnpqrstvwxz2456789]{4,10}\b|\d+(\.\d+)?")
+# What differs between two failures with the same cause: UIDs, addresses, numbers and random suffixes.
+VARYING = re.compile(r"[0-9a-f]{8}-[0-9a-f-]{27}|0x\w+|(?<=-)[bcdfghjklmnpqrstvwxz2456789]{4,10}\b|\d+(\.\d+)?")
 EXAMPLES = re.compile(r"(?<= match);.*")  # The objects that a failed expectation lists, ordered by their random names.
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import math
+from collections.abc import Generator, Sequence
 from typing import Any
 
 import pytest
@@ -16,7 +17,24 @@ class Session:
 
     def __init__(self, runs: Sequence[Planned]) -> None:
         self.outcomes: list[Outcome] = []
+        self.is_interrupted = False
         self._runs = runs
+        self._failed_subtests: list[pytest.TestReport] = []
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_cmdline_main(self, config: pytest.Config) -> Generator[None, object, object]:
+        """Keeps the test in this process if its project configures pytest-xdist."""
+        config.option.numprocesses = 0
+        return (yield)
+
+    def pytest_keyboard_interrupt(self, excinfo: pytest.ExceptionInfo[BaseException]) -> None:
+        """Notes Ctrl-C. pytest raises a subclass after a collection error."""
+        self.is_interrupted = excinfo.type is KeyboardInterrupt
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        """Only subtests are logged. Their failures are not among the reports of the test."""
+        if report.failed:
+            self._failed_subtests.append(report)
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         """Rejects a target that does not select exactly one test."""
@@ -32,7 +50,9 @@ class Session:
                 patch.setenv(SWEEP, as_environment(planned.seed, planned.settings))
                 item.user_properties.clear()
                 item._initrequest()  # New fixtures for every run.
-                self.outcomes.append(outcome_of(planned, runtestprotocol(item, log=False, nextitem=None)))
+                self._failed_subtests.clear()
+                reports = runtestprotocol(item, log=False, nextitem=None)
+                self.outcomes.append(outcome_of(planned, [*self._failed_subtests, *reports]))
         return True
 
 
@@ -46,7 +66,7 @@ def outcome_of(planned: Planned, reports: Sequence[pytest.TestReport]) -> Outcom
         seed=planned.seed,
         settings=planned.settings,
         failure="".join(failures[:1]),
-        figures=figures,
+        figures={name: value for name, value in figures.items() if math.isfinite(value)},  # JSON has no NaN.
         skipped="".join(skips[:1]),
     )
 

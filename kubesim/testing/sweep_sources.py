@@ -30,9 +30,11 @@ def root_of(path: Path) -> Path:
     if path.is_dir():
         return path
     if path.suffix == ".py":
-        for directory in path.parents:
-            if directory == Path() or any((directory / name).exists() for name in PROJECT_MARKERS):
-                return directory
+        for directory in Path(os.path.abspath(path)).parents:
+            if any((directory / name).exists() for name in PROJECT_MARKERS):
+                return directory if path.is_absolute() else Path(os.path.relpath(directory))
+        if not path.is_absolute() and ".." not in path.parts:
+            return Path()
     return path.parent
 
 

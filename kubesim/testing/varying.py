@@ -7,16 +7,19 @@ ignored, because they depend on how long a run lasted.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from itertools import takewhile
 from typing import Any, NamedTuple
 
+from kubesim.api import json_codec
 from kubesim.api.differences import Pair, Path, by_index, by_key, find_differences
 
 FinalState = Mapping[str, Sequence[Any]]  # A final state: "Kind name" -> the contents of each object with that name.
 
 LARGE = 1000  # Numbers this large are ports or IDs, not sizes.
 DRAWN = "…"
+LAST_WORD = re.compile(r"[a-z0-9]+$")
 
 
 class VaryingValues(NamedTuple):
@@ -38,7 +41,7 @@ class VaryingValues(NamedTuple):
                 name = next((f"{each}{DRAWN}" for each in self.names if is_of(head, each)), head)
             paths = {path for owner, path in self.texts if owner in (head, name)}
             found.setdefault(name, []).extend(masked(value, paths) for value in values)
-        return {head: sorted(values, key=str) for head, values in found.items()}
+        return {head: sorted(values, key=sort_key) for head, values in found.items()}
 
 
 def find_random_values(first: FinalState, second: FinalState) -> VaryingValues:
@@ -50,6 +53,7 @@ def find_random_values(first: FinalState, second: FinalState) -> VaryingValues:
             other for other in sorted(second.keys() - common) if other.partition(" ")[0] == head.partition(" ")[0]
         ]
         prefix = max((shared_start(head, other) for other in others), key=len, default="")
+        prefix = LAST_WORD.sub("", prefix)  # Two random suffixes may begin alike.
         if len(prefix) > len(head.partition(" ")[0]):
             names[prefix] = None
     by_name = VaryingValues(tuple(sorted(names, key=len, reverse=True)), frozenset(), frozenset(common))
@@ -107,8 +111,8 @@ def split_common_parts(pair: Pair) -> list[Pair] | None:
 
 
 def may_be_random(value: Any) -> bool:
-    """Whether a value is a string or a large number, which an operator may generate or allocate."""
-    return isinstance(value, str) or (isinstance(value, int) and value >= LARGE)
+    """Whether a value is a string, a fraction or a large number, which an operator may generate or allocate."""
+    return isinstance(value, str | float) or (isinstance(value, int) and value >= LARGE)
 
 
 def masked(value: Any, paths: set[Path], path: Path = ()) -> Any:
@@ -118,5 +122,10 @@ def masked(value: Any, paths: set[Path], path: Path = ()) -> Any:
     if isinstance(value, dict):
         return {key: masked(each, paths, (*path, key)) for key, each in value.items()}
     if isinstance(value, list):
-        return [masked(each, paths, (*path, index)) for index, each in enumerate(value)]
+        return sorted((masked(each, paths, (*path, index)) for index, each in enumerate(value)), key=sort_key)
     return value
+
+
+def sort_key(value: Any) -> bytes:
+    """Orders values of any type, regardless of the order of the keys in their maps."""
+    return json_codec.dumps(value, sort_keys=True)

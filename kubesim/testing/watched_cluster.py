@@ -17,7 +17,7 @@ class WatchedCluster(SimCluster):
     @cached_property
     def cache_listeners(self) -> list[Callable[[], None]]:
         """Called at the end of an instant in which one of these kinds changed."""
-        return []
+        return [self._waiter.evaluate_conditions]
 
     @cached_property
     def _subscribed_caches(self) -> set[WatchCache]:

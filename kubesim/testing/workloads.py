@@ -127,7 +127,10 @@ def deeds(until_seconds: float = 120, deeds_max: int = 6) -> SearchStrategy[list
 
 
 def is_as_wanted(cluster: SimCluster) -> bool:
-    """Whether every workload has reached its desired state, every Job is complete and every node is healthy."""
+    """Whether every workload has reached its desired state, every Job is complete and every node is healthy.
+
+    It is meant for the generated workloads: a DaemonSet must run on every node, and all Pods must be updated.
+    """
     return (
         all(is_complete(found.object, found.object["spec"].get("replicas", 1)) for found in cluster.all(DEPLOYMENTS))
         and all(

@@ -76,6 +76,11 @@ class World:
         if self._invariants is not None:
             self.run(self._invariants.check(settle=False))
 
+    def end_conditions(self) -> None:
+        """Stops checking the test's conditions, so that its fixtures can clean up."""
+        if self._invariants is not None:
+            self._invariants.conditions.end()
+
     def story(self) -> str:
         """The seed and the cluster's last events; "" if there is no cluster."""
         if self._story is None:

@@ -159,3 +159,25 @@ async def test_an_unknown_node_or_zone_is_an_error(cluster: SimCluster, disrupti
     await deploy(cluster, 1)
     with pytest.raises(LookupError, match=message):
         await survives(disruption)
+
+
+@pytest.mark.cluster(nodes=0, settle=False)
+async def test_a_misspelt_service_does_not_stay_available(cluster):
+    with pytest.raises(AssertionError, match="no Service default/wbe"), stays_available("wbe", max_downtime=30):
+        await cluster.run_for(1)
+
+
+@few
+@given(fault_schedules(until_seconds=0.1))
+def test_a_fault_schedule_ends_by_its_limit(schedule):
+    assert all(fault.seconds <= 0.1 for fault in schedule)
+
+
+@pytest.mark.cluster(nodes=1, settle=False, without=["leader-election"])
+async def test_an_outage_of_one_port_names_it(cluster):
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.kubectl.run("create service clusterip web --tcp=80:80,81:80")
+    await eventually(lambda c: service_answers(c, "web"))
+    with pytest.raises(AssertionError, match="answers on port 81"), stays_available("web"):  # noqa: PT012
+        await cluster.kubectl.run("""patch service web -p '{"spec": {"ports": [{"port": 81, "targetPort": 9}]}}'""")
+        await cluster.run_for(1)

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import closing
+from types import SimpleNamespace
 
 import pytest
 
 from kubesim.api.conditions import condition
-from kubesim.api.resources import NODES, PODS, SECRETS
+from kubesim.api.resources import CONFIG_MAPS, NODES, PODS, SECRETS
 from kubesim.cluster import SimCluster
 from kubesim.sim import run
 from kubesim.testing import always, eventually, leads_to, never, stays_available, survives, until
 from kubesim.testing.clusters import checked_cluster
+from kubesim.testing.conditions import present, source_of
+from kubesim.testing.story import Story
 from kubesim.testing.world import World
 
 
@@ -138,3 +141,75 @@ async def test_a_background_task_may_still_wait_when_the_test_ends():
         task = asyncio.create_task(restart_lost_node())
         await cluster.run_for(1)
     assert task.cancel()
+
+
+@pytest.mark.cluster(nodes=0, settle=False)
+async def test_eventually_returns_as_soon_as_a_secret_exists(cluster):
+    async def create_and_delete():
+        await cluster.run_for(0.25)
+        await cluster.kubectl.run("create secret generic password")
+        await cluster.run_for(0.01)
+        await cluster.kubectl.run("delete secret password")
+
+    story = Story(cluster)
+    await asyncio.gather(create_and_delete(), eventually(lambda c: c.get(SECRETS, "default/password"), within=5))
+    assert "nothing has changed" not in str(story)
+
+
+def test_the_end_of_a_test_waits_for_a_chain_of_effects():
+    async def main():
+        async with checked_cluster(settle=False, **SMALL) as cluster:
+            leads_to(lambda c: c.all_ready(PODS), lambda _: False, within=5)
+            leads_to(lambda c: c.count(PODS), lambda c: c.all_ready(PODS))
+            await cluster.kubectl.run("run web --image=nginx")
+
+    with pytest.raises(AssertionError, match="not within 5 s"):
+        run(main)
+
+
+@pytest.mark.cluster(nodes=0, settle=False)
+async def test_an_effect_at_the_deadline_is_in_time(cluster):
+    leads_to(lambda _: True, lambda c: c.count(PODS), within=5)
+    await cluster.run_for(5)
+    await cluster.kubectl.run("run web --image=nginx")
+
+
+@pytest.fixture
+async def _settings(cluster):
+    await cluster.kubectl.run("create configmap settings")
+    await cluster.run_for(1)
+    yield
+    await cluster.kubectl.run("delete configmap settings")
+    await cluster.run_for(1)
+
+
+@pytest.mark.cluster(nodes=0, settle=False)
+@pytest.mark.usefixtures("_settings")
+def test_conditions_end_before_a_fixture_cleans_up():
+    always(lambda c: c.get(CONFIG_MAPS, "default/settings"))
+
+
+@pytest.mark.cluster(nodes=0, settle=False)
+async def test_conditions_return_to_the_outer_cluster(cluster):
+    async with checked_cluster(nodes=0, settle=False):
+        pass
+    assert present() is cluster
+
+
+def test_a_lambda_without_source_code_has_a_description():
+    assert source_of(eval("lambda c: c.pods()")) == "the condition"
+
+
+@pytest.mark.cluster(nodes=0, settle=False)
+async def test_one_write_for_each_change_of_another_client_is_no_hot_loop(cluster):
+    async def index(client):
+        for secret in (await client.list(SECRETS, "default")).items:
+            await client.merge_patch(CONFIG_MAPS, "index", {"data": {secret.name: ""}}, "default")
+        await asyncio.Event().wait()
+
+    await cluster.kubectl.run("create configmap index")
+    for number in range(45):
+        await cluster.kubectl.run(f"create secret generic s{number}")
+    cluster.add("index", lambda client: SimpleNamespace(run=lambda: index(client)))
+    await cluster.run_for(1)
+    assert len(cluster.get(CONFIG_MAPS, "default/index").object["data"]) == 45

@@ -7,16 +7,18 @@ from pathlib import Path
 
 import pytest
 import yaml
-from hypothesis import given, settings
+from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
 from kubesim.api.custom_resources import ESTABLISHED, is_true
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS
 from kubesim.api.stored import Object
+from kubesim.api.wire import Options
 from kubesim.cluster import SimCluster
 from kubesim.testing import crd
 from kubesim.testing.custom_kind import install_crd
+from tests.rows import assert_for_each
 from tests.testing.operators import DEFINITION, SITES
 
 FIELDS: Object = {
@@ -66,6 +68,7 @@ def test_a_definition_is_read_from_a_file(tmp_path: Path) -> None:
     site = crd(tmp_path / "crd.yaml")
     assert site.gvk == SITES.gvk
     assert site == site.row
+    assert (site != site.row) is False
     assert {site: "found"}[site.row] == "found"
     assert site.example("blog")["spec"] == {"replicas": 2}
     (tmp_path / "other.yaml").write_text(yaml.safe_dump(site.object("blog", replicas=1)))
@@ -88,3 +91,62 @@ async def test_a_crd_with_a_placeholder_ca_bundle_can_be_installed_and_replaced(
         stored = cluster.get(CUSTOM_RESOURCE_DEFINITIONS, DEFINITION["metadata"]["name"])
         assert stored is not None
         assert is_true(stored.object, ESTABLISHED)
+
+
+def kind_with(**properties):
+    schema = {"openAPIV3Schema": {"type": "object", "properties": properties}}
+    return crd(with_fields(DEFINITION, {"versions": [{**DEFINITION["spec"]["versions"][0], "schema": schema}]}, "spec"))
+
+
+def requires(**fields):
+    return kind_with(spec={"type": "object", "required": list(fields), "properties": fields})
+
+
+@pytest.mark.cluster(nodes=0, settle=False, without=["controller-manager", "scheduler"])
+def test_examples_and_generated_objects_match_less_usual_schemas(cluster):
+    text = {"type": "string"}
+    kinds = {
+        "name": requires(name=text),
+        "no spec": kind_with(data=text),
+        "any spec": kind_with(spec={"x-kubernetes-preserve-unknown-fields": True}),
+        "size": kind_with(spec={"type": "object", "properties": {"size": {**text, "pattern": "^[1-9]Gi$"}}}),
+        "formats": requires(**{name: {**text, "format": name} for name in ("uuid", "email", "cidr", "ipv6", "mac")}),
+        "ASCII": requires(a={**text, "pattern": r"^\w+$"}),
+        "duration": kind_with(spec={"type": "object", "properties": {"a": {**text, "pattern": r"^\d+\s?(µs|s)$"}}}),
+        "length": requires(a={**text, "pattern": "^[a-z]+$", "maxLength": 3}),
+        "fraction": requires(a={"type": "number", "minimum": 0.1, "maximum": 0.9}),
+        "negative": requires(a={"type": "integer", "maximum": -1}),
+        "multiple": requires(a={"type": "integer", "minimum": 8, "exclusiveMinimum": True, "multipleOf": 8}),
+        "map": requires(a={"type": "object", "minProperties": 1, "additionalProperties": text}),
+    }
+
+    def check(name):
+        kind = kinds[name]
+        objects = [kind.example("blog")]
+
+        @settings(max_examples=5, phases=[Phase.generate], deadline=None)
+        @given(kind.strategy(min_size=2, max_size=2))
+        def generate(drawn):
+            objects.extend(drawn)
+
+        generate()
+        cluster.run(install_crd(cluster, kind.definition))
+        cluster.run(cluster.run_for(1))
+        for each in objects:
+            cluster.run(cluster.client.create(kind, each, options=Options(dry_run=True, field_validation="Strict")))
+
+    assert_for_each(kinds, check)
+
+
+def test_a_spec_may_have_a_field_called_name():
+    assert KIND.object(name="blog") == KIND.object("blog")
+    assert KIND.object("blog", name="news")["spec"] == {"name": "news"}
+
+
+def test_more_objects_than_there_are_usual_names_can_be_generated():
+    KIND.strategy(min_size=9, max_size=9).validate()
+
+
+def test_an_incomplete_definition_is_an_error():
+    with pytest.raises(ValueError, match="not a complete"):
+        crd({**DEFINITION, "spec": {"conversion": {"strategy": "None"}}})

@@ -17,7 +17,7 @@ import pytest
 
 from kubesim.serve.profiles import certificates
 from kubesim.sim.clock import wall_now
-from kubesim.testing.envtest import install
+from kubesim.testing.envtest import flags_of, install
 
 SECONDS_MAX = 60
 
@@ -121,3 +121,16 @@ def test_kubectl_is_installed_unless_a_real_one_exists(tmp_path: Path) -> None:
     (tmp_path / "kubectl").write_text("real")
     install(tmp_path)
     assert (tmp_path / "kubectl").read_text() == "real"
+
+
+def test_repeated_lists_of_admission_plugins_are_joined():
+    flags = flags_of(["--disable-admission-plugins=ServiceAccount", "--disable-admission-plugins=Priority"])
+    assert flags == {"disable-admission-plugins": "ServiceAccount,Priority"}
+
+
+def test_real_binaries_are_not_overwritten(tmp_path):
+    install(tmp_path)
+    install(tmp_path)
+    (tmp_path / "kube-apiserver").write_bytes(b"\x7fELF")
+    with pytest.raises(FileExistsError, match="kube-apiserver"):
+        install(tmp_path)

@@ -117,6 +117,7 @@ def test_mistyped_actions_are_errors_and_refused_ones_are_not():
         for command in ("get pods", "drain node-1 --timeout=5s", "describe pods", "set env deploy/web A=1"):
             assert not machine.kubectl(command)
         assert not machine.apply(CLAIM)
+        assert machine.apply()
 
     run_rule(act, settle=False)
 

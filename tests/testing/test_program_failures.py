@@ -1,5 +1,6 @@
 """What goes wrong in a user's program is visible: in the verdict, and under the program's name in the narration."""
 
+import io
 import signal
 import sys
 import threading
@@ -19,6 +20,7 @@ from kubesim.testing.errors import MistakeError, ThreadCrashError
 from kubesim.testing.fault import MISS, Fault
 from kubesim.testing.fault_search.play import OperatorTest, Runner
 from kubesim.testing.hosting.programs import isolated_imports
+from kubesim.testing.program_output import ProgramOutput
 from kubesim.testing.story import Story, last_lines
 
 PROGRAMS = Path(__file__).with_name("programs")
@@ -249,3 +251,12 @@ def test_the_source_is_found_among_options(main_file: Path, command: str) -> Non
 def test_a_command_cannot_name_another_cluster() -> None:
     with pytest.raises(MistakeError, match="could connect the operator to a real cluster"):
         program("KUBECONFIG=other.yaml python -m mine")
+
+
+def test_a_programs_output_has_an_encoding_can_be_flushed_and_keeps_its_last_line():
+    lines = []
+    terminal = io.TextIOWrapper(io.BytesIO(), encoding="utf-8")
+    output = ProgramOutput(terminal, lines.append, echoes=True)
+    print("no newline", end="", file=output, flush=True)
+    output.end()
+    assert (output.encoding, terminal.buffer.getvalue(), lines) == ("utf-8", b"no newline", ["no newline"])

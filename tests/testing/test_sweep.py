@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
@@ -142,3 +143,116 @@ def test_skipped_runs_are_reported_and_fail_a_sweep_only_if_no_run_passes(runner
         assert result.return_value == code
         assert "0 failed, 1 skipped or xfailed" in result.output
         assert "later" in result.output
+
+
+FORMS = """
+import unittest, pytest
+from hypothesis import given, strategies
+from kubesim.sim import run
+from kubesim.testing import checked_cluster, leads_to
+
+pytestmark = pytest.mark.cluster(nodes=0, settle=False)
+
+def test_checked(record_property):
+    async def main():
+        async with checked_cluster(nodes=0, settle=False) as cluster:
+            record_property("seed", cluster.sim.chance.seed)
+            record_property("ratio", float("nan"))
+    run(main)
+
+def test_interrupted():
+    raise KeyboardInterrupt
+
+def test_late_fixture(request):
+    request.getfixturevalue("cluster")
+    leads_to(lambda c: True, lambda c: False, within=1)
+
+@pytest.mark.cluster(5)
+def test_positional(sim):
+    pass
+
+class TestOverride:
+    @pytest.fixture
+    def sim(self, sim):
+        pass
+
+    @given(value=strategies.none())
+    def test_it(self, sim, value):
+        pass
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.text = "set up"
+
+    @pytest.mark.usefixtures("sim")
+    def test_set_up(self):
+        self.fail(self.text)
+
+    def test_subtest(self):
+        with self.subTest():
+            self.fail("in a subtest")
+"""
+
+
+@pytest.fixture
+def play_form(runner, monkeypatch):
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    monkeypatch.setenv("PYTEST_ADDOPTS", "-p kubesim.testing.plugin -p no:unraisableexception --assert=plain --tb=line")
+    Path("test_forms.py").write_text(FORMS)
+    yield lambda name: play(f"test_forms.py::{name}", [Planned(5)])[0]
+    sys.modules.pop("test_forms", None)
+
+
+def test_a_checked_cluster_gets_the_seed_and_only_finite_figures_are_kept(play_form):
+    assert play_form("test_checked").figures == {"seed": 5}
+
+
+def test_a_project_may_use_xdist_and_unittest(play_form):
+    Path("pytest.ini").write_text("[pytest]\naddopts = -p xdist.plugin -n 2")
+    assert "set up" in play_form("Case::test_set_up").failure
+
+
+def test_ctrl_c_interrupts_a_sweep(play_form):
+    with pytest.raises(KeyboardInterrupt):
+        play_form("test_interrupted")
+
+
+@pytest.mark.parametrize(
+    ("name", "failure"),
+    [
+        ("test_late_fixture", "not within 1 s"),
+        ("test_positional", "keyword arguments"),
+        ("TestOverride", "cannot depend on it"),
+        ("Case::test_subtest", "in a subtest"),
+    ],
+)
+def test_less_usual_tests_report_their_failure(play_form, name, failure):
+    assert failure in play_form(name).failure
+
+
+def test_a_step_that_fails_is_a_failure_of_its_run(runner):
+    spec = "{title: s, cluster: {nodes: 1}, until: 2s, steps: [{at: 1s, kubectl: delete pod web}]}"
+    head = "apiVersion: kubesim.dev/v1alpha1\nkind: Scenario\nmetadata: {name: s}"
+    Path("s.yaml").write_text(f"{head}\nspec: {spec}")
+    assert "not found" in play("s.yaml", [Planned(1)])[0].failure
+
+
+def test_another_file_of_one_line_is_no_truncated_result(runner):
+    Path("notes.json").write_text('{"notes": 1}')
+    with pytest.raises(ValueError, match="not a sweep result"):
+        read_results(Path("notes.json"))
+
+
+def test_addresses_and_uids_are_not_part_of_a_cause():
+    failures = [f"<Cluster at 0x7f{x}0> {x * 8}-{x * 4}-{x * 4}-{x * 4}-{x * 12}" for x in "ae"]
+    assert len(causes_of(Outcome(seed=1, settings={}, failure=each) for each in failures)) == 1
+
+
+def test_the_sources_of_a_test_may_be_above_the_working_directory(runner, monkeypatch):
+    Path("tests").mkdir()
+    for name in ("app.py", "tests/test_it.py"):
+        Path(name).touch()
+    monkeypatch.chdir("tests")
+    assert "../app.py" in source_files("../app.py")
+    Path("../pyproject.toml").touch()
+    assert "../app.py" in source_files("test_it.py")

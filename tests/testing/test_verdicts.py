@@ -17,14 +17,19 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, NODES, SERVICES, Resource
 from kubesim.api.wire import APPLY_PATCH, Options
 from kubesim.testing import always, crd, eventually, faults, leads_to, never, simulate
-from kubesim.testing.coverage import Tried
+from kubesim.testing.coverage import Tried, coverage_of
+from kubesim.testing.custom_kind import install_crd
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.fault import AGAIN, CONFLICT, CRASH, DELETE, NODE, REPLICA, Fault, InjectionPoints, Write
+from kubesim.testing.fault import AGAIN, CONFLICT, CRASH, DELETE, GROWN, NODE, REPLICA, Fault, InjectionPoints, Write
 from kubesim.testing.fault_search.failure_file import DIFFERENCE, FailureFile
 from kubesim.testing.fault_search.operator_command import OperatorCommand
 from kubesim.testing.fault_search.operator_process import is_counted, is_over
 from kubesim.testing.fault_search.play import OperatorTest, Runner
 from kubesim.testing.fault_search.search import Search, may_be_intended
+from kubesim.testing.final_state import compare, plain
+from kubesim.testing.others import RecoveringCluster
+from kubesim.testing.steps import Steps
+from kubesim.testing.varying import VaryingValues, find_random_values
 from tests.testing.operators import DEFINITION, SITES, SiteController, site
 
 OPTIONS = {"nodes": 1, "behavior": "hollow", "without": ["leader-election"]}
@@ -217,6 +222,8 @@ def test_an_earlier_failure_file_matches_a_difference_that_now_has_a_namespace()
     difference = f"{DIFFERENCE}  Site {{}}blog: metadata.labels.example.com/a is x/y instead of 1"
     recorded = FailureFile(test="test", faults=(), arguments={}, reason=difference.format(""), format=2)
     assert recorded.has_reason(difference.format("default/"))
+    recorded = FailureFile(test="test", faults=(), arguments={}, reason="a is missing instead of 1", format=3)
+    assert recorded.has_reason("a is 0 or missing instead of 1")
 
 
 # -- updates without a resourceVersion ----------------------------------------------------------------------
@@ -438,3 +445,87 @@ def test_the_plan_ends_if_only_pairs_with_a_skipped_family_remain(monkeypatch):
     seen = InjectionPoints((Write(1, "", False),), (), elects=True)
     assert len(list(search._plan({}, Tried(seen, [], [])))) == 1
     assert next(pairs, None)
+
+
+# -- final states and steps ---------------------------------------------------------------------------------
+
+
+def state(name="blog", **status):
+    return {f"Site default/{name}": [plain({"status": {"phase": "Ready", **status}})]}
+
+
+def members(*ids):
+    return state(members=[{"id": each, "rank": rank} for rank, each in enumerate(ids, 1)])
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "with_faults"),
+    [
+        (state("key-a1f"), state("key-a27"), state("key-03c")),
+        (state(at=1700.5), state(at=1707.5), state(at=1701.5)),
+        (state(), state(), state(retry={"time": "09:00"})),
+        (members("a", "b"), members("c", "d"), members("f", "e")),
+        (*[state(x=[{"a": 1, "b": 1}, {"a": 2}])] * 2, state(x=[{"b": 1, "a": 1}, {"a": 2}])),
+    ],
+)
+def test_random_values_times_and_the_order_of_keys_are_no_difference(first, second, with_faults):
+    assert not compare(first, with_faults, find_random_values(first, second))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "text"),
+    [
+        (state(runtime="go"), state(runtime="java"), "is java instead of go"),
+        (state(ready=True), state(ready=False), "is False or missing instead of True"),
+        (state(replicas=0), state(replicas=2), "is 2 instead of 0 or missing"),
+    ],
+)
+def test_a_difference_is_described(old, new, text):
+    assert compare(old, new, VaryingValues()).endswith(text)
+
+
+def test_the_labels_of_the_tests_objects_are_compared():
+    async def labels(client):
+        await asyncio.sleep(1)
+        with suppress(ApiError):
+            await client.merge_patch(SITES, "blog", {"metadata": {"labels": {"team": "a"}}}, "default")
+        await asyncio.Event().wait()
+
+    with pytest.raises(AssertionError, match=r"labels\.team is missing"):
+        simulate(operator=labels, explore=faults.refused_writes(), runs=3, kinds=[DEFINITION], nodes=0)(one_site)()
+
+
+def test_a_limited_exploration_has_the_same_questions():
+    assert faults.everything().first(1).asking == faults.everything().asking
+
+
+def test_the_coverage_says_that_no_fault_applied():
+    assert "none of the selected faults applies" in str(coverage_of("test", 2, faults.second_replica(), [], []))
+
+
+@pytest.fixture
+async def cluster(sim):
+    async with RecoveringCluster(nodes=0) as started:
+        yield started
+
+
+async def test_the_tests_objects_are_those_that_it_has_stored(cluster):
+    steps = Steps(cluster, lambda _: nullcontext(), lambda *_: None)
+    Path("applied.yaml").write_text(yaml.safe_dump(config_map("applied")))  # noqa: ASYNC240
+    await cluster.kubectl("apply --server-side -f applied.yaml")
+    await cluster.kubectl("create configmap tried --dry-run=server")
+    await cluster.kubectl("auth can-i get pods")
+    await cluster.kubectl("create configmap created")
+    assert [key for _, key in steps.roots] == ["default/applied", "default/created"]
+
+
+async def test_a_detour_keeps_the_namespace_and_names_a_blocking_finalizer(cluster, monkeypatch):
+    monkeypatch.setattr("kubesim.testing.steps.GONE_SECONDS_MAX", 1)
+    kind = crd(DEFINITION)
+    await install_crd(cluster, DEFINITION)
+    await cluster.run_for(1)
+    steps = Steps(cluster, lambda _: nullcontext(), lambda verb, *_: Fault(GROWN) if verb == GROWN else None)
+    stored = await cluster.client.create(kind, {**kind.example("a"), "metadata": {"name": "a"}}, "kube-public")
+    await cluster.client.merge_patch(kind, "a", {"metadata": {"finalizers": ["a.io/b"]}}, "kube-public")
+    with pytest.raises(AssertionError, match=r"finalizers: a\.io/b"):
+        await steps.delete(kind, stored)

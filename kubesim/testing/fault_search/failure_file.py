@@ -44,6 +44,8 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
 
     def has_reason(self, reason: str) -> bool:
         """Whether `reason`, from a replay, describes the recorded failure."""
+        if " or missing" not in self.reason:  # Earlier versions called these values missing.
+            reason = re.sub("(0|False) or missing", "missing", reason)
         if self.format < 3 and reason.startswith(DIFFERENCE):
             reason = NAMESPACE.sub(r"\1", reason)
         if self.format > 1:

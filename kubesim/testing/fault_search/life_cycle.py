@@ -35,7 +35,7 @@ async def default_life_cycle(
                 raise MistakeError(f"the test must create a {kind.kind}; the default one is invalid: {error}") from None
     await cluster.run_for(STEP_SECONDS)
     for kind in kinds:
-        spec: Object = kind.example(names[0])["spec"]
+        spec: Object = kind.example(names[0]).get("spec", {})
         grown = {name: spec[name] + 1 for name in SIZES if isinstance(spec.get(name), int)}
         if grown and grows:
             namespace = "default" if kind.namespaced else ""
