@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
 from kubesim.api.stored import Object
-from kubesim.testing.custom_kind import FORMAT_EXAMPLES, NUMBERS_MAX, numbers_of
+from kubesim.testing.schema_examples import FORMAT_EXAMPLES, NUMBERS_MAX, numbers_of
 
 TEXTS = st.from_regex(r"[a-z]([a-z0-9]{0,6}[a-z0-9])?", fullmatch=True)
 PRINTABLE_ASCII = st.characters(min_codepoint=32, max_codepoint=126)  # In Go, \w and \d match only ASCII.

@@ -19,11 +19,11 @@ from kubesim.api.wire import Request, Response, Transport, WatchStream
 from kubesim.client.client import Client
 from kubesim.client.gate import WRITES
 from kubesim.cluster import ADMIN
-from kubesim.testing.custom_kind import SIZES
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.fault import AGAIN, GROWN, Fault, Step
 from kubesim.testing.leadership import is_kopf_peering
 from kubesim.testing.others import RecoveringCluster
+from kubesim.testing.schema_examples import SIZES
 
 SCAFFOLDING = (CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES)
 DETOUR_SECONDS = 20.0  # After each part of a detour.

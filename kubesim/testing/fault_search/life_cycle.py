@@ -8,8 +8,9 @@ from typing import Any
 from kubesim.api.errors import AlreadyExistsError, ApiError, InvalidError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.testing.custom_kind import SIZES, CustomKind
+from kubesim.testing.custom_kind import CustomKind
 from kubesim.testing.errors import MistakeError
+from kubesim.testing.schema_examples import SIZES
 from kubesim.testing.steps import is_from_webhook, is_rejection
 
 LIFE = "usual life"  # The key of `default_life_cycle`'s arguments in a run's arguments and in failure files.
