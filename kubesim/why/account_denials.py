@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from kubesim.api.stored import Stored
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
+from kubesim.why.ownership import is_controlled_by
 from kubesim.why.past import History
 from kubesim.why.recent import RECENT_NS
 from kubesim.why.references.permissions import REFUSED, Denial
@@ -43,7 +44,7 @@ def with_denial(past: History, stored: Stored, reasons: list[Statement]) -> list
         return [*found, *reasons]
     pods = [pod for pod in past.living("Pod") if pod.namespace == stored.namespace and _account_of(pod) == account]
     pods = [pod for pod in pods if any(fields_at(pod.object, HAS_RUN))]
-    own = [pod for pod in pods if pod.uid == stored.uid or (kind != "Pod" and pod.name.startswith(f"{stored.name}-"))]
+    own = [pod for pod in pods if pod.uid == stored.uid or is_controlled_by(past, pod, stored)]
     if not any(list(past.life(f"Pod {pod.key}"))[-1].time_ns <= record.time_ns for pod in own):
         return reasons
     is_shared = account == "default" and any(_images(pod) != _images(stored) for pod in pods)

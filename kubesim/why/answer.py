@@ -23,7 +23,7 @@ from kubesim.sim import Effect, subject_name
 from kubesim.why.attempts import with_attempts
 from kubesim.why.blockers import BlockerSearch, autoscaler_reports
 from kubesim.why.changes import Chain, explain_changes, own_changes
-from kubesim.why.checks import eviction_check
+from kubesim.why.checks import drain_blockers, eviction_check
 from kubesim.why.connectivity import with_findings
 from kubesim.why.evidence import with_evidence
 from kubesim.why.facts import with_facts
@@ -207,8 +207,8 @@ def _blockers(past: History, stored: Stored, standing: Standing) -> tuple[list[S
     search = BlockerSearch(past)
     own = search.own(stored, standing)
     if stored.object["kind"] == "Node" and (stored.object.get("spec") or {}).get("unschedulable"):
-        checks = [each for pod in pods_on(past, stored.name) for each in eviction_check(past, pod)]
-        own = [each for each in checks if each.is_blocking][:BLOCKED_EVICTIONS_MAX] + own
+        checks = [each for pod in pods_on(past, stored.name) for each in drain_blockers(past, pod)]
+        own = checks[:BLOCKED_EVICTIONS_MAX] + own
     return own, [*(fixed_node(stored) if own else ()), *search.beyond(stored, own)]
 
 

@@ -185,6 +185,6 @@ def autoscalers_of(past: History, target: Stored) -> Iterator[Stored]:
     """Yields the HPAs that scale an object."""
     for autoscaler in past.living("HorizontalPodAutoscaler", naming=f'"{target.name}"'):
         reference = autoscaler.object["spec"]["scaleTargetRef"]
-        is_target = (reference["kind"], reference["name"]) == (target.object["kind"], target.name)
+        is_target = (reference["kind"].lower(), reference["name"]) == (target.object["kind"].lower(), target.name)
         if is_target and autoscaler.namespace == target.namespace:
             yield autoscaler

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubesim.api.meta import controller_of
 from kubesim.api.stored import Stored
 from kubesim.apiserver.access import API_SERVER_NAME
 from kubesim.apiserver.registry.delete_status import explain_pending_deletion
@@ -23,6 +24,13 @@ def eviction_check(past: History, pod: Stored) -> list[Statement]:
     if plan.budget is None and plan.error is None:
         return []
     return [_statement(past, pod, plan.decision)]
+
+
+def drain_blockers(past: History, pod: Stored) -> list[Statement]:
+    """Says why `kubectl drain` cannot evict a Pod. It skips the Pods of DaemonSets and static Pods."""
+    if (controller_of(pod.object) or {}).get("kind") in ("DaemonSet", "Node"):
+        return []
+    return [each for each in eviction_check(past, pod) if each.is_blocking]
 
 
 def _statement(past: History, stored: Stored, decision: Decision) -> Statement:

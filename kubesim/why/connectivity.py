@@ -167,7 +167,11 @@ class Connectivity:
         for client in _possible_clients(self._past):
             if not denial_reason(INGRESS, ConnectionAttempt(client, itself.target, port, protocol), objects, labels):
                 return
-        text = f"No Pod can reach Service {service.name}. NetworkPolicy {policies[0].name} selects Pod {pod.name}, and "
+        target = f"Service {service.name}"
+        for other in filter(_has_address, selected_pods(self._past, service)):
+            if policies != [each for each in self._policies if isolates(each.object, INGRESS, _end(other))]:
+                target = f"one of the endpoints of Service {service.name}"
+        text = f"No Pod can reach {target}. NetworkPolicy {policies[0].name} selects Pod {pod.name}, and "
         if rules:
             text += f"the ingress rules for {protocol} port {port} match no existing Pod."
             unmatched = [each.text for policy in policies for each in find_unresolved(self._past, policy)]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -148,13 +149,23 @@ def _daemon(failure: Failure) -> Statement | None:
 
 def _commands(words: tuple[str, ...]) -> list[tuple[str, ...]]:
     """The commands in the script of `sh -c`, or else the command itself."""
-    if len(words) < 3 or words[0].rpartition("/")[2] not in SHELLS or not re.fullmatch(r"-\w*c\w*", words[1]):
+    if not (items := _script_items(words)):
         return [words]
     try:
-        commands = [each[1:] if each[:1] == ("exec",) else each for each in simple_commands(parse(words[2]))]
+        commands = [each[1:] if each[:1] == ("exec",) else each for each in simple_commands(parse(items[0]))]
     except ScriptError:
         return []
     return list(filter(None, commands))
+
+
+def _script_items(words: tuple[str, ...]) -> tuple[str, ...]:
+    """The script of `sh -c` and the items after it; none for another command."""
+    if not words or words[0].rpartition("/")[2] not in SHELLS:
+        return ()
+    place = 1
+    while place < len(words) and words[place].startswith("-"):
+        place += 2 if re.fullmatch(r"-\w*o\w*", words[place]) else 1  # As in `-o pipefail`.
+    return words[place:] if any(re.fullmatch(r"-\w*c\w*", each) for each in words[1:place]) else ()
 
 
 def _completion(failure: Failure) -> str:
@@ -168,10 +179,10 @@ def _completion(failure: Failure) -> str:
 
 def _split_script(failure: Failure) -> Iterator[Statement]:
     """Reports `[sh, -c, sleep, "60"]`, where the shell runs only `sleep`."""
-    words = [*(failure.spec.get("command") or ()), *(failure.spec.get("args") or ())]
-    if len(words) > 3 and words[0].rpartition("/")[2] in SHELLS and words[1] == "-c" and "$" not in words[2]:
+    items = _script_items((*(failure.spec.get("command") or ()), *(failure.spec.get("args") or ())))
+    if len(items) > 1 and "$" not in items[0]:
         yield Statement(
-            f'The shell in {failure.subject} runs only "{printable(words[2])}", the first item after -c. The items '
+            f'The shell in {failure.subject} runs only "{printable(items[0])}", the first item after -c. The items '
             "after it are not part of the script.",
             "Put the whole script in one item.",
         )
@@ -190,7 +201,10 @@ def _start_error(past: History, failure: Failure, error: str) -> list[Statement]
     key = "command" if failure.spec.get("command") else "args"
     is_missing = "not found" in why or "no such file" in why
     if is_missing and " " in word.strip():
-        items = ["sh", "-c", word] if re.search(r"""[;|&<>$'"*=]""", word) else word.split()
+        others = (failure.spec.get(key) or [])[1:]
+        items = [*word.split(), *others]
+        if re.search(r"""[;|&<>$'"*=]""", word):
+            items = ["sh", "-c", f"{word} {shlex.join(others)}".rstrip()]
         text = f'cannot start, because `{key}` has "{word}" as one item, and no program has that name.'
         remedy = f"Give the program and each argument a separate item: `{key}: {json.dumps(items)}`."
         return [Statement(failure.sentence(text), remedy)]
@@ -205,7 +219,7 @@ def _start_error(past: History, failure: Failure, error: str) -> list[Statement]
 
 
 def _file_facts(past: History, failure: Failure, error: str, *, is_executed: bool = False) -> Iterator[Statement]:
-    """Reports the mount or the securityContext that applies to the path in an error."""
+    """Reports the mount or the securityContext that applies to the path in an error. Relative paths are left out."""
     path = next(reversed(PATH.findall(POSITION.sub("", error))), "")
     mounts = [each for each in failure.spec.get("volumeMounts") or () if _is_below(path, each["mountPath"])]
     mount: Object = max(mounts, key=lambda each: len(each["mountPath"]), default={})

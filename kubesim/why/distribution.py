@@ -9,7 +9,9 @@ from msgspec.structs import replace
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
+from kubesim.api.views import Node, Pod
 from kubesim.history.decision_text import format_list
+from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.why.outages import api_outage, node_outage
 from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
@@ -60,13 +62,23 @@ def _is_schedulable(node: Stored) -> bool:
 
 def single_node(past: History, workload: Stored, reasons: list[Statement]) -> Iterator[Statement]:
     """Reports that all replicas are on one of several nodes."""
-    if is_blocked(reasons) or sum(map(_is_schedulable, past.living("Node"))) < 2:
+    schedulable = list(filter(_is_schedulable, past.living("Node")))
+    if is_blocked(reasons) or len(schedulable) < 2:
         return
     pods = [pod for pod in matching_pods(past, workload) if is_controlled_by(past, pod, workload)]
     nodes = [field(pod.object, "spec.nodeName") for pod in pods]
     if len(nodes) > 1 and nodes[0] and len(set(nodes)) == 1:
         name = f"{workload.object['kind']} {workload.name}"
-        yield Statement(f"All {len(nodes)} Pods of {name} are on {nodes[0]}. {NEVER_MOVES}", REBALANCE)
+        text = f"All {len(nodes)} Pods of {name} are on {nodes[0]}."
+        others = (each.view(Node) for each in schedulable if each.name != nodes[0])
+        if field(workload.object, "spec.template.spec.nodeName"):
+            yield Statement(f"{text} Its Pod template sets nodeName.")
+        elif not any(matches_node_affinity(pods[0].view(Pod).spec, each) for each in others):
+            yield Statement(f"{text} No other schedulable node matches their nodeSelector or node affinity.")
+        elif field(pods[0].object, "spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution"):
+            yield Statement(f"{text} They have a required Pod affinity.")
+        else:
+            yield Statement(f"{text} {NEVER_MOVES}", REBALANCE)
 
 
 def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:

@@ -20,13 +20,15 @@ from kubesim.why.ownership import (
 )
 from kubesim.why.past import History
 from kubesim.why.references.placement import BUILT_IN_TAINTS
+from kubesim.why.references.reference import fields_at
+from kubesim.why.reports import container_statuses
 from kubesim.why.statement import Statement
 
 RECREATE = "To apply the change, replace the Pod, for example with `kubectl rollout restart` on its workload."
-# For each kind: its field in envFrom, its field in valueFrom, and the path of its name in a volume.
+# For each kind: its field in envFrom, its field in valueFrom, and its field in a volume.
 REFERENCES = {
-    "ConfigMap": ("configMapRef", "configMapKeyRef", "configMap.name"),
-    "Secret": ("secretRef", "secretKeyRef", "secret.secretName"),
+    "ConfigMap": ("configMapRef", "configMapKeyRef", "configMap"),
+    "Secret": ("secretRef", "secretKeyRef", "secret"),
 }
 PODS_MAX = 20
 WORKLOAD_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
@@ -36,7 +38,7 @@ def _ignored_changes(past: History, pod: Stored) -> Iterator[Statement]:
     """Reports the changes around a running Pod that do not restart or move it."""
     if field(pod.object, "status.phase") != "Running" or pod.metadata.deletion_timestamp:
         return
-    for container in pod.object["spec"]["containers"]:
+    for container in (*pod.object["spec"]["containers"], *(pod.object["spec"].get("initContainers") or ())):
         if revision := _start_revision(past, pod, container["name"]):
             for kind in REFERENCES:
                 yield from _old_environment(past, pod, container, kind, revision)
@@ -48,7 +50,7 @@ def _ignored_changes(past: History, pod: Stored) -> Iterator[Statement]:
 
 
 def _started_at(pod: Object, container: str) -> str | None:
-    statuses = field(pod, "status.containerStatuses") or ()
+    statuses = container_statuses(pod)
     return next((field(each, "state.running.startedAt") for each in statuses if each["name"] == container), None)
 
 
@@ -62,11 +64,15 @@ def _start_revision(past: History, pod: Stored, container: str) -> int:
 def _has_changed(past: History, kind: str, key: str, revision: int, entry: str | None = None) -> bool:
     before = past.get(kind, key, revision)
     now = past.get(kind, key)
-    if before is None or now is None:
+    if now is None or (before is None and revision <= past.initial_revision):
         return False
-    old = before.object.get("data") or {}
-    new = now.object.get("data") or {}
+    old = {} if before is None else _entries(before)  # An optional one can be created later.
+    new = _entries(now)
     return old != new if entry is None else old.get(entry) != new.get(entry)
+
+
+def _entries(stored: Stored) -> Object:
+    return {**(stored.object.get("data") or {}), **(stored.object.get("binaryData") or {})}
 
 
 def _old_environment(past: History, pod: Stored, container: Object, kind: str, revision: int) -> Iterator[Statement]:
@@ -83,10 +89,12 @@ def _old_environment(past: History, pod: Stored, container: Object, kind: str, r
 
 
 def _changed_volumes(past: History, pod: Stored, container: Object, kind: str, revision: int) -> Iterator[Statement]:
-    sources = {each["name"]: field(each, REFERENCES[kind][2]) for each in pod.object["spec"].get("volumes") or ()}
+    volumes = {each["name"]: each for each in pod.object["spec"].get("volumes") or ()}
+    source = REFERENCES[kind][2]
+    patterns = (f"{source}.name|secretName", f"projected.sources[].{source}.name")
     for mount in container.get("volumeMounts") or ():
-        name = sources.get(mount["name"])
-        if name and _has_changed(past, kind, f"{pod.namespace}/{name}", revision):
+        names = [each.value for pattern in patterns for each in fields_at(volumes.get(mount["name"]), pattern)]
+        for name in (each for each in names if _has_changed(past, kind, f"{pod.namespace}/{each}", revision)):
             effect = "The kubelet updates the files after a delay, but does not restart the container."
             if mount.get("subPath") or mount.get("subPathExpr"):
                 effect = "That mount uses subPath, so the running container never receives updates."

@@ -1,4 +1,4 @@
-"""Selects the objects of a namespace that are in trouble, from their status alone. It gives no reasons.
+"""Selects the objects of a namespace that are in trouble, mostly from their status. It gives no reasons.
 
 A workload stands for its Pods. An object that depends on a troubled one, such as a Service, is listed with it.
 """
@@ -16,14 +16,15 @@ from kubesim.history.imported import Source
 from kubesim.history.narration.meaning import STARTING
 from kubesim.sim import Effect, subject_name
 from kubesim.sim.clock import parse_timestamp_ns
-from kubesim.why.checks import eviction_check
+from kubesim.why.checks import drain_blockers
 from kubesim.why.outages import node_outage
 from kubesim.why.past import History
 from kubesim.why.reports import container_statuses, lacks_pods
-from kubesim.why.standing import standing_of
+from kubesim.why.standing import FAILED_SYNC, standing_of
 from kubesim.why.state import labels_of
 
 GRACE_SECONDS = 30  # For this long, an object that reports no error is only on its way to the desired state.
+PROBE_PERIOD_SECONDS = 10  # The default, which GRACE_SECONDS includes.
 METRICS_SECONDS = 120  # An HPA has no metrics for new Pods.
 RESTART_SECONDS = 300  # A container that ran for this long before it was restarted is not in a crash loop.
 WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
@@ -76,9 +77,7 @@ class Health:
             self._check_ingress(ingress)
         for autoscaler in self._living("HorizontalPodAutoscaler"):
             self._check_autoscaler(autoscaler)
-        namespace = self._past.get("Namespace", self._namespace)
-        if namespace is not None and self._is_stuck(namespace.object):
-            self._add(namespace, namespace)
+        self._check_deletions()
         yield from self._found.values()
 
     # -- workloads -------------------------------------------------------------------------------------
@@ -98,7 +97,12 @@ class Health:
 
     def _check_workload(self, workload: Stored, pods: list[Stored]) -> None:
         obj = workload.object
-        if obj["kind"] == "CronJob" or (obj["kind"] == "Job" and self._is_job_over(workload)):
+        if obj["kind"] == "CronJob":  # Its status does not show that it cannot create a Job.
+            blocking = standing_of(self._past, subject_name(workload), workload).blocking
+            if any(each.rule.endswith(FAILED_SYNC) for each in blocking):
+                self._add(workload, workload)
+            return
+        if obj["kind"] == "Job" and self._is_job_over(workload):
             return
         is_short = lacks_pods(obj)
         has_failed = condition(obj, "Failed").get("status") == "True"
@@ -126,11 +130,9 @@ class Health:
 
     def _check_drain(self, workload: Stored, pods: list[Stored]) -> None:
         """Lists the cordoned nodes from which the Pods of a healthy workload cannot be evicted."""
-        if workload.object["kind"] == "DaemonSet":  # `kubectl drain` does not evict its Pods.
-            return
         for pod in pods:
             node = self._cordoned_nodes.get(field(pod.object, "spec.nodeName"))
-            if node is not None and any(each.is_blocking for each in eviction_check(self._past, pod)):
+            if node is not None and drain_blockers(self._past, pod):
                 self._add(node, node)
                 self._add(workload, node)
 
@@ -166,7 +168,9 @@ class Health:
         if condition(pod, "PodScheduled").get("reason") == "Unschedulable" and not status.get("nominatedNodeName"):
             return self._age(pod["metadata"].get("creationTimestamp")) >= self._moment  # Its PVC may follow at once.
         since = condition(pod, "Ready").get("lastTransitionTime") or pod["metadata"].get("creationTimestamp")
-        return self._age(since) > GRACE_SECONDS + _startup_seconds(pod)
+        starts = [field(each, "state.running.startedAt") for each in status.get("containerStatuses") or ()]
+        was_ready = bool(starts) and all(each and self._age(each) > self._age(since) + self._moment for each in starts)
+        return self._age(since) > GRACE_SECONDS + (0 if was_ready else _startup_seconds(pod))
 
     def _is_failing(self, container: Object) -> bool:
         """Whether a container has failed, or has restarted repeatedly and not yet run much longer than before."""
@@ -181,6 +185,17 @@ class Health:
         return lasted < RESTART_SECONDS and self._age(field(container, "state.running.startedAt")) < 2 * lasted + 5
 
     # -- other kinds -----------------------------------------------------------------------------------
+
+    def _check_deletions(self) -> None:
+        """Lists the objects that a finalizer keeps."""
+        candidates = [each for each in self._workloads.values() if self.owner_of(each) is each]
+        for kind in CHECKED_KINDS:
+            deleted = self._past.living(kind, naming="deletionTimestamp")
+            candidates += [each for each in deleted if each.namespace == self._namespace]
+        candidates += filter(None, [self._past.get("Namespace", self._namespace)])
+        for each in candidates:
+            if self._is_stuck(each.object) and each.uid not in self._suspect_of and each not in self.progressing:
+                self._add(each, each)
 
     def _check_claims(self) -> None:
         users = {
@@ -287,11 +302,15 @@ def _is_moving(pod: Object) -> bool:
 
 
 def _startup_seconds(pod: Object) -> float:
-    """How long the probes of a Pod allow it to take before it is ready."""
-    probes = [(each.get("startupProbe") or {}, each.get("readinessProbe") or {}) for each in pod["spec"]["containers"]]
-    seconds: float = max(
-        float(startup.get("initialDelaySeconds", 0) + readiness.get("initialDelaySeconds", 0))
-        + startup.get("periodSeconds", 0) * startup.get("failureThreshold", 0)
-        for startup, readiness in probes
-    )
-    return seconds
+    """How long the probes of a Pod allow it to take before it is ready. Sidecars start one after the other."""
+    spec = pod["spec"]
+    return sum(map(_probe_seconds, spec.get("initContainers") or ())) + max(map(_probe_seconds, spec["containers"]))
+
+
+def _probe_seconds(container: Object) -> float:
+    startup = container.get("startupProbe") or {}
+    readiness = container.get("readinessProbe") or {}
+    seconds: float = startup.get("initialDelaySeconds", 0) + readiness.get("initialDelaySeconds", 0)
+    seconds += startup.get("periodSeconds", 0) * startup.get("failureThreshold", 0)
+    passing: float = readiness.get("periodSeconds", 0) * readiness.get("successThreshold", 1)
+    return seconds + max(0, passing - PROBE_PERIOD_SECONDS)

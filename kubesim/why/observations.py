@@ -11,10 +11,12 @@ from msgspec.structs import replace
 
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
-from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli
+from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli, value
+from kubesim.api.scheduling import CPU, pod_requests
 from kubesim.api.selectors import equality_selector
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
+from kubesim.api.views import Pod
 from kubesim.history.decision_text import format_list
 from kubesim.plurals import pluralize
 from kubesim.why.active_faults import amount_of
@@ -235,14 +237,14 @@ def _exhausted_resources(past: History, node: Stored) -> Iterator[Statement]:
                 "whose request fits into the rest, whatever the actual usage is.",
                 f"Lower the {resource} requests, delete Pods, or add a node.",
             )
-    if len(pods) >= int(allocatable.get("pods", "110")):
+    if len(pods) >= value(allocatable.get("pods", "110")):
         yield Statement(f"Node {node.name} has reached its limit of {pluralize(len(pods), 'Pod')}.")
 
 
 def requested(pods: list[Stored], resource: str) -> int:
-    """The sum of the requests of some Pods' containers, in thousandths."""
-    containers = (container for pod in pods for container in pod.object["spec"].get("containers") or ())
-    return sum(milli((field(each, "resources.requests") or {}).get(resource, "0")) for each in containers)
+    """The sum of the requests of some Pods as the scheduler counts them, in thousandths."""
+    total = sum(pod_requests(pod.view(Pod).spec).get(resource, 0) for pod in pods)
+    return total if resource == CPU else 1000 * total
 
 
 def selects(service: Stored, stored: Stored) -> bool:

@@ -24,6 +24,12 @@ foreign-endpoint:
   steps: [label pod client app=web]
   listed: [service/web]
   says: In Pod client, no process listens on port 80. The selector matches both
+one-isolated-endpoint:
+  steps:
+    - run canary --image=nginx --labels=app=web,track=canary
+    - NetworkPolicy/deny: {podSelector: {matchLabels: {track: canary}}}
+  listed: [networkpolicy/deny, service/web]
+  says: one of the endpoints of Service web
 loopback:
   steps: [run db --image=redis --port=6379 --expose -- redis-server --bind 127.0.0.1]
   listed: [service/db]

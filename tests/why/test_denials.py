@@ -83,3 +83,9 @@ async def test_an_account_and_its_pods_lead_with_a_denial_until_it_is_fixed(clus
     assert denial in (await answer_after(cluster, [], "web"))["reasons"][0]
     assert denial not in str(await answer_after(cluster, [], "pod/other"))
     assert denial not in str(await answer_after(cluster, [READER, TO_BOT], "sa/bot"))
+
+
+async def test_a_workload_is_not_blamed_for_the_pods_of_one_with_a_longer_name(cluster: SimCluster) -> None:
+    bot = {"pod": {"serviceAccountName": "bot"}}
+    steps = ["create sa bot", {"Deployment/web": {"replicas": 0, **bot}}, {"Deployment/web-admin": bot}, 10, LIST]
+    assert "RBAC denied" not in str(await answer_after(cluster, steps, "deploy/web"))

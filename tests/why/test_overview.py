@@ -8,6 +8,7 @@ from kubesim.api.errors import ForbiddenError, NotFoundError
 from kubesim.cluster import SimCluster
 from kubesim.why.overview import EXPLAINED_MAX
 from tests.explained import ask
+from tests.why.test_references import answer_after
 
 HUGE = '{"spec":{"template":{"spec":{"containers":[{"name":"nginx","resources":{"requests":{"cpu":"99"}}}]}}}}'
 
@@ -130,3 +131,25 @@ async def test_the_missing_heartbeats_of_all_nodes_are_one_problem(cluster: SimC
     assert "apiserver was stopped" in problem["cause"]
     cluster.faults.restart("apiserver")
     await cluster.run_for(60)
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_stuck_deletion_and_a_cron_job_that_cannot_create_jobs_are_listed(cluster: SimCluster) -> None:
+    kept = {"Deployment/web": {"replicas": 0, "metadata": {"finalizers": ["example.com/keep"]}}}
+    steps = ["create quota none --hard=count/jobs.batch=0", {"CronJob/sums": {"schedule": "* * * * *"}}]
+    await answer_after(cluster, [*steps, kept, "delete deploy web --wait=false", 30], "deploy/web")
+    assert affected(cluster) == [["cronjob/sums"], ["deployment/web"]]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_delays_of_all_probes_apply_until_a_pod_has_been_ready(cluster: SimCluster) -> None:
+    probe = {"exec": {"command": ["ls", "/etc/nginx/nginx.conf"]}}
+    late = {"startupProbe": probe | {"initialDelaySeconds": 200}}
+    patient = {"startupProbe": probe | {"failureThreshold": 60}, "readinessProbe": probe | {"failureThreshold": 1}}
+    steps = [
+        {"Pod/a": {"pod": {"initContainers": [{"name": "side", "image": "nginx", "restartPolicy": "Always", **late}]}}},
+        {"Pod/b": {"container": {"readinessProbe": probe | {"periodSeconds": 60, "successThreshold": 5}}}},
+        {"Pod/c": {"container": patient}},
+    ]
+    await answer_after(cluster, [*steps, 30, "exec c -- rm /etc/nginx/nginx.conf", 10], "pod/c")
+    assert affected(cluster) == [["pod/c"]]

@@ -13,6 +13,7 @@ from kubesim.proxy.attempt_log import RECORDS_MAX
 from kubesim.serve.control.why import explain_object
 from kubesim.why.packet import trace_packet
 from tests.explained import ask, stated
+from tests.why.test_references import answer_after
 
 CASES = yaml.safe_load(Path(__file__).with_name("symptoms.yaml").read_text(encoding="utf-8"))
 CONTROLLER = "http://ingress-nginx-controller.ingress-nginx"
@@ -250,6 +251,7 @@ async def test_a_lookup_without_the_search_path_is_explained_by_the_full_name(cl
 
 async def test_an_alias_for_a_missing_name_is_reported(cluster):
     await prepare(cluster, "create service externalname ext --external-name=wb.default.svc.cluster.local")
+    assert (await explain_object(cluster, {"object": "svc/ext"}))["remedies"] == []
     assert not await succeeds(cluster, "curl -sS http://ext/")
     assert "wb.default.svc.cluster.local, which does not resolve" in headline(cluster, "svc/ext")
 
@@ -389,3 +391,55 @@ async def test_an_unannounced_load_balancer_address_is_explained_by_its_traffic_
     answer = await try_symptom(cluster, "http://192.0.2.7/", "outside")
     assert "had no rule" not in str(answer)
     assert "externalTrafficPolicy Local" in str(answer)
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_unusual_names_ports_and_ingresses_have_a_cause(cluster):
+    ports = [{"port": 80, "protocol": "UDP", "nodePort": 30053}]
+    sidecar = {"name": "side", "image": "redis", "restartPolicy": "Always", "startupProbe": {"tcpSocket": {"port": 1}}}
+    resolver = {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["10.96.0.10"]}}
+    steps = [
+        {"addon": "ingress"},
+        {"Pod/client": {"pod": {"initContainers": [sidecar]}}},
+        {"Pod/bare": {"pod": resolver}},
+        {"Pod/host": {"container": {"image": "redis"}, "pod": {"hostNetwork": True}}},
+        {"Service/web": {"type": "NodePort", "externalIPs": ["192.0.2.9"], "ports": ports}},
+        "create ingress all --class=other --default-backend=web:80",
+        "create ingress wild --class=other --rule=*.shop.test/*=web:80",
+    ]
+    await answer_after(cluster, steps, "svc/web")
+    for target, source, cause in [
+        ("web.svc.cluster.local", "client", "lacks the namespace"),
+        ("web", "bare", "search path of that Pod lacks"),
+        ("192.168.49.2:30053", "client", "is for UDP"),
+        ("192.0.2.9:81", "client", "has no TCP port 81"),
+        (CONTROLLER, "client", "no IngressClass other"),
+        ("a.shop.test", "client", "Ingress wild has that host"),
+    ]:
+        answer = await try_symptom(cluster, target, source)
+        assert cause in answer["summary"]["headline"]
+        assert answer["notes"] == []
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_failure_of_an_alias_ends_with_its_target_and_stays_in_its_namespace(cluster):
+    alias = "create service externalname ext --external-name=cart.default.svc.cluster.local"
+    await prepare(cluster, alias, "create service clusterip ext --tcp=80 -n kube-public", addons=())
+    assert not await succeeds(cluster, "curl -sS http://ext/")
+    assert "lookup" in headline(cluster, "svc/ext")
+    assert "lookup" not in str(ask(cluster, "svc/ext", "kube-public"))
+    await cluster.kubectl.run("expose deployment web --name=cart --port=80")
+    await cluster.run_for(2)
+    answer = await explain_object(cluster, {})
+    assert answer["problems"] == []
+    assert "service/ext" in answer["limits"][0]
+
+
+async def test_a_timeout_names_the_partition_and_ends_with_it(cluster):
+    pods = [{f"Pod/{name}": {"pod": {"nodeName": node}}} for name, node in (("client", "node-1"), ("web", "node-2"))]
+    await answer_after(cluster, [*pods, "expose pod web --port=80"], "svc/web")
+    cluster.faults.partition("node-1", "node-2")
+    assert not await succeeds(cluster, "curl -sS -m 1 http://web/")
+    assert "A network partition" in headline(cluster, "svc/web")
+    cluster.faults.repair("node-1", "node-2")
+    assert ask(cluster, "")["problems"] == []

@@ -12,6 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
 from kubesim.cluster import SimCluster
 from tests.explained import ask, rules_of, said, stated
+from tests.why.test_references import answer_after
 
 NO_IMAGE = "example.com/shop:nosuch"
 
@@ -221,3 +222,39 @@ async def test_a_container_killed_by_a_probe_did_not_exit_by_itself(cluster: Sim
     await cluster.run_for(60)
     assert rules_of(ask(cluster, "pod/web"))[0] == "kubelet.container.crash-loop-killed"
     assert "137" not in said(cluster, "pod/web")
+
+
+SIDECAR = {"name": "side", "image": "redis", "restartPolicy": "Always"}
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_sidecar_and_a_projected_volume_do_not_restart_for_a_config_map(cluster: SimCluster) -> None:
+    source = {"name": "late", "optional": True}
+    sidecar = SIDECAR | {"envFrom": [{"configMapRef": source}]}
+    volume = {"name": "all", "projected": {"sources": [{"configMap": source}]}}
+    mounts = {"volumeMounts": [{"name": "all", "mountPath": "/all"}]}
+    await cluster.apply(pod("web", mounts, initContainers=[sidecar], volumes=[volume]))
+    answer = str(await answer_after(cluster, [20, "create configmap late --from-literal=a=1"], "pod/web"))
+    assert "has changed since container side" in answer
+    assert "mounts at /all, has changed" in answer
+
+
+@pytest.mark.cluster(nodes=2)
+async def test_pinned_replicas_get_no_advice_to_rebalance(cluster: SimCluster) -> None:
+    pins = {"nodeName": "node-1", "nodeSelector": {"kubernetes.io/hostname": "node-1"}}
+    for key, value in pins.items():
+        name = f"Deployment/{key.lower()}"
+        answer = await answer_after(cluster, [{name: {"replicas": 2, "pod": {key: value}}}], name)
+        assert key in answer["reasons"][0]
+        assert answer["remedies"] == []
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_daemon_set_fills_a_node_with_its_sidecar_but_does_not_block_a_drain(cluster: SimCluster) -> None:
+    agent = {"DaemonSet/agent": {"pod": {"initContainers": [SIDECAR | {"resources": {"requests": {"cpu": "2"}}}]}}}
+    steps = [agent, "create pdb agent --selector=app=agent --min-available=1", "cordon node-1"]
+    answer = str(await answer_after(cluster, steps, "node/node-1"))
+    assert "request 2 of 2 allocatable cpu" in answer
+    assert "cannot be evicted" not in answer
+    await cluster.apply(obj("Node", "large", status={"allocatable": {"pods": "1k"}}))
+    assert "limit" not in said(cluster, "node/large")

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubesim.api.attempts import Attempt
+from kubesim.api.attempts import NO_PROCESS, Attempt
 from kubesim.api.meta import field
 from kubesim.api.services import TERMINAL_PHASES, balancer_addresses
 from kubesim.api.stored import Stored
@@ -81,6 +81,8 @@ def pod_at(past: History, address: str, revision: int) -> Stored | None:
 def target_pod(past: History, case: Case) -> Stored | None:
     """The Pod to which an attempt was routed, as it was then."""
     failure = case.attempt.failure
+    if failure.reason == f"{NO_PROCESS} {failure.port} of {failure.node}" and not failure.service:
+        return None  # A closed port of a node is recorded with any Pod on its host network.
     if failure.pod:
         return past.get("Pod", failure.pod, case.revision) or past.last_state("Pod", failure.pod)
     return pod_at(past, failure.address, case.revision) if failure.address else None
@@ -92,6 +94,7 @@ def target_service(past: History, case: Case) -> Stored | None:
     if failure.service:
         return past.get("Service", failure.service)
     for service in past.living("Service", naming=f'"{failure.address}"') if failure.address else ():
-        if failure.address in (field(service.object, "spec.clusterIP"), *balancer_addresses(service.object)):
+        external = (*(field(service.object, "spec.externalIPs") or ()), *balancer_addresses(service.object))
+        if failure.address in (field(service.object, "spec.clusterIP"), *external):
             return service
     return None

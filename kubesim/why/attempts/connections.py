@@ -6,15 +6,18 @@ from kubesim.api.attempts import QUEUE_FULL, STILL_STARTING
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
-from kubesim.api.traffic import AT_ROUTE, AT_SERVICE, LOST, NO_TLS, REFUSED, RESET, UNTRUSTED
+from kubesim.api.traffic import AT_ROUTE, AT_SERVICE, LOST, NO_TLS, REFUSED, RESET, UNTRUSTED, kernel_of
 from kubesim.history.decision_text import describe_decision, format_list, format_seconds
 from kubesim.proxy.outside import OUTSIDE
+from kubesim.sim import Record
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.attempts.case import Case, Cause, named, target_pod, target_service
+from kubesim.why.fault_text import fault_statement
 from kubesim.why.observations import selected_pods
 from kubesim.why.outages import node_outage
 from kubesim.why.overload import current_overloads, overload_at
 from kubesim.why.past import History
+from kubesim.why.reports import container_statuses
 from kubesim.why.state import ready_endpoints
 
 ANY_ADDRESS_REMEDY = "Only a program that listens on 0.0.0.0 accepts connections from outside its Pod."
@@ -102,11 +105,13 @@ def _at_node(past: History, case: Case, node: Stored) -> Cause:
     if failure.status != REFUSED:
         is_down = node_outage(past, node.name) is not None
         return Cause(sentence(failure.reason), blocked=node if is_down else None, persists=is_down)
-    ports = [
-        (each, port) for each in past.living("Service") for port in _ports(each) if each.namespace != "kube-system"
-    ]
-    if any(port.get("nodePort") == failure.port for _, port in ports):
+    ports = [(each, port) for each in past.living("Service") for port in _ports(each)]
+    protocols = [port["protocol"] for _, port in ports if port.get("nodePort") == failure.port]
+    if failure.protocol in protocols:
         return Cause(f"{node.name} had no rule for the nodePort {failure.port}.", persists=False)
+    if protocols:
+        return Cause(f"The nodePort {failure.port} is for {protocols[0]}, but the client used {failure.protocol}.")
+    ports = [(each, port) for each, port in ports if each.namespace != "kube-system"]
     details = [
         f"{failure.port} is a port of {named('Service', service.key)}, "
         + (f"whose nodePort is {port['nodePort']}." if "nodePort" in port else "which has no nodePort.")
@@ -140,13 +145,17 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
     node = past.get("Node", then.object["spec"]["nodeName"])
     if failure.status == LOST and node is not None and node_outage(past, node.name):
         return Cause(f"It was sent to {name} on {node.name}.", blocked=node)
+    if failure.status == LOST and (broken := _broken_route(past, case, then)) is not None:
+        return broken
     if (overloaded := _overloaded(past, case, then, pod)) is not None:
         return overloaded
     if then.metadata.deletion_timestamp:
         return _terminating(then, name, service)
     is_starting = failure.reason.endswith(STILL_STARTING)
-    if not running_since(then.object) and not is_starting:
-        return Cause(f"{name} had no running container.", blocked=pod, persists=pod is not None)
+    statuses = field(then.object, "status.containerStatuses") or ()
+    if not any(field(each, "state.running") for each in statuses) and not is_starting:
+        kind = "regular container" if running_since(then.object) else "container"
+        return Cause(f"{name} had no running {kind}.", blocked=pod, persists=pod is not None)
     if service is not None and (starting := _starting(past, case, then, service)) is not None:
         return starting
     if is_starting:
@@ -161,6 +170,21 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
     if failure.status == REFUSED and past.inspection is not None:
         persists = persists and (then.key, failure.port) not in past.inspection.open_ports
     return Cause(text, _remedy(failure.reason, case), persists=persists)
+
+
+def _broken_route(past: History, case: Case, pod: Stored) -> Cause | None:
+    """Explains a timeout with the faults that kept the sender's packets from a Pod on another node."""
+    node = pod.object["spec"]["nodeName"]
+
+    def faults_at(time_ns: int) -> list[Record]:
+        faults = past.faults_at(time_ns)
+        return faults.halts(kernel_of(node)) or faults.cuts(kernel_of(case.attempt.node), kernel_of(node))
+
+    found = faults_at(case.time_ns) or faults_at(case.time_ns - 1)  # A repair can follow at the same instant.
+    fault = fault_statement(past, found, f"It was sent to {named('Pod', pod.key)} on {node}.")
+    if fault is None or node == case.attempt.node:
+        return None
+    return Cause(fault.text, fault.remedy, persists=bool(faults_at(past.now_ns)))
 
 
 def _overloaded(past: History, case: Case, then: Stored, pod: Stored | None) -> Cause | None:
@@ -225,7 +249,7 @@ def describe_forwarding(service: Stored, port: Object) -> str:
 
 def running_since(pod: Object) -> str:
     """When the last of a Pod's running containers started; "" if none runs."""
-    statuses = field(pod, "status.containerStatuses") or ()
+    statuses = container_statuses(pod)
     return max((field(each, "state.running.startedAt") or "" for each in statuses), default="")
 
 

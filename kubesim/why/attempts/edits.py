@@ -8,7 +8,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.traffic import AT_DNS, AT_INGRESS
 from kubesim.why.attempts.case import Case, named, target_service
 from kubesim.why.attempts.ingresses import ingresses_for
-from kubesim.why.attempts.lookups import labels_of_name
+from kubesim.why.attempts.lookups import service_of_name
 from kubesim.why.past import History
 
 
@@ -29,8 +29,7 @@ def _route(past: History, case: Case) -> Iterator[tuple[str, str]]:
     if attempt.ingress or hop == AT_INGRESS:
         yield from (("Ingress", each.key) for each in ingresses_for(past, attempt))
     if hop == AT_DNS:
-        name, namespace, *_ = (*labels_of_name(attempt.host), attempt.pod.partition("/")[0])
-        alias = past.get("Service", f"{namespace}/{name}")
+        alias = service_of_name(past, attempt)
         if alias is not None and alias.object["spec"]["type"] == "ExternalName":
             yield "Service", alias.key
     elif service := target_service(past, case):

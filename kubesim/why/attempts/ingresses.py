@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubesim.addons.ingress_routes import matches_host
 from kubesim.api.attempts import Attempt
 from kubesim.api.meta import field
 from kubesim.api.stored import Stored
@@ -21,16 +22,18 @@ REWRITE_REMEDY = f"If the backend expects another path, the annotation {REWRITE}
 
 
 def _hosts(ingress: Stored) -> list[str]:
-    return [rule.get("host", "") for rule in field(ingress.object, "spec.rules") or ()]
+    """An Ingress without rules sends the requests for all hosts to its defaultBackend."""
+    return [rule.get("host", "") for rule in field(ingress.object, "spec.rules") or ()] or [""]
 
 
-def _has_host(ingress: Stored, host: str) -> bool:
-    return host in _hosts(ingress) or f"*.{host.partition('.')[2]}" in _hosts(ingress)
+def has_host(ingress: Stored, host: str) -> bool:
+    """Whether a rule of an Ingress names a host, exactly or with a wildcard."""
+    return any(each and matches_host(each, host.lower()) for each in _hosts(ingress))
 
 
 def serves_host(ingress: Stored, host: str) -> bool:
     """Whether an Ingress has a rule for a host, or for all hosts."""
-    return _has_host(ingress, host) or "" in _hosts(ingress)
+    return has_host(ingress, host) or "" in _hosts(ingress)
 
 
 def ingresses_for(past: History, attempt: Attempt) -> list[Stored]:
@@ -38,7 +41,7 @@ def ingresses_for(past: History, attempt: Attempt) -> list[Stored]:
     if attempt.ingress:
         return list(filter(None, [past.get("Ingress", attempt.ingress)]))
     ingresses = past.living("Ingress")
-    for_host = [each for each in ingresses if _has_host(each, attempt.host)]
+    for_host = [each for each in ingresses if has_host(each, attempt.host)]
     return for_host or [each for each in ingresses if "" in _hosts(each)] or ingresses
 
 
@@ -67,8 +70,8 @@ def controller_response(past: History, attempt: Attempt, revision: int) -> Cause
 
 
 def _paths(ingress: Stored, host: str) -> list[str]:
-    rules = ingress.object["spec"]["rules"]
-    own = [rule for rule in rules if rule.get("host") in (host, f"*.{host.partition('.')[2]}")]
+    rules = field(ingress.object, "spec.rules") or ()
+    own = [rule for rule in rules if rule.get("host") and matches_host(rule["host"], host.lower())]
     return [
         f"{path.get('path', '/')} (pathType {path['pathType']})"
         for rule in own or [rule for rule in rules if not rule.get("host")]
@@ -95,7 +98,7 @@ def _no_backend(past: History, attempt: Attempt, ingresses: list[Stored]) -> Cau
 
 def _untrusted(past: History, attempt: Attempt, ingresses: list[Stored]) -> Cause:
     text = f"The client did not accept the Ingress controller's certificate: {attempt.failure.reason}."
-    own = [each for each in ingresses if _has_host(each, attempt.host)]
+    own = [each for each in ingresses if has_host(each, attempt.host)]
     if not any(field(each.object, "spec.tls") for each in own):
         return Cause(
             f"No Ingress has spec.tls for {attempt.host}, so the default certificate is used.", details=(text,)

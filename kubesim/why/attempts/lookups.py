@@ -7,9 +7,10 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.services import balancer_addresses
 from kubesim.api.stored import Stored
-from kubesim.kubelet.pod_names import DOMAIN, hostname_of
+from kubesim.kubelet.pod_names import DOMAIN, hostname_of, resolver_of
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.why.attempts.case import Cause, named
+from kubesim.why.attempts.ingresses import has_host
 from kubesim.why.past import History
 from kubesim.why.references import describe_missing
 
@@ -20,6 +21,12 @@ SOLVED = Cause("", persists=False)
 def labels_of_name(name: str) -> list[str]:
     """The labels of a name before `.svc` or `.svc.cluster.local`."""
     return name.lower().removesuffix(f".svc.{DOMAIN}").removesuffix(".svc").split(".")
+
+
+def service_of_name(past: History, attempt: Attempt) -> Stored | None:
+    """The Service whose name, with or without its namespace, was looked up."""
+    name, namespace, *_ = (*labels_of_name(attempt.host), attempt.pod.partition("/")[0] or "default")
+    return past.get("Service", f"{namespace}/{name}")
 
 
 def unknown_name(past: History, attempt: Attempt) -> Cause:
@@ -34,12 +41,14 @@ def unknown_name(past: History, attempt: Attempt) -> Cause:
         return _node_resolver(past, attempt)
     if attempt.status not in ("NXDOMAIN", NO_ADDRESS):
         return Cause(f"The cluster's DNS server returned {attempt.status}.")
-    service = past.get("Service", f"{(*labels, namespace)[1]}/{labels[0]}")
+    service = service_of_name(past, attempt)
     if service is not None and attempt.is_absolute and len(labels) <= 2 and not attempt.host.endswith(DOMAIN):
         return Cause(
             "The client did not use the search path of /etc/resolv.conf; dig does not, and neither does busybox's "
             f"nslookup for a name with a dot. The full name is {service.name}.{service.namespace}.svc.{DOMAIN}."
         )
+    if incomplete := _incomplete_name(past, attempt, namespace, labels):
+        return incomplete
     if len(labels) == 1:
         return _service_name(past, namespace, labels[0], is_short=True)
     if len(labels) == 2 and past.get("Namespace", labels[1]):
@@ -50,6 +59,23 @@ def unknown_name(past: History, attempt: Attempt) -> Cause:
     if len(labels) == 2 and (service := past.get("Service", f"{namespace}/{labels[1]}")):
         return _pod_name(past, service, labels[0])
     return _other_name(past, attempt, namespace, labels)
+
+
+def _incomplete_name(past: History, attempt: Attempt, namespace: str, labels: list[str]) -> Cause | None:
+    """Explains a name of a Service in the Pod's namespace, or of its Pod, that the search path cannot complete."""
+    if len(labels) > 2 or past.get("Service", f"{namespace}/{labels[-1]}") is None:
+        return None
+    if len(labels) == 2 and past.get("Namespace", labels[1]):
+        return None
+    name = ".".join(labels)
+    full = f"The full name is {name}.{namespace}.svc.{DOMAIN}."
+    if attempt.host.lower() != name:
+        return Cause(f"That name lacks the namespace. {full}")
+    pod = past.get("Pod", attempt.pod)
+    searches = None if pod is None else resolver_of(pod.object).searches
+    if searches is not None and f"{namespace}.svc.{DOMAIN}" not in searches:
+        return Cause(f"The search path of that Pod lacks {namespace}.svc.{DOMAIN}. {full}")
+    return None
 
 
 def missing_dns_service() -> Cause:
@@ -65,10 +91,7 @@ def _services_named(past: History, names: list[str]) -> list[Stored]:
 
 
 def _ingress_with_host(past: History, host: str) -> Stored | None:
-    for ingress in past.living("Ingress", naming=f'"{host}"'):
-        if any(rule.get("host") == host for rule in field(ingress.object, "spec.rules") or ()):
-            return ingress
-    return None
+    return next((each for each in past.living("Ingress") if has_host(each, host)), None)
 
 
 def _node_resolver(past: History, attempt: Attempt) -> Cause:
@@ -97,6 +120,8 @@ def _service_name(past: History, namespace: str, name: str, *, is_short: bool) -
     service = past.get("Service", f"{namespace}/{name}")
     if service is not None:
         if target := field(service.object, "spec.externalName"):
+            if _has_cluster_ip(past, target.rstrip(".")):
+                return SOLVED
             return Cause(f"Service {name} is an alias for the externalName {target}, which does not resolve.")
         if field(service.object, "spec.clusterIP") == "None":
             return Cause(f"Service {name} is headless, so its name needs a ready endpoint.", blocked=service)
@@ -112,6 +137,12 @@ def _service_name(past: History, namespace: str, name: str, *, is_short: bool) -
         if past.get(kind, f"{namespace}/{name}"):
             return Cause(f"{name} is the name of a {kind}, which gets no DNS name.", details=(missing,))
     return Cause(missing)
+
+
+def _has_cluster_ip(past: History, full_name: str) -> bool:
+    name, _, namespace = full_name.removesuffix(f".svc.{DOMAIN}").partition(".")
+    service = past.get("Service", f"{namespace}/{name}") if full_name.endswith(DOMAIN) else None
+    return service is not None and field(service.object, "spec.clusterIP") not in (None, "", "None")
 
 
 def _pod_name(past: History, service: Stored, host: str) -> Cause:

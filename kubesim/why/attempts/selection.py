@@ -24,7 +24,7 @@ from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.attempts.case import Case, recorded_cases, target_pod, target_service
 from kubesim.why.attempts.explanation import Blockers, describe_attempt, explain_attempt, find_cause
 from kubesim.why.attempts.ingresses import ingresses_for, serves_host
-from kubesim.why.attempts.lookups import labels_of_name
+from kubesim.why.attempts.lookups import labels_of_name, service_of_name
 from kubesim.why.attempts.policies import connection_of, isolating_policies
 from kubesim.why.observations import selects
 from kubesim.why.past import History
@@ -142,8 +142,8 @@ def _is_target(past: History, case: Case, stored: Stored) -> bool:
             each["metadata"]["uid"] == stored.uid for each in isolating_policies(past, *connection_of(past, case))
         )
     if hop == AT_DNS:
-        return kind in NAMED_KINDS and stored.name in labels_of_name(attempt.host)[:2]
-    if not attempt.port and kind == "Service" and stored.name == labels_of_name(attempt.host)[0]:
+        return kind in NAMED_KINDS and _is_looked_up(past, case, stored)
+    if not attempt.port and kind == "Service" and _is_looked_up(past, case, stored):
         return True  # No DNS server responded to a query for its name.
     service = target_service(past, case)
     if kind == "Service":
@@ -151,6 +151,14 @@ def _is_target(past: History, case: Case, stored: Stored) -> bool:
     if hop in (AT_SERVICE, AT_ROUTE) and service is not None:
         return selects(service, stored)
     return _controls(past, stored, target_pod(past, case))
+
+
+def _is_looked_up(past: History, case: Case, stored: Stored) -> bool:
+    """Whether a lookup has the name of an object, and is not for a Service in another namespace."""
+    if stored.name not in labels_of_name(case.attempt.host)[:2]:
+        return False
+    service = service_of_name(past, case.attempt)
+    return service is None or service.key == stored.key
 
 
 def _is_near_port(past: History, case: Case, service: Stored, matched: Stored | None) -> bool:

@@ -6,7 +6,7 @@ Even a traced packet waits on a slow link, draws a random number on a lossy one,
 
 from __future__ import annotations
 
-from kubesim.api.resources import PODS
+from kubesim.api.resources import PODS, SERVICES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.moments import BREAKS, FAULT
@@ -32,6 +32,9 @@ async def inspected_history(cluster: SimCluster, namespace: str, until_ns: int |
     inspection.manifests = dict(changed_manifests(cluster))
     if "dns" in cluster.enabled_addons:
         inspection.findings += dns_answers(cluster, namespace)
+    else:
+        services = (each for each in cluster.all(SERVICES) if each.namespace == namespace)
+        inspection.untried += [each for each in services if each.object["spec"]["type"] == "ExternalName"]
     await EndpointInspector(cluster, past, inspection).inspect(pods)
     past.inspection = inspection
     return past

@@ -11,6 +11,7 @@ from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import manifest_error
 from kubesim.containers.corefile import is_address
 from kubesim.kubelet.node_files import MANIFESTS, written_manifests
+from kubesim.why.attempts.lookups import labels_of_name
 from kubesim.why.findings import Finding
 
 
@@ -38,6 +39,8 @@ def dns_answers(cluster: SimCluster, namespace: str) -> Iterator[Finding]:
             yield Finding(f"{text}.", (service,), remedy)
         elif _resolves(server, target):
             continue
+        elif target.endswith(f".svc.{DOMAIN}") and len(labels_of_name(target)) > 1:
+            yield Finding(f"{text}.", (service,))
         elif "." not in target or target.endswith((DOMAIN, ".svc")) or _is_short_name(cluster, target):
             yield Finding(f"{text}.", (service,), f"Use a full name, such as SERVICE.NAMESPACE.svc.{DOMAIN}.")
         else:
