@@ -29,6 +29,9 @@ from kubesim.sim.clock import Calendar, parse_timestamp
 MISSING = object()
 STEP = re.compile(r"([^.\[\]]+)|\[([^\]]+)\]")
 KEYS_OF_LISTS = ("type", "name", "key", "ip", "containerPort", "port")
+# The API server omits these fields if they are 0 or false. For others, such as `runAsUser`, unset has another meaning.
+OMITTED_ZERO = re.compile(r"status\.(\w*[rR]eplicas|\w*[nN]umber\w+|active|succeeded|failed)(\.|$)")
+OMITTED_FALSE = re.compile(r"\bspec\.(unschedulable|paused|hostNetwork|hostPID|hostIPC)(\.|$)")
 ANY_OF = "anyOf"
 ORDERS = {"atLeast": operator.ge, "atMost": operator.le, "above": operator.gt, "below": operator.lt}
 AGES = {"olderThan": operator.lt, "newerThan": operator.gt}
@@ -85,9 +88,11 @@ class Where:
 
     def _value(self, path: str, wanted: Any) -> Test:
         """Builds the test for an expected value, or for several tests that must all pass."""
+        if wanted is None:
+            return self._test(path, "exists", operand=False)
         if not isinstance(wanted, dict) or is_reference(wanted):
             other = self._operand(path, wanted)
-            return lambda value, obj, world: is_same(value, other(obj, world))
+            return lambda value, obj, world: is_same(or_omitted(value, path), other(obj, world))
         if not wanted:
             raise CheckError(f"where.{path}: give a value, or one of {', '.join(TESTS)}")
         tests = [self._test(path, name, operand) for name, operand in wanted.items()]
@@ -106,7 +111,8 @@ class Where:
             enough = QUANTIFIERS[name]
             return lambda value, *seen: isinstance(value, list) and enough(inner(each, *seen) for each in value)
         if name == "exists":
-            return lambda value, *_: (value is not MISSING and value is not None) == bool(operand)
+            must_exist = bool(operand) and operand not in ("false", "False")
+            return lambda value, *_: (value is not MISSING and value is not None) == must_exist
         makers = {
             "not": self._not,
             "oneOf": self._one_of,
@@ -153,10 +159,11 @@ class Where:
         if not is_reference(operand) and amount(operand) is None:
             raise CheckError(f"where.{path}: expected a number, or a quantity such as 500m or 64Mi")
         other = self._operand(path, operand)
+        is_limit = "resources.limits" in path
 
         def test(value: Any, obj: Any, world: World) -> bool:
             bound = other(obj, world)
-            if value in (MISSING, None) and isinstance(bound, int | float):
+            if value in (MISSING, None) and isinstance(bound, int | float) and not is_limit:
                 value = 0  # Objects omit counts of 0. An omitted quantity, such as a limit, is not 0.
             ours = amount(value)
             theirs = amount(bound)
@@ -191,7 +198,7 @@ class Where:
         if not isinstance(field, str) or set(operand) - {"get", "namespace", "field"}:
             raise CheckError(f"where.{path}: a reference to another field takes only field, get and namespace")
         if "get" not in operand:
-            return lambda obj, _: value_at(obj, field)
+            return lambda obj, _: or_omitted(value_at(obj, field), field)
         resource, name = target_of(str(operand["get"]), f"where.{path}.get")
         if not name:
             raise CheckError(f"where.{path}.get: name one object, as in pod/web")
@@ -200,7 +207,7 @@ class Where:
 
         def read(_: Any, world: World) -> Any:
             stored = world.get(resource.kind, {}).get(key)
-            return MISSING if stored is None else value_at(stored.object, field)
+            return MISSING if stored is None else or_omitted(value_at(stored.object, field), field)
 
         return read
 
@@ -230,6 +237,15 @@ def is_reference(operand: Any) -> bool:
     return isinstance(operand, dict) and ("field" in operand or "get" in operand)
 
 
+def or_omitted(value: Any, path: str) -> Any:
+    """The value at a path, or the 0 or false that its absence means."""
+    if value is MISSING and OMITTED_ZERO.match(path):
+        return 0
+    if value is MISSING and OMITTED_FALSE.search(path):
+        return False
+    return value
+
+
 def is_same(value: Any, wanted: Any) -> bool:
     """Whether two values are equal or the same quantity. Strings without a unit must be equal: 1.10 is not 1.1."""
     if value == wanted:
@@ -243,6 +259,8 @@ def amount(value: Any) -> int | None:
     """A number or a quantity in nano units; None for anything else."""
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         return None
+    if isinstance(value, str) and not any(map(str.isdigit, value)):
+        return None  # Kubernetes parses a suffix alone, such as M, as 0.
     try:
         return quantity.parse(value).nano
     except ValueError:
@@ -270,13 +288,13 @@ def value_at(obj: Any, path: str) -> Any:
 
 
 def element(value: Any, wanted: str) -> Any:
-    """The element of a list by index, or by its type, name or key; or the entry of a map with dots in its key."""
+    """The element of a list by index, or by its type, name, key or port; or the entry of a map with dots in its key."""
     if isinstance(value, dict):
         return value.get(wanted, MISSING)
     if not isinstance(value, list):
         return MISSING
-    if wanted.isdigit():
-        return value[int(wanted)] if int(wanted) < len(value) else MISSING
+    if wanted.isdecimal() and int(wanted) < len(value):
+        return value[int(wanted)]
     for entry in value:
         if isinstance(entry, dict) and any(str(entry.get(key)) == wanted for key in KEYS_OF_LISTS):
             return entry

@@ -15,6 +15,7 @@ from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.schema import Check, Count
 from kubesim.sim import Simulation
+from tests.rows import assert_for_each
 
 NODE = {
     "metadata": {"name": "node-1", "labels": {"zone": "a"}, "annotations": {"kubesim.dev/x": "y"}},
@@ -125,6 +126,8 @@ def test_an_invalid_check_is_rejected(check: Check, words: str) -> None:
         ("64M", "64Mi", False),
         ("500m", 0.5, True),
         ("1.10", "1.1", False),
+        ("M", "G", False),
+        ("a", {"exists": "false"}, False),
         ("128Mi", {"atLeast": "64Mi"}, True),
         ("214748364800m", {"atLeast": "150Mi", "below": "300Mi"}, True),
         ("300Mi", {"atLeast": "150Mi", "below": "300Mi"}, False),
@@ -171,3 +174,30 @@ async def test_older_than_becomes_true_without_a_write(sim: Simulation) -> None:
 def test_paths_inside_operators_are_validated_against_the_schema(path: str, wanted: Any) -> None:
     """A misspelled field would never match."""
     assert "did you mean" in problem_with(path, wanted, PODS, Schema.load())
+
+
+def test_a_number_beyond_the_end_of_a_list_selects_a_port() -> None:
+    assert value_at({"ports": [{"port": 443}, {"port": 80}]}, "ports[80]") == {"port": 80}
+
+
+def test_an_omitted_field_is_zero_or_false_only_where_kubernetes_means_that() -> None:
+    rows = [
+        ("status.readyReplicas", 0, True),
+        ("status.failed", {"not": 0}, False),
+        ("status.readyReplicas", {"field": "spec.replicas"}, True),
+        ("spec.replicas", {"atLeast": {"field": "status.readyReplicas"}}, True),
+        ("status.readyReplicas", {"get": "deployment/gone", "field": "status.replicas"}, False),
+        ("status.readyReplicas", {"not": {"exists": True}}, True),
+        ("spec.unschedulable", False, True),
+        ("spec.nodeName", None, True),
+        ("spec.securityContext.runAsUser", 0, False),
+        ("spec.automountServiceAccountToken", False, False),
+        ("status.containerStatuses[0].state.terminated.exitCode", 0, False),
+        ("spec.containers[0].resources.limits.cpu", {"atMost": 1}, False),
+    ]
+
+    def check(row: tuple[str, Any, bool]) -> None:
+        path, wanted, holds = row
+        assert Where({path: wanted}).holds({"spec": {"replicas": 0}, "status": {}}, {}) is holds
+
+    assert_for_each(rows, check)
