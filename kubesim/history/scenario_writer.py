@@ -1,32 +1,39 @@
 """Writes a scenario from a cluster's history: changes become kubectl commands, and faults become steps.
 
 A change to only the replicas or an image becomes the matching command; any other is applied as a manifest. The caller
-decides which changes came from a user: the trace of a simulated cluster names the writer (`service.saved_scenario`),
+decides which changes came from a user: the trace of a simulated cluster names the writer (`control.saved_scenario`),
 for a real cluster it is inferred (`realcluster.scenario_draft`), and `import` only has the current state.
 """
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Callable, Iterator
-from itertools import groupby
+from itertools import count, groupby
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
-from kubesim.api import yaml_writer
+from kubesim.api import json_codec, yaml_writer
 from kubesim.api.manifest import BUILT_IN_VERSIONS, PLACEMENT, short_manifest_of, without
-from kubesim.api.meta import controller_of
+from kubesim.api.meta import controller_of, field, with_fields
 from kubesim.api.services import RESTARTED_AT
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.recording import Change
+from kubesim.plurals import pluralize
 
 SETTLE_SECONDS = 60  # Objects that predate the recorded history are applied first and get this long to start.
 READY = {"Deployment": "readyReplicas", "StatefulSet": "readyReplicas", "DaemonSet": "numberReady"}
 MADE_ANEW = (("ConfigMap", "kube-root-ca.crt"), ("Service", "kubernetes"), ("ServiceAccount", "default"))
 CASCADES = {"orphan": " --cascade=orphan", "foregroundDeletion": " --cascade=foreground"}
+# The API server rejects an object that refers to a missing one of these, so they are applied first, in this order.
+PREREQUISITES = ("Namespace", "CustomResourceDefinition", "PriorityClass", "RuntimeClass", "ServiceAccount")
+AUTOMATIC_TAINT = re.compile(r"node\.kubernetes\.io/(?!out-of-service)")
+UNSAFE_IN_PATH = re.compile(r"[^\w./-]")  # The name of a Role can contain almost any character.
+PATH_LENGTH_MAX = 100
 
 Files = dict[str, str]  # File contents by path, relative to the scenario's directory.
 
@@ -58,7 +65,8 @@ class ScenarioWriter:
         if change.initial:
             self._initial.append(self._manifest(change.new))
         elif (commands := commands_for(change, self._namespace(change.new))) is None:
-            self.deeds.append(UserAction(seconds, applied=self._manifest(change.new)))
+            manifest = with_removals(self._manifest(change.new), (change.old or change.new).object)
+            self.deeds.append(UserAction(seconds, applied=manifest))
         else:
             self.deeds += [UserAction(seconds, command) for command in commands]
 
@@ -75,7 +83,9 @@ class ScenarioWriter:
         within `together_seconds` of each other form one step.
         """
         if self._initial:
-            yield 0.0, {"at": "0s", "kubectl": self._apply(first, self._initial)}
+            initial = [obj for kind in PREREQUISITES for obj in self._initial if obj["kind"] == kind]
+            initial += [obj for obj in self._initial if obj["kind"] not in PREREQUISITES]
+            yield 0.0, {"at": "0s", "kubectl": self._apply(first, initial)}
         for number, group in enumerate(together(self.deeds, together_seconds), 1):
             commands = []
             for command, alike in groupby(group, key=lambda deed: deed.kubectl):
@@ -89,14 +99,16 @@ class ScenarioWriter:
         kind = stored.object["kind"]
         namespace = self._namespace(stored)
         ready = (stored.object.get("status") or {}).get(READY[kind], 0)
-        check = {"get": f"{kind.lower()}/{stored.name}", "where": {f"status.{READY[kind]}": ready or {"exists": False}}}
+        check = {"get": f"{kind.lower()}/{stored.name}", "where": {f"status.{READY[kind]}": ready}}
         check |= {"namespace": namespace} if namespace else {}
-        return {"eventually": check, "say": f"{ready} Pods of {kind} {stored.name} are ready"}
+        return {"eventually": check, "say": f"{kind} {stored.name} has {pluralize(ready, 'ready Pod')}"}
 
     def _apply(self, name: str, objects: list[Object]) -> str:
-        name = name.replace(":", "-")
-        alike = sum(path.startswith(name) for path in self.manifests) if f"{name}.yaml" in self.manifests else 0
-        path = f"{name}-{alike + 1}.yaml" if alike else f"{name}.yaml"
+        name = UNSAFE_IN_PATH.sub("-", name)[:PATH_LENGTH_MAX]
+        path = f"{name}.yaml"
+        numbers = count(2)
+        while path in self.manifests:
+            path = f"{name}-{next(numbers)}.yaml"
         self.manifests[path] = objects
         return f"apply -f {path}"
 
@@ -149,13 +161,9 @@ def commands_for(change: Change, namespace: str) -> list[str] | None:
     """Returns the kubectl commands that reproduce a change, or None if it needs a manifest."""
     old = change.old.object if change.old else None
     now = change.object
-    target = f"{change.resource.singular}/{change.new.name}" + f" -n {namespace}" * bool(namespace)
+    target = shlex.quote(f"{change.resource.singular}/{change.new.name}") + f" -n {namespace}" * bool(namespace)
     if change.verb == DELETED or (is_leaving(now) and not is_leaving(old)):
-        how = next((flag for name, flag in CASCADES.items() if name in (now["metadata"].get("finalizers") or ())), "")
-        if change.kind == "Pod":
-            how += " --force" if change.verb == DELETED and now["spec"].get("nodeName") else ""
-            how += " --ignore-not-found" if controller_of(now) else ""  # Its generated name may differ.
-        return [f"delete {target}{how}"]
+        return [f"delete {target}{deletion_flags(change)}"]
     if change.kind == "Node":
         return node_commands(change.new.name, old or now, now)
     if old is None:
@@ -170,7 +178,47 @@ def commands_for(change: Change, namespace: str) -> list[str] | None:
         return [f"scale {target} --replicas={after['spec']['replicas']}"]
     if images := image_changes(before, after):
         return [f"set image {target} {images}"]
-    return [f"rollout restart {target}"] if restarted_at(before) != restarted_at(after) else None
+    if change.kind == "Pod" and resources_of(before) != resources_of(after):
+        patch = json_codec.dumps({"spec": resources_of(after)}).decode()
+        return [f"patch {target} --subresource=resize -p {shlex.quote(patch)}"]
+    return [f"rollout restart {target}"] if only_restarted(before, after) else None
+
+
+def deletion_flags(change: Change) -> str:
+    """Returns the flags of the `kubectl delete` that reproduces a deletion, each after a space."""
+    obj = change.object
+    flags = next((flag for name, flag in CASCADES.items() if name in (field(obj, "metadata.finalizers") or ())), "")
+    is_pod = change.kind == "Pod"
+    if is_pod and obj["spec"].get("nodeName"):
+        grace = field(obj, "metadata.deletionGracePeriodSeconds")
+        if change.verb == DELETED:
+            flags += " --force"
+        elif grace and grace != obj["spec"].get("terminationGracePeriodSeconds"):
+            flags += f" --grace-period={grace}"
+    # A generated name may differ. Finalizers are not saved, so an earlier command may have completed the deletion.
+    if (is_pod and controller_of(obj)) or (change.old and is_leaving(change.old.object)):
+        flags += " --ignore-not-found"
+    return flags
+
+
+def with_removals(manifest: Object, old: Object) -> Object:
+    """Sets removed labels and template annotations to null. Otherwise, `apply` removes only those that it has set."""
+    if manifest["apiVersion"] not in BUILT_IN_VERSIONS:
+        return manifest
+    before = short_manifest_of(old)
+    for path in ("metadata.labels", "spec.template.metadata.annotations"):
+        *parents, name = path.split(".")
+        if entries := field(before, path):
+            manifest = with_fields(manifest, {name: dict.fromkeys(entries) | (field(manifest, path) or {})}, *parents)
+    return manifest
+
+
+def resources_of(pod: Object) -> Object:
+    """The part of a Pod's spec that a resize changes."""
+    found: Object = {"resources": pod["spec"].get("resources")}
+    for key in ("containers", "initContainers"):
+        found[key] = [{"name": each["name"], "resources": each.get("resources")} for each in pod["spec"].get(key, ())]
+    return {key: value for key, value in found.items() if value}
 
 
 def node_commands(name: str, old: Object, now: Object) -> list[str]:
@@ -191,7 +239,7 @@ def node_commands(name: str, old: Object, now: Object) -> list[str]:
 
 def taints_of(spec: dict[str, Any]) -> dict[str, str]:
     """Returns the taints that a user may have set, in kubectl's notation."""
-    own = [taint for taint in spec.get("taints") or () if not taint["key"].startswith("node.kubernetes.io/")]
+    own = [taint for taint in spec.get("taints") or () if not AUTOMATIC_TAINT.match(taint["key"])]
     return {f"{taint['key']}:{taint['effect']}": taint.get("value", "") for taint in own}
 
 
@@ -221,6 +269,14 @@ def restarted_at(manifest: Object) -> str:
     """When `kubectl rollout restart` was last used on a workload."""
     template = (manifest.get("spec") or {}).get("template") or {}
     return str(((template.get("metadata") or {}).get("annotations") or {}).get(RESTARTED_AT, ""))
+
+
+def only_restarted(before: Object, after: Object) -> bool:
+    """Whether nothing differs but a newer restart. A rollback restores an older one."""
+    if restarted_at(after) <= restarted_at(before):
+        return False
+    restart = {RESTARTED_AT: restarted_at(after)}
+    return with_fields(before, restart, "spec", "template", "metadata", "annotations") == after
 
 
 def only_replicas(before: Object, after: Object) -> bool:

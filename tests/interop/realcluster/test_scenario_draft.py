@@ -8,10 +8,11 @@ from typing import Any
 import yaml
 
 from kubesim.api.manifest import short_manifest_of
-from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, Resource
+from kubesim.api.resources import NAMESPACES, PERSISTENT_VOLUME_CLAIMS, PODS, Resource
 from kubesim.api.stored import Stored
 from kubesim.history.recording import Change
-from kubesim.history.scenario_writer import ScenarioWriter, image_changes, only_replicas
+from kubesim.history.scenario_writer import ScenarioWriter, UserAction, image_changes, node_commands, only_replicas
+from kubesim.history.where import Where
 from kubesim.interop.realcluster.scenario_draft import draft, is_root
 from kubesim.lessons.scenario import load_scenario
 from tests.rows import assert_for_each
@@ -215,3 +216,31 @@ def test_a_manifest_keeps_the_node_or_volume_only_if_the_object_was_created_with
 def test_a_change_to_a_custom_resource_is_applied_as_a_manifest() -> None:
     specs = [{"replicas": 1}, {"replicas": 2}, {"template": "blog"}]
     assert applied_specs(Resource("example.com", "v1", "Website", "websites"), *specs) == specs
+
+
+def test_a_workload_without_ready_pods_meets_its_own_expectation() -> None:
+    for kind, status in (("Deployment", {}), ("DaemonSet", {"numberReady": 0})):
+        obj = {"kind": kind, "metadata": {"name": "a"}, "status": status}
+        assert Where(ScenarioWriter().expectation(Stored(1, obj))["eventually"]["where"]).holds(obj, {})
+
+
+def test_the_out_of_service_taint_is_a_user_action() -> None:
+    taints = [{"key": f"node.kubernetes.io/{key}", "effect": "NoExecute"} for key in ("unreachable", "out-of-service")]
+    commands = node_commands("a", node("a"), node("a") | {"spec": {"taints": taints}})
+    assert commands == ["taint nodes a node.kubernetes.io/out-of-service=:NoExecute --overwrite"]
+
+
+def test_an_initial_namespace_is_applied_before_its_objects() -> None:
+    writer = ScenarioWriter()
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}
+    for resource, obj in ((PODS, pod(namespace="shop")), (NAMESPACES, namespace)):
+        writer.change(0, Change(0, "ADDED", resource, None, Stored(1, obj), initial=True))
+    list(writer.steps(1, "first", lambda *_: ""))
+    assert [obj["kind"] for obj in writer.manifests["first.yaml"]] == ["Namespace", "Pod"]
+
+
+def test_a_manifest_never_overwrites_another() -> None:
+    writer = ScenarioWriter()
+    writer.deeds = [UserAction(time, applied=pod(name)) for time, name in enumerate(["a", "a-3", "a"])]
+    list(writer.steps(0, "first", lambda _, obj: obj["metadata"]["name"]))
+    assert len(writer.manifests) == 3

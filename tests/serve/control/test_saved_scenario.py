@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from io import BytesIO
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,7 @@ import pytest
 import yaml
 
 from kubesim.addons import Addons
+from kubesim.api.manifest import manifest_of
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario import load_scenario
@@ -141,3 +143,42 @@ async def test_changes_to_an_addon_are_saved_but_its_installation_is_not(cluster
     files = await saved_scenario(cluster, "outage", {"addons": ["dns"]}, {})
     (step,) = yaml.safe_load(files["scenario.yaml"])["spec"]["steps"]
     assert step["kubectl"] == "scale deployment/coredns -n kube-system --replicas=0"
+
+
+def test_a_saved_scenario_repeats_removals_resizes_and_grace_periods(tmp_path: Path) -> None:
+    def requests(cpu: str) -> str:
+        return json.dumps({"spec": {"containers": [{"name": "big", "resources": {"requests": {"cpu": cpu}}}]}})
+
+    commands = [
+        "create deployment web --image=nginx:1.26",
+        "rollout restart deployment/web",
+        "set image deployment/web nginx=nginx:1.27",
+        "rollout undo deployment/web --to-revision=1",
+        "label pods -l app=web app-",
+        f"run big --image=nginx --override-type=strategic --overrides='{requests('100m')}'",
+        f"patch pod/big --subresource=resize -p '{requests('200m')}'",
+        "run slow --image=busybox -- sleep 999",
+        "delete pod/slow --grace-period=1",
+        "create role 'pod reader' --verb=get --resource=pods",
+        """patch role 'pod reader' -p '{"metadata": {"finalizers": ["example.com/a"]}}'""",
+        "delete role 'pod reader' --wait=false",
+        """patch role 'pod reader' -p '{"metadata": {"finalizers": null}}'""",
+    ]
+
+    def manifests(cluster: SimCluster) -> dict[str, Any]:
+        return {key: manifest_of(pod.object) for key, pod in cluster.observer.latest["Pod"].items()}
+
+    async def first() -> tuple[dict[str, str], dict[str, Any]]:
+        async with SimCluster(1) as cluster:
+            for command in commands:
+                await cluster.kubectl.run(command)
+                await cluster.run_for(5)
+            return await saved_scenario(cluster, "lesson", {}, {}), manifests(cluster)
+
+    async def again() -> tuple[bool, dict[str, Any]]:
+        scenario = ScenarioRun(load_scenario(write(files, tmp_path)), lambda _: None)
+        async with scenario.cluster:
+            return (await scenario.play()).ok, manifests(scenario.cluster)
+
+    files, outcome = run(first)
+    assert run(again) == (True, outcome)
