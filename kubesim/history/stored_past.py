@@ -1,7 +1,7 @@
 """Reads the history of a simulated cluster from etcd and the trace.
 
 etcd keeps every revision of every key and the trace records each writer, so explanations cost nothing while the cluster
-runs. A served cluster compacts its oldest revisions (`service.history_limit`) and loses its trace on restart. Older
+runs. A served cluster compacts its oldest revisions (`daemon.history_limit`) and loses its trace on restart. Older
 objects are marked `initial`, and `begins_ns` is the start of the recorded history.
 
 A `StoredHistory` is created on the event loop in a few milliseconds, and can then be read in a thread while the cluster

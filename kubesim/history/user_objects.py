@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator
 
@@ -11,6 +12,8 @@ from kubesim.api.stored import Object, Stored
 from kubesim.history.where import World
 
 Fact = tuple[str, str, object]
+
+SCHEDULED_MINUTE = re.compile(r"(?!20)\d{8}")  # A number that starts with 20 is a date, such as 20260131.
 
 
 def objects_of(world: World, kind: str) -> list[Stored]:
@@ -39,7 +42,7 @@ def workload_of(pod: Stored) -> str:
 def cron_job_of(job: str) -> str:
     """A CronJob appends the minutes since 1970 to its name. Returns "" for any other Job."""
     name, _, minutes = job.rpartition("-")
-    return name if minutes.isdigit() and len(minutes) == len("28418940") else ""
+    return name if SCHEDULED_MINUTE.fullmatch(minutes) else ""
 
 
 def has_restarted(pod: Object) -> bool:

@@ -1,6 +1,10 @@
 """Outages in the simulation's log and in recordings."""
 
+from kubesim.api.resources import LEASES
+from kubesim.api.stored import Stored
+from kubesim.history.last_heartbeats import heartbeats
 from kubesim.history.moment_order import MomentOrder
+from kubesim.history.recording import Change, RecordingWriter
 from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.sim import outages
 
@@ -50,3 +54,19 @@ async def test_the_log_forgets_the_oldest_removed_hosts_but_no_stopped_one(sim, 
     sim.outages.report({"c": "removed"})
     sim.outages.report({"b": "removed"})
     assert sim.outages.present().states == {"a": "stopped", "b": "removed"}
+
+
+async def test_the_deletion_of_a_lease_is_not_recorded_as_a_heartbeat(sim):
+    lease = Stored(1, {"metadata": {"name": "node-1", "namespace": "kube-node-lease"}})
+    for verb, gaps in (("MODIFIED", 1), ("DELETED", 0)):
+        rows = []
+        writer = RecordingWriter(None, sim.trace, {}, rows.append)
+        writer.change(Change(0, "ADDED", LEASES, None, lease))
+        writer.change(Change(60 * 10**9, verb, LEASES, lease, lease))
+        assert sum("lease_gap" in row for row in rows) == gaps
+
+
+async def test_the_time_of_a_heartbeat_does_not_depend_on_the_clock_of_its_node(cluster):
+    cluster.faults.skew("node-1", -300)
+    await cluster.run_for(15)
+    assert 0 <= cluster.sim.clock.now_ns() / 1e9 - heartbeats(cluster)["node-1"] < 11

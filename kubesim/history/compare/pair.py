@@ -5,7 +5,7 @@ only the first. Unpaired entries about the same subject become one difference, s
 order of each object's history, Pod placement, the counters after each step and the steps are compared too.
 
 The scheduler breaks ties randomly, so placement is compared by shape: three Pods on three nodes, or two of them on one.
-Nodes with the same allocatable resources, labels and taints are interchangeable.
+Nodes with the same allocatable resources and labels are interchangeable.
 """
 
 from __future__ import annotations
@@ -238,7 +238,7 @@ def time_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterato
     single.sort(key=lambda pair: (pair[0].time, pair[1].time))
     starts: dict[int | str, Moments] = {-1: (0.0, 0.0), **step_starts(a, b)}
     worst: dict[int, Finding] = {}
-    causes = starts | silences(a, b)
+    causes = [*starts.items(), *silences(a, b)]
     for _, one in time_faults(single, causes, a.controllers, rules.tolerance.seconds, rules.tolerance.share):
         entry, other = origin[id(one)]
         began, began_there = starts.get(entry.step, (0.0, 0.0))

@@ -165,6 +165,8 @@ def checked_lines(path: Path) -> Iterator[Object]:
     number = 0
     try:
         for number, line in enumerate(read_lines(path), 1):
+            if number == 1 and not line.strip():
+                raise RecordingError(f"{path} is not a recording: its first line is empty")
             if line.strip():
                 yield checked(line, number, path)
     except FileNotFoundError:
@@ -213,6 +215,8 @@ def fault_of(row: Object) -> str:
             return "`object` is not a Kubernetes object: it has no metadata.name"
     if "step" in row and not (isinstance(row.get("n"), int) and isinstance(row["step"], dict)):
         return "a step needs a number `n` and an action"
+    if "exit" in row and not isinstance(row.get("n"), int):
+        return "an exit code needs the number `n` of its step"
     last = row.get("lease_last")
     if "lease_last" in row and not (isinstance(last, dict) and {"node", "renewed_t"} <= last.keys()):
         return "`lease_last` needs `node` and `renewed_t`"

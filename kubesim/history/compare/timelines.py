@@ -87,7 +87,7 @@ def compare_timelines(expected: Outcome, found: Outcome) -> Comparison:
         if entry.count != twin.count and not (entry.racy or twin.racy):
             fault = Difference("count", entry.step, about_entry(entry), str(entry.count), str(twin.count))
             faults.setdefault(id(entry), []).append(fault)
-    causes = {**step_starts(expected, found), **silences(expected, found)}
+    causes = [*step_starts(expected, found).items(), *silences(expected, found)]
     for fault, entry in time_faults(pairs, causes, expected.controllers):
         faults.setdefault(id(entry), []).append(fault)
     for first, entry in order_faults(pairs):
@@ -141,21 +141,27 @@ def step_starts(expected: Outcome, found: Outcome) -> dict[int | str, Moments]:
     return {theirs.step + 1: (theirs.time, ours.time) for theirs, ours in windows if theirs.step == ours.step}
 
 
-def silences(expected: Outcome, found: Outcome) -> dict[int | str, Moments]:
-    """Maps each node to its last Lease renewal before its heartbeats were found to be missing."""
-    ours = {str(each["node"]): float(each["renewed_t"]) for each in found.silences}
-    theirs = {str(each["node"]): float(each["renewed_t"]) for each in expected.silences}
-    return {node: (theirs[node], ours[node]) for node in theirs if node in ours}
+def silences(expected: Outcome, found: Outcome) -> Iterator[tuple[int | str, Moments]]:
+    """Yields the node and its last Lease renewal for each failure. Failures are paired from the last one backwards."""
+    ours: dict[str, list[float]] = {}
+    for each in found.silences:
+        ours.setdefault(each["node"], []).append(each["renewed_t"])
+    for each in reversed(expected.silences):
+        if renewals := ours.get(each["node"]):
+            yield each["node"], (each["renewed_t"], renewals.pop())
 
 
 def time_faults(
     pairs: Iterable[tuple[Entry, Entry]],
-    causes: dict[int | str, Moments],
+    causes: Iterable[tuple[int | str, Moments]],
     controllers: ControllerManagerConfiguration,
     seconds: float = TOLERANCE_SECONDS,
     share: float = TOLERANCE_SHARE,
 ) -> Iterator[tuple[Difference, Entry]]:
     """Yields the entries whose delay matches no possible cause, within `seconds` or a `share` of the delay."""
+    known: dict[int | str, list[Moments]] = {}  # By step or node.
+    for key, moments in causes:
+        known.setdefault(key, []).append(moments)
     # The entries that agreed, sorted by their lag in the simulated run. Only one with a similar lag can be a cause.
     agreed: list[tuple[float, Moments]] = []
     for entry, twin in pairs:
@@ -163,9 +169,7 @@ def time_faults(
         period = period_of(entry, controllers)
         reach = max(seconds, share * entry.time) + period + 1e-6
         near = range(bisect_left(agreed, (lag - reach,)), bisect_left(agreed, (lag + reach,)))
-        possible = chain(
-            (causes[key] for key in (entry.step, entry.name) if key in causes), (agreed[at][1] for at in near)
-        )
+        possible = chain(known.get(entry.step, ()), known.get(entry.name, ()), (agreed[at][1] for at in near))
         last = entry.time + spread(entry), twin.time + spread(twin)
         if any(
             is_as_far(entry.time - a, twin.time - b, max(seconds, share * (entry.time - a)) + period)

@@ -29,7 +29,7 @@ from kubesim.history.recording.facts import Facts, counters, facts, pod_state
 COMBINED = "(combined from similar events): "
 QUIET_WHEN_FALSE = ("restarts", "paused", "suspend", "unschedulable", "active")
 CHOSEN_NODE = re.compile(r" to \S+$")
-ORDER_OF_NAMING = ("ReplicaSet", "Job", "ControllerRevision")
+ORDER_OF_NAMING = ("ReplicaSet", "Job", "ControllerRevision", "Pod")
 
 
 class Entry(msgspec.Struct, dict=True):
@@ -143,8 +143,8 @@ class _Builder:
         self.moments: list[Moment] = []
         self.placements: list[Placement] = []
         self._known: dict[tuple[str, str, str], Facts] = {}
-        # Updated with each change, so that the end of a step only needs one copy, however many objects there are.
-        self._counters: dict[str, Facts] = {}
+        # Updated with each change, so that the end of a step only copies references.
+        self._counters: dict[str, dict[str, Facts]] = {}  # By `Kind/name` and namespace.
         self._pods: dict[tuple[str, str], str] = {}
         self._events: dict[tuple[str, str], int] = {}
 
@@ -165,8 +165,12 @@ class _Builder:
                 self._object(row)
 
     def settle(self) -> None:
-        """Records the counters of all existing objects."""
-        state = dict(self._counters)
+        """Records the counters of all existing objects. A name has its namespace only if it would be ambiguous."""
+        state = {
+            name if len(namespaces) == 1 else name.replace("/", f"/{namespace}/", 1): counted
+            for name, namespaces in self._counters.items()
+            for namespace, counted in namespaces.items()
+        }
         if pods := Counter(self._pods.values()):
             state["pods"] = dict(sorted(pods.items()))
         self.settled.append(Settled(self.step, self.time, state))
@@ -223,10 +227,11 @@ class _Builder:
         if row["kind"] == "Pod":
             self._pods[row["namespace"], name] = pod_state(row["object"])
         elif (found := counters(row["kind"], row["object"])) is not None:
-            self._counters[name] = {k: self.names.text(v) if isinstance(v, str) else v for k, v in found.items()}
+            counted = {k: self.names.text(v) if isinstance(v, str) else v for k, v in found.items()}
+            self._counters.setdefault(name, {})[row["namespace"]] = counted
         if row["verb"] == "DELETED":
             self._pods.pop((row["namespace"], name), None)
-            self._counters.pop(name, None)
+            self._counters.get(name, {}).pop(row["namespace"], None)
 
     def _fact(self, kind: str, name: str, fact: str, old: Any, new: Any, obj: Object) -> None:
         if fact == "node" and new:
@@ -328,7 +333,7 @@ class Names:
             return known
         base, tag = self._base(kind, obj)
         if not tag:
-            placeholder = name
+            placeholder = base or name
         else:
             self._numbers[base, tag] += 1
             placeholder = f"{base}-<{tag}{self._numbers[base, tag]}>"
@@ -371,7 +376,7 @@ class Names:
     def _base(self, kind: str, obj: Object) -> tuple[str, str]:
         """Returns the prefix of a generated name and the tag for its kind.
 
-        The tag is "" if the name is not generated.
+        The tag is "" if the name needs no number.
         """
         owner = controller_of(obj)
         prefix = obj["metadata"].get("generateName", "")
@@ -384,6 +389,10 @@ class Names:
             return prefix.rstrip("-"), "s"
         if kind == "Job" and owner:
             return owner["name"], "job"
+        if kind == "Job" and prefix:
+            return prefix.rstrip("-"), "job"
+        if kind == "PersistentVolumeClaim" and owner and owner["kind"] == "Pod":  # Of an ephemeral volume.
+            return obj["metadata"]["name"].replace(owner["name"], self.of("Pod", owner["name"]), 1), ""
         if kind == "ControllerRevision" and owner:
             return owner["name"], "rev"
         return "", ""

@@ -19,6 +19,7 @@ from kubesim.api.files import read_lines
 from kubesim.api.resources import LEASES, SECRETS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object
+from kubesim.api.wire import DELETED
 from kubesim.client.observer import RECORDED, Change
 from kubesim.flags.history import META_KEY, flags_at
 from kubesim.history.recording.decisions import decision_as_row, rule_as_row
@@ -141,7 +142,7 @@ class RecordingWriter:
             self._on_row(row)
 
     def _lease(self, change: Change) -> None:
-        if change.new.namespace != NODE_LEASE_NAMESPACE:
+        if change.new.namespace != NODE_LEASE_NAMESPACE or change.verb == DELETED:
             return
         before = self._renewed.get(change.new.name)
         self._renewed[change.new.name] = change.time_ns
@@ -197,11 +198,15 @@ class AttemptsOfRecording:
     def __init__(self, lines: Iterable[Mapping[str, Any]]) -> None:
         self._attempts: list[Story] = []
         self._pods: dict[str, Mapping[str, Any]] = {}
+        self._uids: dict[str, str] = {}  # Of the latest Pod with each name.
         for line in lines:
             if "attempt" in line:
                 self._attempts.append({"t": line["t"], **line["attempt"]})
+                self._uids[line["attempt"]["pod"]] = line["attempt"]["uid"]
             elif line.get("kind") == "Pod" and "verb" in line:
-                self._pods[f"{line['namespace']}/{line['name']}"] = line["object"]
+                key = f"{line['namespace']}/{line['name']}"
+                self._pods[key] = line["object"]
+                self._uids[key] = line["object"]["metadata"].get("uid", "")
 
     def __len__(self) -> int:
         return len(self._attempts)
@@ -221,7 +226,7 @@ class AttemptsOfRecording:
     def story(self, key: str, number: int | None = None) -> Story:
         """Returns the attempts for the latest Pod with this name, or only attempt `number`."""
         attempts = [attempt for attempt in self._attempts if attempt["pod"] == key]
-        attempts = [attempt for attempt in attempts if attempt["uid"] == attempts[-1]["uid"]]
+        attempts = [attempt for attempt in attempts if attempt["uid"] == self._uids[key]]
         chosen = [attempt for attempt in attempts if number in (None, attempt["attempt"])]
         return scheduling_history_of(key, self._pods.get(key), chosen)
 

@@ -186,3 +186,16 @@ def test_a_changed_placement_is_found_but_equivalent_nodes_are_interchangeable()
             line = {**line, "object": {**line["object"], "spec": spec}}
         other.append(line)
     assert differences(found, other) == []
+
+
+def test_each_failure_of_a_node_is_measured_from_its_own_last_heartbeat() -> None:
+    def failing_twice(offset: float) -> Lines:
+        lines: Lines = [{"t": 0, "meta": {}}]
+        for renewed, reason in ((100 + offset, "First"), (300, "Second")):
+            status = {"conditions": [{"type": "Ready", "status": "Unknown", "reason": reason}]}
+            row = {"verb": "MODIFIED", "kind": "Node", "namespace": "", "name": "a"}
+            lines.append({"t": renewed + 50, "lease_last": {"node": "a", "renewed_t": renewed}})
+            lines.append({"t": renewed + 50, **row, "object": {"metadata": {"name": "a"}, "status": status}})
+        return lines
+
+    assert not compare_runs([run_of(failing_twice(0), "a")], [run_of(failing_twice(9), "b")], Rules()).differences

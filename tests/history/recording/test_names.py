@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from kubesim.history.recording import Names
+from kubesim.history.user_objects import cron_job_of
 
 
 def owned(kind: str, name: str, owner_kind: str, owner: str, generate: str = "") -> dict[str, Any]:
@@ -34,3 +35,16 @@ def test_uids_addresses_and_dates_in_messages_are_replaced() -> None:
     names.finish()
     text = "pod 0b1de3c4-0000-4000-8000-000000000000 at 10.244.1.5 since 2026-11-22T19:02:58Z"
     assert names.text(text) == "pod <uid> at <ip> since <time>"
+
+
+def test_names_from_generate_name_and_names_derived_from_them_are_replaced() -> None:
+    names = Names()
+    assert names.see("Job", {"metadata": {"name": "run-x7k2p", "generateName": "run-"}}) == "run-<job1>"
+    names.see("Pod", owned("Pod", "run-x7k2p-9b5gw", "Job", "run-x7k2p", "run-x7k2p-"))
+    claim = owned("PersistentVolumeClaim", "run-x7k2p-9b5gw-data", "Pod", "run-x7k2p-9b5gw")
+    assert names.see("PersistentVolumeClaim", claim) == "run-<job1>-<p1>-data"
+
+
+def test_a_job_with_a_date_in_its_name_does_not_belong_to_a_cron_job() -> None:
+    assert cron_job_of("backup-28418940") == "backup"
+    assert cron_job_of("backup-20260131") == ""

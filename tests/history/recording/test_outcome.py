@@ -1,4 +1,4 @@
-"""Summarizing a recording gives exactly the outcomes that came with the recordings of real clusters."""
+"""Reading and summarizing recordings. The summaries equal those that came with the recordings of real clusters."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from kubesim.history.recording import Entry, ordered_outcome, read_recording
+from kubesim.history.compare.recorded_run import RecordingError, read_run
+from kubesim.history.recording import AttemptsOfRecording, Entry, ordered_outcome, read_recording
 
 GOLDEN = Path(__file__).parents[2] / "golden" / "timelines"
 NAMES = sorted(path.name.removesuffix(".jsonl.gz") for path in GOLDEN.glob("*.jsonl.gz"))
@@ -34,3 +35,28 @@ def test_the_summary_of_a_recording_matches_that_of_the_tool_that_recorded_it(na
     settled = [{"step": entry.step, "t": entry.time, "state": entry.state} for entry in outcome.settled]
     assert settled == published["settled"]
     assert {name: [list(link) for link in chain] for name, chain in outcome.chains.items()} == published["objects"]
+
+
+@pytest.mark.parametrize("text", ["\n", '\n{"t": 0}', '{"t": 0, "meta": {}}\n{"t": 0, "exit": 1}'])
+def test_a_file_without_meta_or_with_a_stray_exit_code_is_rejected(text: str, tmp_path: Path) -> None:
+    (tmp_path / "a.jsonl").write_text(text)
+    with pytest.raises(RecordingError, match=r"is not a recording|line 2"):
+        read_run(tmp_path / "a.jsonl")
+
+
+def added(kind: str, namespace: str, spec: dict[str, Any]) -> dict[str, Any]:
+    obj = {"metadata": {"name": "a", "uid": "new"}, "spec": spec}
+    return {"t": 1, "verb": "ADDED", "kind": kind, "namespace": namespace, "name": "a", "object": obj}
+
+
+def test_workloads_with_the_same_name_in_two_namespaces_have_separate_counters() -> None:
+    rows = [added("Deployment", "dev", {"replicas": 1}), added("Deployment", "prod", {"replicas": 2})]
+    state = ordered_outcome([{"t": 0, "meta": {}}, *rows]).settled[0].state
+    replicas = {name: counters["spec.replicas"] for name, counters in state.items()}
+    assert replicas == {"Deployment/dev/a": 1, "Deployment/prod/a": 2}
+
+
+def test_a_recreated_pod_does_not_inherit_scheduling_attempts() -> None:
+    for uid, count in (("new", 1), ("old", 0)):
+        attempt = {"t": 0, "attempt": {"pod": "dev/a", "uid": uid, "attempt": 1}}
+        assert len(AttemptsOfRecording([attempt, added("Pod", "dev", {})]).story("dev/a")["attempts"]) == count
