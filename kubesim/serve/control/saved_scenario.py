@@ -124,6 +124,8 @@ def step_of(record: Record) -> Object:
 def is_made_by_a_user(stored: Stored) -> bool:
     """Whether kubectl or Helm created the object, by its managedFields."""
     entries = stored.object["metadata"].get("managedFields") or ()
+    if not entries and stored.object["kind"] in ("ServiceAccount", "ConfigMap"):  # Created with nothing but a name.
+        return not stored.namespace.startswith("kube-")
     is_first = stored.object["kind"] in ("Node",) or stored.name in FIRST_NAMESPACES
     return not is_first and not controller_of(stored.object) and any(
         str(entry.get("manager", "")).startswith(PROGRAMS) for entry in entries

@@ -182,3 +182,10 @@ def test_a_saved_scenario_repeats_removals_resizes_and_grace_periods(tmp_path: P
 
     files, outcome = run(first)
     assert run(again) == (True, outcome)
+
+
+async def test_a_service_account_from_before_the_retained_history_is_saved(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create serviceaccount bot")
+    cluster.etcd.store.compact(cluster.etcd.store.revision)
+    files = await saved_scenario(cluster, "lesson", {}, {})
+    assert yaml.safe_load(files["steps/before.yaml"])["metadata"] == {"name": "bot"}
