@@ -10,12 +10,17 @@ from kubesim.presentation.stops.figure_choice import figure_for
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
+from tests.serve.dashboard.test_live_figure import Viewer
 
 WEB = "create deployment web --image=nginx:1.27 --replicas="
 
 
 def stop_of(lesson, title):
     return lesson_stops(lesson, seed=1)[0][title]
+
+
+def live_state(cluster, subject):
+    return Viewer(cluster, "chart", subject=subject).state
 
 
 def series_of(plot):
@@ -195,3 +200,41 @@ def test_a_history_is_bounded_and_keeps_the_last_value_of_an_instant():
         steps.set(seconds, -1)
         steps.set(seconds, seconds)
     assert list(steps.points) == [(each, each) for each in range(STEPS_MAX, 2 * STEPS_MAX)]
+
+
+async def test_a_named_autoscaler_chooses_its_target_and_the_first_metric_of_a_resource(cluster):
+    await cluster.kubectl.run(WEB + "0")
+    await cluster.kubectl.run("create deployment later --image=nginx:1.27 --replicas=0")
+    targets = [{"type": "Utilization", "averageUtilization": each} for each in (50, 90)]
+    metrics = [{"type": "Resource", "resource": {"name": "cpu", "target": each}} for each in targets]
+    for name, kind in {"first": "Deployment", "second": "deployment"}.items():
+        target = {"apiVersion": "apps/v1", "kind": kind, "name": "web"}
+        head = {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": name}}
+        await cluster.apply(head | {"spec": {"scaleTargetRef": target, "maxReplicas": 3, "metrics": metrics}})
+    await cluster.run_for(1)
+    assert live_state(cluster, "hpa/first,memory")["cards"][0]["title"] == "Deployment web"
+    chart = live_state(cluster, "hpa/second")
+    assert chart["plots"][0]["series"][-1]["label"] == "target: 50%"
+    assert (chart["title"], chart["cards"][0]["title"]) == ("HorizontalPodAutoscaler second", "Deployment web")
+
+
+async def test_finished_pods_and_debug_containers_use_nothing(cluster, monkeypatch):
+    monkeypatch.setattr("kubesim.presentation.figures.chart.quota.PODS_MAX", 1)
+    figures = LiveFigures(cluster, lambda: None)
+    await cluster.kubectl.run("run done --image=busybox:1.36 --restart=Never -- true")
+    await cluster.kubectl.run("run web --image=nginx:1.27")
+    await cluster.kubectl.run("create quota team --hard=pods=3")
+    await cluster.kubectl.run("debug web --image=busybox:1.36 -c shell -- sleep 1")
+    await cluster.run_for(10)
+    assert "container shell (empty)" in FigureReader(figures, "chart", "pod/web").read()["description"]
+    assert live_state(cluster, "quota/team")["plots"][0]["columns"][0]["blocks"][0]["label"] == "B"
+
+
+def test_a_static_pod_has_a_memory_curve(record, tmp_path):
+    spec = {"containers": [{"name": "web", "image": "nginx:1.27"}]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec}
+    (tmp_path / "web.yaml").write_text(json.dumps(pod))
+    cluster = {"nodes": [{"name": "node-1", "kubelet": {"staticPods": ["web.yaml"]}}]}
+    stop = {"after": "5s", "figure": "chart", "show": ["pod/web-node-1"]}
+    (only,), _ = stops_of(record("get pods", stop, cluster=cluster, until="6s"))
+    assert "(Pod A: 10Mi)" in only.description

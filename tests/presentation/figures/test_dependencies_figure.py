@@ -211,3 +211,49 @@ def test_an_automatic_stop_shows_the_status_that_its_sentence_names(tmp_path):
     path.write_text(json.dumps(scenario))
     [stop] = [each for each in stops_of(rows_of(path))[0] if each.figure == "dependencies"]
     assert "Pod A on node-1: CreateContainerConfigError." in stop.description
+
+
+async def test_every_missing_key_is_broken_although_the_kubelet_reports_only_the_first(cluster, figures):
+    env = [{"name": key, "valueFrom": {"configMapKeyRef": {"name": "site", "key": key}}} for key in ("HOST", "PORT")]
+    await cluster.kubectl.run("create configmap site")
+    await cluster.kubectl.run(run_pod("web", env=env))
+    await cluster.run_for(5)
+    assert "From variable PORT to ConfigMap site: broken (no key PORT)." in describe(figures)
+
+
+async def test_a_security_context_does_not_break_the_configuration(cluster, figures):
+    source = {"configMapRef": {"name": "site", "optional": True}}
+    await cluster.kubectl.run(run_pod("web", envFrom=[source], securityContext={"runAsNonRoot": True}))
+    await cluster.run_for(5)
+    tabs = FigureReader(figures, "dependencies").read()["frames"][-1]["state"]["tabs"]
+    assert [each["isBroken"] for each in tabs] == [False, False]
+
+
+async def test_a_sub_path_can_be_a_directory_and_a_finished_pod_gets_no_sync(cluster, figures):
+    volume = {"name": "site", "configMap": {"name": "site", "items": [{"key": "a", "path": "conf/a"}]}}
+    mounts = [{"name": "site", "mountPath": "/all"}, {"name": "site", "mountPath": "/conf", "subPath": "conf"}]
+    await cluster.kubectl.run("create configmap site --from-literal=a=old")
+    await cluster.kubectl.run(run_pod("web", [volume], command=["true"], volumeMounts=mounts) + " --restart=Never")
+    await cluster.run_for(10)
+    assert "From subPath old to ConfigMap site: works." in describe(figures)
+    assert "From volume /all to ConfigMap site: idle." in describe(figures)
+
+
+async def test_permissions_are_drawn_for_the_named_pod_and_need_a_token(cluster, figures):
+    spec = json.dumps({"spec": {"serviceAccountName": "app", "automountServiceAccountToken": False}})
+    await cluster.kubectl.run(WEB)
+    await cluster.kubectl.run("create serviceaccount app")
+    await cluster.kubectl.run(f"run app --image=nginx:1.27 --overrides='{spec}'")
+    await cluster.run_for(1)
+    assert "to ServiceAccount app: idle (no token)." in describe(figures, "permissions")
+    assert "to ServiceAccount default: works (token)." in describe(figures, "permissions,replicaset/web-*")
+
+
+async def test_the_image_of_an_earlier_run_says_nothing_about_a_new_image(cluster, figures):
+    cluster.registries.delete("shop:2")
+    await cluster.kubectl.run(run_pod("web"))
+    await cluster.run_for(5)
+    await cluster.kubectl.run("set image pod/web web=shop:2")
+    for _ in range(6):  # The kubelet alternates between the back-offs of the image and of the container.
+        await cluster.run_for(5)
+        assert "to image shop:2: broken (not found)." in describe(figures)

@@ -1,10 +1,14 @@
 """The figure `kubelet`."""
 
+import json
+from types import SimpleNamespace
+
 import pytest
 
 from kubesim.api.node_records import NODE_RECORDS
 from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.kubelet.container_history import ContainerHistory
+from kubesim.presentation.figures.kubelet.job_lanes import _scheduled_times
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 
@@ -151,3 +155,42 @@ def test_a_node_is_powered_off_only_after_its_graceful_shutdown():
 def test_a_sidecar_runs_before_the_regular_container():
     lanes = lanes_at("sidecar", "A sidecar")
     assert [(each.detail, len(each.actions)) for each in lanes] == [("sidecar", 1), ("container", 0)]
+
+
+def test_a_sidecar_from_the_status_is_ready_when_the_status_says_so():
+    sidecar = ContainerHistory({"restartPolicy": "Always", "startupProbe": {"periodSeconds": 1}}, is_init=True)
+    sidecar.follow_status(0, {"state": {"running": {}}, "ready": True})
+    assert sidecar.running.readiness[-1] == (0, True)
+
+
+def test_the_lanes_of_a_job_follow_its_parallelism_its_sidecar_and_all_restart_rules(tmp_path):
+    rules = [{"action": "Restart", "exitCodes": {"operator": "In", "values": [code]}} for code in (1, 2)]
+    app = {"name": "app", "image": "busybox:1.36", "command": ["sh", "-c", "sleep 5; exit 3"]}
+    pod = {
+        "initContainers": [app | {"name": "side", "command": ["sleep", "99"], "restartPolicy": "Always"}],
+        "containers": [app | {"restartPolicy": "Never", "restartPolicyRules": rules}],
+        "restartPolicy": "Never",
+        "terminationGracePeriodSeconds": 1,
+    }
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "work"}}
+    (tmp_path / "job.yaml").write_text(json.dumps(job | {"spec": {"parallelism": 2, "template": {"spec": pod}}}))
+    stop = {"figure": "kubelet", "title": "T", "say": "{replicas}.", "show": ["job/work", "pod/*"], "mark": "plan"}
+    step = {"at": "0s", "kubectl": "apply -f job.yaml", "stops": [stop | {"after": "4s"}, stop | {"after": "12s"}]}
+    spec = {"title": "T", "cluster": {"nodes": 1}, "until": "17s", "steps": [step]}
+    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "t"}, "spec": spec}
+    (tmp_path / "scenario.yaml").write_text(json.dumps(scenario))
+    stops, warnings = stops_of(rows_of(tmp_path / "scenario.yaml"))
+    assert warnings == []
+    running, failed = map(final_state, stops)
+    sidecar, container = running.groups[1].lanes[:2]
+    assert running.groups[0].lanes[0].detail == "0 of 2 succeeded"
+    assert [each.label for each in (*sidecar.actions, *container.actions)] == ["no hook: SIGTERM"]
+    assert container.rule == "exit 1 → Restart; exit 2 → Restart"
+    assert failed.groups[0].lanes[0].exits[0].label == "exit 3"
+
+
+@pytest.mark.parametrize("schedule", ["* * * * *", "1,2 * * * *", "1,20-59 * * * *", "@every 50s"])
+def test_half_of_the_times_of_a_schedule_are_in_the_past(schedule):
+    values = {"schedule": schedule, "time_zone": "UTC", "next_run": "2026-01-01T09:01:00Z"}
+    times = _scheduled_times(SimpleNamespace(values=values, until_ns=60e9), now=20_000)
+    assert [at <= 20_000 for at in times] == [True] * 8 + [False] * 8

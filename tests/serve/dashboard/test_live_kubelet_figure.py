@@ -77,3 +77,20 @@ async def test_a_schedule_is_drawn_in_its_time_zone(cluster):
     await cluster.kubectl.run("""patch cronjob report -p '{"spec": {"timeZone": "Asia/Tokyo"}}'""")
     await viewer.labels(70)
     assert [each["label"] for each in lanes_of(viewer)[0]["checks"] if each["result"] == "passed"] == ["18:01"]
+
+
+async def test_a_run_is_not_missed_because_its_job_was_deleted_long_ago(cluster, monkeypatch):
+    monkeypatch.setattr("kubesim.presentation.figures.kubelet.cluster_history.DELETED_MAX", 0)
+    viewer = Viewer(cluster, "kubelet", subject="cronjob/report")
+    await cluster.kubectl.run("create cronjob report --image=busybox:1.36 --schedule='* * * * *' -- true")
+    await cluster.run_for(70)
+    await cluster.kubectl.run("delete jobs --all")
+    await viewer.labels()
+    assert lanes_of(viewer)[0]["checks"][0]["result"] == "passed"
+
+
+async def test_a_no_execute_taint_also_blocks_new_pods(cluster):
+    await cluster.kubectl.run("taint node node-1 repair:NoExecute")
+    await cluster.run_for(1)
+    assert "new Pods: blocked by a taint." in Viewer(cluster, "kubelet", subject="node/node-1").update["description"]
+    assert "node-1: taint: repair." in Viewer(cluster, "chart", subject="nodes").update["description"]

@@ -72,7 +72,7 @@ class Cards:
             return replace(card, state="cordoned", remark="cordoned")
         if (status := status_of(cluster, key)) != "Ready":
             return replace(card, state="failed", remark=status)
-        if taint := taint_of(cluster, key, "NoSchedule"):
+        if taint := taint_of(cluster, key, "NoSchedule") or taint_of(cluster, key, "NoExecute"):
             return replace(card, state="tainted", remark=f"taint: {taint}")
         return card
 

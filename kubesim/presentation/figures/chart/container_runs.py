@@ -1,4 +1,7 @@
-"""Follows the memory of containers, from the curves that the runtime records and the statuses of their Pods."""
+"""Follows the memory of containers, from the curves that the runtime records and the statuses of their Pods.
+
+The curve of a static Pod ends when its mirror Pod is deleted, until the runtime records another.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from kubesim.api.quantity import value
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.chart.history import MEBIBYTE, STEPS_MAX, value_at
 from kubesim.presentation.figures.chart.views import Point
-from kubesim.presentation.figures.cluster_state import ClusterState, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, kubelet_uid_of, node_of
 from kubesim.presentation.picture.entries import short
 
 ENDED_RUNS_MAX = 200  # Of all workloads.
@@ -123,7 +126,7 @@ class ContainerRuns:
 
     def on_pod(self, key: str, pod: Object, *, is_deleted: bool) -> None:
         """Ends the runs that a Pod's status no longer shows as running."""
-        uid = pod["metadata"].get("uid", "")
+        uid = kubelet_uid_of(pod)
         self._pods[uid] = key
         for run in list(self._running.get(key, {}).values()):
             if is_deleted or _has_ended(run, pod):
@@ -168,7 +171,8 @@ def _request_of(pod: Object, name: str) -> float:
 
 def _status_of(run: Run, pod: Object) -> Object:
     status = pod.get("status") or {}
-    statuses = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
+    fields = ("initContainerStatuses", "containerStatuses", "ephemeralContainerStatuses")
+    statuses = (each for field in fields for each in status.get(field) or ())
     return next((each for each in statuses if each["name"] == run.container), {})
 
 

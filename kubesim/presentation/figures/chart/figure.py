@@ -162,6 +162,7 @@ class ChartFigure(Figure):
             return Subject("replicas", [cluster.main_workload(map(self._replicas.target_of, keys))])
         if "memory" not in focus.shown and (subject := next(self._candidates(targets, focus), None)):
             return subject
+        keys = list(map(self._replicas.target_of, keys))
         owners = list(dict.fromkeys(cluster.workload_of(key) for key in keys if kind_of(key) in MEMORY_KINDS))
         owners = list(filter(cluster.get, owners)) or owners[:1] or [self._latest_workload()]
         may_show_replicas = focus.is_live and "memory" not in focus.shown and kind_of(owners[0]) in REPLICATED_KINDS

@@ -17,7 +17,7 @@ from kubesim.presentation.figures.chart.views import Block, Card, Chart, Column,
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, kind_of
 from kubesim.presentation.figures.figure import Focus, Message
 from kubesim.presentation.figures.timers import timer_of
-from kubesim.presentation.picture.entries import owner_of, short
+from kubesim.presentation.picture.entries import has_terminated, owner_of, short
 from kubesim.sim import DecisionRecord
 
 QUOTA = "ResourceQuota"
@@ -95,7 +95,9 @@ class Quotas:
         pods = [
             (name, pod)
             for name, pod in self._cluster.all("Pod").items()
-            if namespace_of(name) == namespace and all(evaluator.in_scope(scope, pod) for scope in scopes)
+            if namespace_of(name) == namespace
+            and not has_terminated(pod)
+            and all(evaluator.in_scope(scope, pod) for scope in scopes)
         ]
         return {name: texts(evaluator.usage(pod, 0)) for name, pod in pods[:PODS_MAX]}
 

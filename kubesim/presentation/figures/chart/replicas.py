@@ -105,7 +105,9 @@ class Replicas:
             steps["min"].set(now, obj["spec"].get("minReplicas", 1))
             steps["max"].set(now, obj["spec"]["maxReplicas"])
             before = self._metrics.get(key, {})
-            specs = {_name_of(each): each for each in obj["spec"].get("metrics") or ()}
+            specs: dict[str, Object] = {}
+            for each in obj["spec"].get("metrics") or ():
+                specs.setdefault(_name_of(each), each)  # Of several with one name, only the first is drawn.
             self._metrics[key] = {name: before.get(name) or Metric(name) for name in specs}
             for name, metric in self._metrics[key].items():
                 metric.update(now, specs[name], obj.get("status") or {})
@@ -144,14 +146,15 @@ class Replicas:
         if key not in self._metrics or (autoscaler := self._cluster.get(key)) is None:
             return key
         reference = autoscaler["spec"]["scaleTargetRef"]
-        return sibling_of(key, reference["kind"], reference["name"])
+        kind = next((each for each in REPLICATED_KINDS if each.lower() == reference["kind"]), reference["kind"])
+        return sibling_of(key, kind, reference["name"])
 
     def chart(self, key: str, focus: Focus) -> Chart:
         """Returns the chart of a workload or an HPA."""
         if key not in self._steps:
             return Chart(f"{title_of(key)} has no replicas.")
         workload = self.target_of(key)
-        autoscaler = self.autoscaler_of(workload)
+        autoscaler = key if kind_of(key) == HPA else self.autoscaler_of(workload)
         steps = defaultdict(Steps, {**self._steps.get(workload, {}), **self._steps.get(autoscaler, {})})
         card = self._cards.workload(workload, focus)
         colour = f"pod-{next((pod.colour for pod in card.pods if pod), 1)}"

@@ -147,6 +147,8 @@ class DependenciesFigure(Figure):
         topic = next((each for each in focus.shown if each in TOPICS), "")
         topic = topic or selection.choose_topic(subjects or pods, named)
         candidates = [pod for pod in pods if pod.has_topic(topic)] or subjects
+        if topic == PERMISSIONS and subjects and set(subjects).isdisjoint(candidates):
+            candidates = subjects  # They use the default ServiceAccount.
         chosen = selection.choose_pods(candidates, subjects, topic)
         diagram = Diagram(self.cluster, self._objects, focus, chosen, named)
         diagram.count_hidden(len(pods) - len(chosen), "Pod")

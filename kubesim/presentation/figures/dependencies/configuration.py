@@ -1,6 +1,7 @@
 """Draws ConfigMaps and Secrets, and the copies of their data that containers have.
 
 A variable and a `subPath` file are copied when the container is created, and other files at each sync of the kubelet.
+A `subPath` of a projected volume is drawn for each source, and as missing for those that do not have the file.
 """
 
 from __future__ import annotations
@@ -14,12 +15,12 @@ from kubesim.presentation.figures.cluster_state import kind_of, node_of
 from kubesim.presentation.figures.dependencies.diagram import WAITING, Diagram
 from kubesim.presentation.figures.dependencies.objects import Data
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
-from kubesim.presentation.figures.dependencies.references import FILE, VARIABLE, Reference
+from kubesim.presentation.figures.dependencies.references import FILE, SUB_PATH, VARIABLE, Reference
 from kubesim.presentation.figures.dependencies.views import CONFIGURATION, Entry, Item, LinkState
 from kubesim.presentation.figures.figure import Message
 from kubesim.presentation.figures.node_views import RUNNING, machine_state
 from kubesim.presentation.figures.timers import Timer
-from kubesim.presentation.picture.entries import short
+from kubesim.presentation.picture.entries import has_terminated, short
 from kubesim.sim import DecisionRecord
 
 SOURCES_MAX = 3
@@ -113,7 +114,8 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
     # The files of a required object outlast it, and those of an optional one are removed at the next sync.
     old = None if copied is None else diagram.objects.data_at(use.target, copied, ignores_deletion=not use.is_optional)
     is_missing = diagram.objects.presence(use.target) == "missing"
-    may_miss_sync = next_sync is not None and machine_state(diagram.cluster, node_of(pod.object)) != RUNNING
+    is_synced = machine_state(diagram.cluster, node_of(pod.object)) == RUNNING and not has_terminated(pod.object)
+    may_miss_sync = next_sync is not None and not is_synced
     if old is None or may_miss_sync or not (old or is_exact):
         return item, "idle" if is_missing or may_miss_sync else "works", ""  # The copy's contents are not known.
     new = diagram.objects.data_at(use.target, diagram.cluster.now) or {}
@@ -163,5 +165,5 @@ def _obstacle(diagram: Diagram, use: Reference, wait: DecisionRecord | None) -> 
     if wait is None:
         return "idle", ""
     data = diagram.objects.data_at(use.target, diagram.cluster.now) or {}
-    absent = [name for name in use.keys if name not in data and name in wait.values["error"]]
+    absent = [name for name in use.keys if name not in data and (use.use != SUB_PATH or name in wait.values["error"])]
     return ("broken", f"no key {absent[0]}") if absent else WAITING

@@ -136,7 +136,8 @@ class Images:
             return "works", ""
         if result == "started" or (not result and "pulling" in rule):
             return "pulling", "pulling"
-        has_image = status.get("imageID") or waiting.get("reason", "").startswith("CreateContainer")
+        has_run = status.get("imageID") and pod.run_images.get(container["name"]) in (None, container.get("image"))
+        has_image = has_run or waiting.get("reason", "").startswith("CreateContainer")
         has_failed = result == "failed" and not has_image  # The kubelet may have pulled it for another Pod since.
         if has_failed or (wait and "image" in wait.values) or "Image" in waiting.get("reason", ""):
             values = wait.values if wait else {}

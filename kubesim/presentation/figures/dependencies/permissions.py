@@ -29,7 +29,11 @@ def draw_permissions(diagram: Diagram) -> None:
         is_denied = request.get("refused_at") == "authorization"
         diagram.add(Item(API_SERVER, "api", "api", "API server", entries=labels, is_locked=is_denied))
         diagram.add_object(account, "account", row="accounts")
-        diagram.link(pod.key, account, "broken" if diagram.objects.presence(account) == "missing" else "works", "token")
+        if not (pod.requests or _has_token(pod.object)):
+            diagram.link(pod.key, account, "idle", "no token")
+        else:
+            is_missing = diagram.objects.presence(account) == "missing"
+            diagram.link(pod.key, account, "broken" if is_missing else "works", "token")
         if diagram.focus.mark in BEFORE_AUTHORIZATION:
             return
         bindings = dict(_bindings_of(diagram, namespace, name))
@@ -53,6 +57,11 @@ def request_messages(pod: PodHistory, fields: Object, focus: Focus) -> list[Mess
     request = Message(pod.key, "request", f"{fields['verb']} {resource}", API_SERVER)
     response = Message(pod.key, "error" if "refused_at" in fields else "response", status, API_SERVER)
     return [request] if focus.mark in BEFORE_AUTHORIZATION else [request, response]
+
+
+def _has_token(pod: Object) -> bool:
+    projections = (volume.get("projected") or {} for volume in pod["spec"].get("volumes") or ())
+    return any("serviceAccountToken" in source for each in projections for source in each.get("sources") or ())
 
 
 def _bindings_of(diagram: Diagram, namespace: str, name: str) -> Iterator[tuple[str, Object]]:

@@ -12,7 +12,7 @@ from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import key_of
-from kubesim.presentation.figures.dependencies.references import Reference, references_of, statuses_of
+from kubesim.presentation.figures.dependencies.references import Reference, containers_of, references_of, statuses_of
 from kubesim.presentation.figures.dependencies.views import CONFIGURATION, IMAGES, PERMISSIONS, VOLUMES
 from kubesim.presentation.picture.entries import is_of_system, reason_of
 from kubesim.sim import DecisionRecord, Effect, Record
@@ -57,6 +57,7 @@ class PodHistory:
         self.uid: str = pod["metadata"].get("uid", "")
         self.reads: dict[tuple[str, str], Reads] = {}  # By what is read, and its name.
         self.first_seen: dict[str, float] = {}  # When the status first had each container's current run.
+        self.run_images: dict[str, str] = {}  # The image in the spec at that time.
         self._runs: dict[str, str] = {}
         self.waits: dict[tuple[str, str], DecisionRecord] = {}  # By the topic of the rule, and the part.
         self._blocked_by: str | None = None  # It is cached, because each state asks every Pod.
@@ -69,6 +70,8 @@ class PodHistory:
             if (run := status.get("containerID")) and run != self._runs.get(name):
                 self._runs[name] = run
                 self.first_seen[name] = seconds
+                images = {each["name"]: each.get("image", "") for each in containers_of(pod)}
+                self.run_images[name] = images.get(name, "")
 
     def add_decision(self, decision: DecisionRecord) -> None:
         """Begins or ends a wait."""
@@ -124,6 +127,8 @@ class PodHistory:
                 return self.topic_of("volume", part)
             if wait.rule.id == "kubelet.container.missing-config":
                 return CONFIGURATION
+            if wait.rule.id == "kubelet.container.invalid-config":
+                return ""
             if "image" in wait.values and wait.rule.id != "kubelet.container.pulling":
                 return IMAGES
         if self.requests and self.requests.result == "failed":

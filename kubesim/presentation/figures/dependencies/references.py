@@ -82,7 +82,8 @@ def _uses(pod: Object, found: Field, target: str) -> Iterator[Reference]:
         for mount in (each for each in container.get("volumeMounts") or () if each["name"] == name):
             mounted = reference._replace(label=mount["mountPath"], container=container["name"], volume=name)
             if path := mount.get("subPath"):
-                yield mounted._replace(use=SUB_PATH, keys=(paths.get(path, path),))
+                keys = tuple(key for file, key in paths.items() if file == path or file.startswith(f"{path}/"))
+                yield mounted._replace(use=SUB_PATH, keys=keys or (path,))
             else:
                 yield mounted._replace(use=SUB_PATH if mount.get("subPathExpr") else FILE, keys=tuple(paths.values()))
 

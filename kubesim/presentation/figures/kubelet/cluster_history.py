@@ -15,7 +15,7 @@ from kubesim.controllers.job.backoff import get_remaining_time
 from kubesim.history.decision_text import format_seconds
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, key_of, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, key_of, kind_of, kubelet_uid_of, node_of
 from kubesim.presentation.figures.kubelet.container_history import (
     ContainerHistory,
     append,
@@ -30,6 +30,7 @@ from kubesim.presentation.picture.entries import is_of_system, owner_of, short
 from kubesim.sim import DecisionRecord, Record
 
 DELETED_MAX = 100  # The histories of this many deleted objects are kept.
+SCHEDULED_JOBS_MAX = 16
 SHUTTING_DOWN = "shutting down"
 SHUTDOWN_RULES = ("kubelet.node.shutting-down", "kubelet.termination.node-shutdown")
 POD_KINDS: dict[str, SpanKind] = {"ready": "good", "stopped": "failed", "notReady": "unknown"}
@@ -88,6 +89,7 @@ class ClusterHistory:
         self.pods: dict[str, PodHistory] = {}  # By the UID that the kubelet uses, oldest first.
         self.by_key: dict[str, PodHistory] = {}
         self.jobs: dict[str, JobHistory] = {}
+        self.scheduled_jobs: dict[str, list[JobHistory]] = {}  # The latest of each CronJob, also deleted ones.
         self.nodes: defaultdict[str, NodeHistory] = defaultdict(NodeHistory)
         self.schedules: dict[str, DecisionRecord] = {}  # The first decision about each CronJob's present schedule.
         self.outages: dict[str, list[Span]] = {}  # By host or process.
@@ -226,17 +228,17 @@ class ClusterHistory:
         elif is_deleted:
             self.nodes.pop(key, None)
             self.schedules.pop(key, None)
+            self.scheduled_jobs.pop(key, None)
         elif kind == "Node":
             self._follow_node(key, write.change.object)
 
     def _follow_pod(self, key: str, obj: Object, *, is_deleted: bool, is_initial: bool) -> None:
-        metadata = obj["metadata"]
-        static_uid = (metadata.get("annotations") or {}).get(MIRROR_POD)
-        uid = static_uid or metadata.get("uid", key)
+        uid = kubelet_uid_of(obj) or key
         view = self.cluster.pod_view(key, obj)
         if uid not in self.pods:
             owners = (owner_of(obj), key)
-            self.pods[uid] = PodHistory(view, obj, owners, self.now, _containers_of(obj), bool(static_uid), view.letter)
+            is_static = MIRROR_POD in (obj["metadata"].get("annotations") or {})
+            self.pods[uid] = PodHistory(view, obj, owners, self.now, _containers_of(obj), is_static, view.letter)
             self.pods[uid].is_initial = is_initial
             self._unlinked.append(self.pods[uid])
         pod = self.by_key[key] = self.pods[uid]
@@ -264,6 +266,8 @@ class ClusterHistory:
     def _follow_job(self, key: str, obj: Object, *, is_deleted: bool) -> None:
         if key not in self.jobs or self.jobs[key].deleted is not None:
             self.jobs[key] = JobHistory(obj, self.now)
+            if kind_of(owner := owner_of(obj)) == "CronJob":
+                append(self.scheduled_jobs.setdefault(owner, []), self.jobs[key], SCHEDULED_JOBS_MAX)
         job = self.jobs[key]
         job.object = obj
         if job.result is None and condition(obj, "Complete").get("status") == "True":
@@ -282,7 +286,7 @@ class ClusterHistory:
         change(node.statuses, Span(NODE_KINDS[status], self.now, label=status))
         if (obj.get("spec") or {}).get("unschedulable"):
             change(node.scheduling, Span("unknown", self.now, label="blocked: cordoned", brief="cordoned"))
-        elif taint_of(self.cluster, key, "NoSchedule"):
+        elif taint_of(self.cluster, key, "NoSchedule") or taint_of(self.cluster, key, "NoExecute"):
             change(node.scheduling, Span("unknown", self.now, label="blocked by a taint", brief="taint"))
         else:
             change(node.scheduling, Span("good", self.now, label="allowed"))

@@ -50,6 +50,7 @@ class ContainerHistory:
     def __init__(self, spec: Object, *, is_init: bool) -> None:
         self.spec = spec
         self.is_init = is_init
+        self.is_sidecar: bool = is_init and spec.get("restartPolicy") == "Always"
         self.runs: list[Run] = []
         self.waits: list[Span] = []
         self.hooks: list[Span] = []
@@ -124,7 +125,7 @@ class ContainerHistory:
             return
         if ended := state.get("terminated"):
             self.end(now, ended.get("exitCode", 0), ended.get("reason", ""))
-        elif not self.is_init:
+        elif self.is_sidecar or not self.is_init:
             _set_ready(run, now, is_ready=bool(status.get("ready")))
 
     def follow_decision(self, now: float, record: DecisionRecord) -> None:

@@ -15,7 +15,7 @@ from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, key_of, node_of
+from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message
 from kubesim.presentation.figures.kubelet.api_lanes import api_groups
 from kubesim.presentation.figures.kubelet.client_lanes import REQUESTS, ClientLanes
@@ -27,7 +27,7 @@ from kubesim.presentation.figures.kubelet.node_lanes import lane_key, node_group
 from kubesim.presentation.figures.kubelet.subject import API, choose_subject
 from kubesim.presentation.figures.kubelet.views import Lane, Timeline
 from kubesim.presentation.figures.node_views import RUNNING, machine_state
-from kubesim.presentation.picture.entries import owner_of, short
+from kubesim.presentation.picture.entries import counts, owner_of, short
 from kubesim.presentation.picture.pods import state_of
 from kubesim.sim import DecisionRecord, Record
 
@@ -177,8 +177,8 @@ class KubeletFigure(Figure):
                 values["start_time"] = seconds
             for wait in (wait for each in pod.containers.values() for wait in each.waits[-1:] if wait.kind == "wait"):
                 values["timer"] = round((wait.ended or 0) - wait.began)
-            if (replicas := (self.cluster.get(pod.owners[1]) or {}).get("spec", {}).get("replicas")) is not None:
-                values["replicas"] = replicas
+            if kind_of(pod.owners[1]) in WORKLOAD_KINDS and (workload := self.cluster.get(pod.owners[1])):
+                values["replicas"] = counts(kind_of(pod.owners[1]), workload)[1]
         return values
 
     @override
@@ -192,7 +192,7 @@ class KubeletFigure(Figure):
                 facts = ", ".join(filter(None, _facts(lane, self._history.now))) or "nothing runs"
                 sentences.append(f"{name or 'In parallel'}: {facts}.")
         sentences += [f"Not shown: {state.hidden}."] if state.hidden else []
-        return " ".join(sentences) or "No Pod is on a node."
+        return " ".join(sentences) or "No selected Pod is on a node."
 
 
 def _facts(lane: Lane, now: float) -> Iterator[str]:

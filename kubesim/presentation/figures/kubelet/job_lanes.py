@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from kubesim.api.cron import parse_schedule
+from kubesim.api.cron import EverySchedule, Schedule, parse_schedule
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP
 from kubesim.controllers.cron_job_schedule import format_rfc3339
 from kubesim.history.decision_text import format_seconds
@@ -17,7 +17,7 @@ from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory,
 from kubesim.presentation.figures.kubelet.container_history import due_of
 from kubesim.presentation.figures.kubelet.subject import Subject, restarts_in_place
 from kubesim.presentation.figures.kubelet.views import DIGITS, Action, Bracket, Check, Exit, Group, Lane, Result, Span
-from kubesim.presentation.picture.entries import owner_of, short
+from kubesim.presentation.picture.entries import short
 from kubesim.sim import DecisionRecord
 
 HOSTS = ("controller-manager", "control-plane")
@@ -77,7 +77,8 @@ def _attempt(pod: PodHistory) -> tuple[Span, Exit | None]:
         return span if has_started else replace(span, kind="starting"), None
     if pod.object["status"]["phase"] == "Succeeded":
         return span, Exit(pod.finished, "")
-    code = next((run.code for each in pod.containers.values() for run in each.runs[-1:] if run.code), None)
+    containers = (each for each in pod.containers.values() if not each.is_sidecar)
+    code = next((run.code for each in containers for run in each.runs[-1:] if run.code), None)
     return span, Exit(pod.finished, f"exit {code}" if code else "failed", is_failure=True)
 
 
@@ -87,7 +88,7 @@ def _tally(history: ClusterHistory, key: str, job: JobHistory) -> tuple[str, Seq
     failed = count_terminated(history.cluster, key, job.object, "Failed")
     result: Result = "passed"
     count = count_terminated(history.cluster, key, job.object, "Succeeded")
-    total = spec.get("completions") or 1
+    total = spec.get("completions", spec.get("parallelism", 1))
     word = "succeeded"
     counts_pods = not any(map(restarts_in_place, job.pods[:1]))
     if counts_pods and failed and not count and "backoffLimitPerIndex" not in spec:
@@ -117,7 +118,7 @@ def _pack(blank: Lane, bars: Iterable[tuple[Span, Exit | None]]) -> list[Lane]:
 
 
 def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
-    jobs = [job for job in history.jobs.values() if owner_of(job.object) == key][-2 * TIMES_MAX :]
+    jobs = history.scheduled_jobs.get(key, [])
     record = history.schedules.get(key)
     if record is None:  # Without the controller's decisions, only the Jobs are known.
         return _pack(Lane(key, key, short(key), colour=1), map(_job_bar, jobs))
@@ -161,11 +162,25 @@ def _scheduled_times(record: DecisionRecord, now: float) -> dict[float, datetime
     schedule = parse_schedule(record.values["schedule"], "" if "TZ=" in record.values["schedule"] else zone)
     origin = _origin(record)
     first = datetime.fromisoformat(record.values["next_run"])
-    interval = (schedule.next(first) or first) - first
-    skipped = (origin + timedelta(seconds=now) - first) // interval - TIMES_MAX if interval else 0
-    time = schedule.next(first + skipped * interval) if skipped > 0 else first
+    time: datetime | None = _first_drawn_time(schedule, first, origin + timedelta(seconds=now))
     times: dict[float, datetime] = {}
     while time is not None and len(times) < 2 * TIMES_MAX:
         times[round((time - origin).total_seconds(), DIGITS)] = time.astimezone(first.tzinfo)
         time = schedule.next(time)
     return times
+
+
+def _first_drawn_time(schedule: Schedule, first: datetime, present: datetime) -> datetime:
+    """A schedule can be irregular and only runs forwards, so this looks further back until it has enough past times."""
+    unit = timedelta(seconds=schedule.seconds if isinstance(schedule, EverySchedule) else 60)
+    reach = TIMES_MAX
+    while True:
+        skipped = (present - first) // unit - reach
+        time = schedule.next(first + skipped * unit) if skipped > 0 else first
+        past = []
+        while time is not None and time <= present:
+            past.append(time)
+            time = schedule.next(time)
+        if len(past) >= TIMES_MAX or skipped <= 0:
+            return min(past[-TIMES_MAX:], default=first)
+        reach *= 2

@@ -89,7 +89,7 @@ def _pod_lanes(pod: PodHistory, subject: Subject, focus: Focus, now: float) -> I
 def _role(container: ContainerHistory) -> str:
     if not container.is_init:
         return "container"
-    return "sidecar" if container.spec.get("restartPolicy") == "Always" else "init"
+    return "sidecar" if container.is_sidecar else "init"
 
 
 def _true_view(pod: PodHistory, now: float) -> PodView:
@@ -204,7 +204,8 @@ def _with_plan(lane: Lane, pod: PodHistory, container: ContainerHistory, now: fl
     grace = pod.object["spec"].get("terminationGracePeriodSeconds", seconds)
     hooks = [Span("plan", now, now + seconds, "first the preStop hook")] if seconds else []
     label = f"then {container.stop_signal}" if seconds else f"no hook: {container.stop_signal}"
-    return replace(lane, hooks=hooks, actions=[Action("plan", now + seconds, label)] if seconds <= grace else [])
+    has_signal = seconds <= grace and not container.is_sidecar  # A sidecar waits for the other containers.
+    return replace(lane, hooks=hooks, actions=[Action("plan", now + seconds, label)] if has_signal else [])
 
 
 def _branches(pod: PodHistory, container: ContainerHistory, mark: str) -> Iterator[Branch]:
@@ -217,8 +218,9 @@ def _branches(pod: PodHistory, container: ContainerHistory, mark: str) -> Iterat
 
 
 def _rule(container: ContainerHistory) -> str:
+    rules = []
     for rule in container.spec.get("restartPolicyRules") or ():
         codes = rule.get("exitCodes") or {}
         words = "exit" if codes.get("operator") == "In" else "exit not"
-        return f"{words} {', '.join(map(str, codes.get('values') or ()))} → {rule.get('action', '')}"
-    return ""
+        rules.append(f"{words} {', '.join(map(str, codes.get('values') or ()))} → {rule.get('action', '')}")
+    return "; ".join(rules)

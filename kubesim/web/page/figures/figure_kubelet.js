@@ -24,7 +24,7 @@ export function drawKubelet(state, scene) {
   const places = placeGroups(state.groups, axis);
   if (!places.length) {
     const panel = box("empty", 0, 0, width, 120, { part: "kubelet" });
-    return { width, height: axis.height, shapes: [panel, label(width / 2, 60, "No Pod is on a node yet.", MIDDLE)] };
+    return { width, height: axis.height, shapes: [panel, label(width / 2, 60, "No selected Pod is on a node.", MIDDLE)] };
   }
   const { bottom } = places[places.length - 1];
   const lanes = places.flatMap((place) => place.lanes).filter(({ lane }) => lane.object);
