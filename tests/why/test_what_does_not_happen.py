@@ -258,3 +258,10 @@ async def test_a_daemon_set_fills_a_node_with_its_sidecar_but_does_not_block_a_d
     assert "cannot be evicted" not in answer
     await cluster.apply(obj("Node", "large", status={"allocatable": {"pods": "1k"}}))
     assert "limit" not in said(cluster, "node/large")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_an_hpa_explains_a_target_whose_kind_it_has_in_lower_case(cluster: SimCluster) -> None:
+    target = {"apiVersion": "apps/v1", "kind": "deployment", "name": "web"}
+    steps = [{"Deployment/web": {}}, {"HorizontalPodAutoscaler/web": {"maxReplicas": 2, "scaleTargetRef": target}}]
+    assert any(each.startswith("hpa.") for each in rules_of(await answer_after(cluster, steps, "deploy/web")))

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 
 from kubesim.api.errors import ApiError, ConflictError, NotFoundError, TransportError
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, PODS, Resource
+from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, PODS, Resource, find_resource
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import CrossVersionObjectReference, HorizontalPodAutoscaler, Scale, deref
@@ -404,4 +404,6 @@ def _about_target(autoscaler: Stored, decision: Decision) -> tuple[str, Decision
     """Returns the scale target and the decision about it. The part separates several HPAs of one target."""
     target = _target_of(autoscaler)
     decision = msgspec.structs.replace(_with_names(autoscaler, decision), part=autoscaler.name)
-    return f"{target.kind} {autoscaler.namespace}/{target.name}", decision
+    resource = find_resource(target.kind) if target.kind.islower() else None  # A kind may be in lower case.
+    kind = target.kind if resource is None else resource.kind
+    return f"{kind} {autoscaler.namespace}/{target.name}", decision
