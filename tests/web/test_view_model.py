@@ -8,16 +8,24 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.quota.amounts import pod_requests
+from kubesim.api.resources import RESOURCES
+from kubesim.api.stored import Stored
 from kubesim.cluster import SimCluster
 from kubesim.controllers.reconcile_tracing import RECONCILE
-from kubesim.history.recording import decode_lines
+from kubesim.history.narration.events import What
+from kubesim.history.recording import Change, decode_lines
 from kubesim.lessons.scenario import ScenarioError, load_scenario, run_scenario
 from kubesim.presentation.picture.actors import component_of
+from kubesim.presentation.picture.entries import slice_of, total_requests
 from kubesim.presentation.picture.layout import announce_layout
-from kubesim.presentation.picture.overview import Picture
+from kubesim.presentation.picture.overview import Picture, PictureBuilder
+from kubesim.presentation.picture.ownership import OwnershipTree
+from kubesim.presentation.picture.pods import state_of
 from kubesim.presentation.picture.view_model import apply_views
 from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import run
+from kubesim.sim.outages import OutageChange
 from kubesim.web import data_of
 
 SCENARIO = """
@@ -135,3 +143,84 @@ async def test_caches_and_queues_are_traced_only_for_a_viewer(cluster: SimCluste
     assert views_at(data, 1e9)["layout"] == {"open": "etcd"}
     feed.stop()
     assert RECONCILE not in cluster.sim.trace.details
+
+
+def added(kind: str, name: str, metadata: dict[str, Any] | None = None, **fields: Any) -> Change:
+    resource = next(each for each in RESOURCES if each.kind == kind)
+    identity = {"name": name} if kind == "Node" else {"name": name, "namespace": "default"}
+    return Change(0, "ADDED", resource, None, Stored(1, {"metadata": identity | (metadata or {}), **fields}))
+
+
+READY = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+POD = added("Pod", "a", spec={"nodeName": "n"}, status=READY)
+NODE = added("Node", "n", status=READY)
+OWNED = {"ownerReferences": [{"kind": "Deployment", "name": "web", "controller": True}]}
+FINALIZED = {"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["a.io/b"]}
+COMPLETED = added("Pod", "b", spec={"nodeName": "n"}, status={"phase": "Succeeded"})
+EVICTION = {"type": What.EVICTION_DUE, "style": "", "nodes": ["n"], "due": 300}
+
+
+@pytest.mark.parametrize(
+    ("history", "words"),
+    [
+        ([NODE], "The cluster has no workloads."),
+        ([added("Deployment", "web", spec={"replicas": 0})], "Nothing has changed"),
+        ([added("ReplicationController", "web", spec={"replicas": 3})], "0 of 3 Pods ready."),
+        ([POD], "nothing to reconcile"),
+        ([POD, added("ReplicaSet", "web-2", OWNED)], "ReplicaSet web-2 reports 0 of 1 Pod ready."),
+        ([POD, added("Pod", "b", FINALIZED)], "finalizer"),
+        ([NODE, POD, OutageChange(states={"n": "stopping"})], "n is shutting down."),
+        ([NODE, POD, OutageChange(states={"n": "stopped"})], "until the node controller notices"),
+        ([NODE, POD, COMPLETED, EVICTION], "its Pods are evicted."),
+    ],
+)
+def test_the_headline_is_true_of_the_cluster(history: list[Any], words: str) -> None:
+    builder = PictureBuilder()
+    handlers: dict[type, Any] = {Change: builder.change, OutageChange: builder.outages, dict: builder.line}
+    headline = Picture({}, [handlers[type(each)](each) for each in history]).whole.headline
+    assert words in f"{headline.what} {headline.why}"
+
+
+@pytest.mark.parametrize(
+    ("phase", "state", "of_init", "of_others", "expected"),
+    [
+        ("Pending", "waiting", [], ["ContainerCreating"], ("starting", "Pending")),
+        ("Pending", "waiting", [], ["InvalidImageName"], ("stopped", "InvalidImageName")),
+        ("Pending", "waiting", [], ["ContainerCreating", "ErrImagePull"], ("stopped", "ErrImagePull")),
+        ("Pending", "waiting", ["ErrImagePull"], ["PodInitializing"], ("stopped", "ErrImagePull")),
+        ("Pending", "terminated", ["Completed"], [], ("starting", "Pending")),
+        ("Pending", "terminated", ["Error"], [], ("stopped", "Error")),
+        ("Failed", "terminated", ["Error"], ["OOMKilled"], ("stopped", "OOMKilled")),
+    ],
+)
+def test_a_pod_shows_the_container_that_has_failed(
+    phase: str, state: str, of_init: list[str], of_others: list[str], expected: tuple[str, str]
+) -> None:
+    inits, others = ([{"state": {state: {"reason": each}}} for each in reasons] for reasons in (of_init, of_others))
+    status = {"phase": phase, "initContainerStatuses": inits, "containerStatuses": others}
+    assert state_of({"metadata": {}, "status": status}) == expected
+
+
+def test_the_requests_of_a_pod_are_those_that_a_quota_counts() -> None:
+    small, large = ({"resources": {"requests": {"cpu": cpu}}} for cpu in ("1", "4"))
+    sidecar = small | {"restartPolicy": "Always"}
+    for fields in (
+        {"initContainers": [large, sidecar]},
+        {"initContainers": [sidecar, large]},
+        {"overhead": {"cpu": 1}},
+    ):
+        spec = {"containers": [small], **fields}
+        assert total_requests(spec, "cpu") * 10**6 == pod_requests({"spec": spec})["cpu"].nano
+
+
+def test_an_endpoint_counts_without_a_pod_and_without_conditions() -> None:
+    endpoints = [{"addresses": ["10.0.0.1"]}, {"addresses": ["10.0.0.2"], "conditions": {"ready": False}}]
+    assert slice_of({"metadata": {}, "endpoints": endpoints}).pods == ["10.0.0.1"]
+
+
+def test_a_job_without_completions_has_no_desired_count() -> None:
+    tree = OwnershipTree()
+    tree.update_workload("Job a/b", {"metadata": {}, "spec": {"parallelism": 3}, "status": {"succeeded": 3}})
+    entry = tree.entry("Job a/b")
+    assert entry is not None
+    assert entry.counts == "3 succeeded, 0 active"

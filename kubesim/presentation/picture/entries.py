@@ -87,7 +87,7 @@ class Service(Part, frozen=True):
 
 
 class Slice(Part, frozen=True):
-    """Pods that a Service sends requests to."""
+    """Pods that a Service sends requests to. An endpoint without a Pod is listed by its address."""
 
     service: str
     pods: list[str]
@@ -168,31 +168,39 @@ def app_of(pod: Object) -> tuple[str, str]:
 def total_requests(spec: Object, resource: str) -> int:
     """A Pod's effective request in milli-units.
 
-    It is the maximum of the sum of containers and sidecars, each init container, and the Pod-level request.
+    It equals `pod_requests` in `api.quota`, but also accepts the null values of a manifest.
     """
 
     def of(part: Object) -> int:
         amount = ((part.get("resources") or {}).get("requests") or {}).get(resource)
         return milli(amount) if amount else 0
 
-    inits = spec.get("initContainers") or ()
-    together = (*(spec.get("containers") or ()), *(each for each in inits if each.get("restartPolicy") == "Always"))
-    return max(sum(map(of, together)), of(spec), *map(of, inits))
+    sidecars = init_peak = 0
+    for each in spec.get("initContainers") or ():
+        init_peak = max(init_peak, sidecars + of(each))
+        if each.get("restartPolicy") == "Always":
+            sidecars += of(each)
+    overhead = milli((spec.get("overhead") or {}).get(resource) or 0)
+    return overhead + max(sidecars + sum(map(of, spec.get("containers") or ())), init_peak, of(spec))
 
 
 def reason_of(status: Object, state: str = "waiting") -> str:
-    """`ImagePullBackOff`: why the first container that waits, or has failed, does so."""
-    containers = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
+    """`ImagePullBackOff`: why a container waits or has failed. Errors come first, and sidecars last."""
+    containers = (*(status.get("containerStatuses") or ()), *(status.get("initContainerStatuses") or ()))
     reasons = (((each.get("state") or {}).get(state) or {}).get("reason") for each in containers)
-    return next((str(reason) for reason in reasons if reason and reason != "Completed"), "")
+    found = (str(reason) for reason in reasons if reason and reason != "Completed")
+    return min(found, key=lambda reason: reason in ("ContainerCreating", "PodInitializing"), default="")
 
 
 def slice_of(obj: Object) -> Slice:
-    """The ready Pods of an EndpointSlice."""
+    """The ready endpoints of an EndpointSlice."""
     namespace = obj["metadata"].get("namespace", "")
     labels = obj["metadata"].get("labels") or {}
-    ready = (each for each in obj.get("endpoints") or () if (each.get("conditions") or {}).get("ready"))
-    pods = [name_of("Pod", each["targetRef"].get("name", ""), namespace) for each in ready if each.get("targetRef")]
+    pods = [
+        name_of("Pod", each["targetRef"].get("name", ""), namespace) if each.get("targetRef") else each["addresses"][0]
+        for each in obj.get("endpoints") or ()
+        if each.get("addresses") and (each.get("conditions") or {}).get("ready") is not False
+    ]
     return Slice(name_of("Service", labels.get("kubernetes.io/service-name", ""), namespace), pods)
 
 

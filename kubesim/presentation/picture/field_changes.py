@@ -47,10 +47,11 @@ def _describe(pair: Pair) -> str:
 
 
 def _is_keyed(value: Any) -> bool:
-    """Whether the value is a list whose items have a type or a name, like conditions and containers."""
-    return isinstance(value, list) and all(
-        isinstance(each, dict) and ("type" in each or "name" in each) for each in value
-    )
+    """Whether the value is a list whose items have a unique type or name, like conditions and containers."""
+    if not isinstance(value, list):
+        return False
+    has_keys = all(isinstance(each, dict) and ("type" in each or "name" in each) for each in value)
+    return has_keys and len(_by_key(value)) == len(value)
 
 
 def _by_key(items: list[Object]) -> dict[str, Object]:

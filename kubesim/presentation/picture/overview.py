@@ -51,7 +51,7 @@ from kubesim.presentation.picture.pods import PodIdentities, pod_entry
 from kubesim.presentation.picture.revisions import REVISION_KINDS, Revisions
 from kubesim.sim.outages import OutageChange, Outages
 
-SCALED = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")  # They say how many Pods they should have.
+SCALED = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController")  # With desired Pods.
 WORKLOADS = (*SCALED, "Job", "CronJob")
 APISERVER = "Service default/kubernetes"
 BROKEN_MAX = 3  # The maximum number of problems in a headline.
@@ -78,6 +78,8 @@ class PictureBuilder:
         self._troubled: dict[str, Node] = {}
         self._served: Counter[str] = Counter()
         self._scores: dict[str, tuple[int, int]] = {}
+        self._workloads: dict[str, tuple[int, int]] = {}  # The ready and desired Pods that each reports.
+        self._lagging: dict[str, None] = {}  # Those of SCALED that report too few.
         self._ready = self._wanted = 0
 
     def change(self, change: Change) -> Object:
@@ -109,11 +111,8 @@ class PictureBuilder:
                         self._served[pod] = left
             self._served.update(() if new is None else new.pods)
         elif kind in WORKLOADS:
-            score = (0, 0) if obj is None else counts(kind, obj)
-            self._put(key, None if obj is None or controller_of(obj) else Workload(*score))
-            is_counted = kind in SCALED and not (obj and owner_of(obj).startswith("Deployment "))
-            self._score(key, (0, score[1] if is_counted else 0))
-        return self._shown() if self._new or kind in SCALED else {}
+            self._workload(kind, key, obj)
+        return self._shown() if self._new or kind in WORKLOADS else {}
 
     def line(self, line: Object) -> Object:
         """Processes the next line, and returns it with its `nodes`, `isLike` (similar to the last one) and `shows`."""
@@ -147,6 +146,18 @@ class PictureBuilder:
             self._node(key)
         return self._shown()
 
+    def _workload(self, kind: str, key: str, obj: Object | None) -> None:
+        score = (0, 0) if obj is None else counts(kind, obj)
+        self._put(key, None if obj is None or controller_of(obj) else Workload(*score))
+        is_counted = kind in SCALED and not (obj and owner_of(obj).startswith("Deployment "))
+        self._score(key, (0, score[1] if is_counted else 0))
+        self._workloads[key] = score
+        self._lagging.pop(key, None)
+        if obj is None:
+            del self._workloads[key]
+        elif kind in SCALED and score[0] < score[1]:
+            self._lagging[key] = None
+
     def _node(self, key: str) -> None:
         obj = self._objects.get(key)
         old = self._entries.get(key)
@@ -156,7 +167,7 @@ class PictureBuilder:
             self._put(key, None)
             return
         is_partitioned = is_cut(self._outages, f"kubelet/{short(key)}", "apiserver")
-        node = node_of(obj, has_power=short(key) not in self._outages.states, is_cut=is_partitioned)
+        node = node_of(obj, has_power=self._has_power(short(key)), is_cut=is_partitioned)
         if wait is not None:
             is_untainted = isinstance(old, Node) and old.evicts and not node.evicts
             staying = any(pod.state not in ("terminating", "completed") for pod in self._users_pods(key))
@@ -175,7 +186,7 @@ class PictureBuilder:
         revision = self._revisions.track_pod(key, obj)
         pod = None
         if obj is not None:
-            has_power = (obj.get("spec") or {}).get("nodeName") not in self._outages.states
+            has_power = self._has_power((obj.get("spec") or {}).get("nodeName", ""))
             pod = pod_entry(key, obj, self._identities, revision=revision, has_power=has_power)
         if isinstance(old := self._put(key, pod), Pod):
             self._on[old.node].pop(key)
@@ -194,6 +205,9 @@ class PictureBuilder:
             if condition(obj, "DisruptionTarget").get("reason") == "DeletionByTaintManager":
                 del self._waits[pod.node]  # The toleration has expired, even if a DaemonSet's Pod stays.
             self._node(pod.node)
+
+    def _has_power(self, node: str) -> bool:
+        return self._outages.states.get(node) in (None, "stopping")
 
     def _users_pods(self, node: str) -> list[Pod]:
         return [pod for key, pod in self._on.get(node, {}).items() if not is_of_system(key)]
@@ -234,7 +248,7 @@ class PictureBuilder:
                 return words(list(waits), min(waits.values(), key=lambda wait: wait.due))
         if dead := [key for key, node in self._troubled.items() if node.sign == "believed"]:
             what = f"{name_nodes(dead, 'is', 'are')} powered off, and the control plane has not noticed yet."
-            return Headline(what, "The next heartbeat is not due yet, so the Node still shows as Ready.")
+            return Headline(what, "A Node shows as Ready until the node controller notices the missing heartbeats.")
         return None
 
     def _silence(self, nodes: list[str], wait: Countdown) -> Headline:
@@ -249,10 +263,8 @@ class PictureBuilder:
         return Headline(what, why, f"{name_nodes(nodes, 'has', 'have')} {counting}", wait)
 
     def _toleration(self, nodes: list[str], wait: Countdown) -> Headline:
-        pods = len(self._users_pods(nodes[0]))
         limit = span(wait.due - wait.begin)
-        are = "is" if pods == 1 else "are"
-        whose = f"its {pluralize(pods, 'Pod')} {are}" if len(nodes) == 1 else "the first Pods are"
+        whose = "its Pods are" if len(nodes) == 1 else "the first Pods are"
         state = "unreachable"
         why = f"Pods tolerate an unreachable node for {limit}, in case it recovers."
         if self._troubled[nodes[0]].ready != "Unknown":
@@ -265,13 +277,15 @@ class PictureBuilder:
         """Returns the headline for a cluster without a countdown. Problems that need attention come first."""
         failed = islice(self._signs["failed"].items(), BROKEN_MAX + 1)
         found = sorted(f"Pod {short(key)}: {pod.caption}" for key, pod in failed)
-        found += [f"{short(key)} is powered off" if key in self._objects else f"{key} is not running" for key in off]
+        for key in off:
+            state = "shutting down" if self._has_power(short(key)) else "powered off"
+            found.append(f"{short(key)} is {state}" if key in self._objects else f"{key} is not running")
         found += sorted(f"{short(key)} is not Ready" for key, node in self._troubled.items() if node.has_power)
         broken = f"{'; '.join(found[:BROKEN_MAX])}{' …' * (len(found) > BROKEN_MAX)}." if found else ""
         ready = self._ready
         wanted = self._wanted
         stuck = len(self._signs["ending"])
-        if not wanted and (broken or any(self._signs.values())):
+        if not wanted and (broken or self._workloads or any(self._signs.values())):
             return Headline(broken, "" if broken else "Nothing has changed since then.")
         if not wanted:
             what = "The cluster has no workloads."
@@ -284,10 +298,11 @@ class PictureBuilder:
             return Headline(f"{all_} ready, but the cluster has a problem.", broken)
         why = "The actual state matches the desired state, so there is nothing to reconcile."
         if stuck:
-            are, their = ("is", "its") if stuck == 1 else ("are", "their")
-            why = (
-                f"{pluralize(stuck, 'old Pod')} {are} still Terminating: no kubelet has confirmed {their} termination."
-            )
+            are = "is" if stuck == 1 else "are"
+            why = f"{pluralize(stuck, 'old Pod')} {are} still Terminating, waiting for a kubelet or a finalizer."
+        if lagging := next(iter(self._lagging), ""):  # Such as the new ReplicaSet of a stuck rollout.
+            ready, wanted = self._workloads[lagging]
+            why = f"{lagging.partition(' ')[0]} {short(lagging)} reports {ready} of {pluralize(wanted, 'Pod')} ready."
         return Headline(f"{all_} ready.", why)
 
 

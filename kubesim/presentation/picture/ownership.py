@@ -121,7 +121,8 @@ def _strategy(spec: Object) -> str:
 def _job(job: Object, active: int) -> Owner:
     spec = job.get("spec") or {}
     status = job.get("status") or {}
-    counts = f"{status.get('succeeded', 0)} of {spec.get('completions', 1)} succeeded, {active} active"
+    desired = f" of {spec['completions']}" if "completions" in spec else ""
+    counts = f"{status.get('succeeded', 0)}{desired} succeeded, {active} active"
     if failed := status.get("failed"):
         counts += f", {failed} failed"
     outcomes = (name for name in ("Complete", "Failed", "Suspended") if condition(job, name).get("status") == "True")

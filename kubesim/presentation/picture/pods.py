@@ -21,7 +21,7 @@ from kubesim.presentation.picture.entries import (
 )
 from kubesim.presentation.picture.revisions import REVISION_KINDS, revision_key, revision_number
 
-TROUBLE = re.compile(r"BackOff|^Err|Error$")
+TROUBLE = re.compile(r"BackOff|^Err|^Invalid|Error$")
 DELETED_MAX = 2000  # This many deleted objects are remembered.
 COLOURS = 6  # They are numbered from 1.
 OTHER_WORKLOAD = 0  # The colour of system Pods, and of Pods that a figure is not about.
@@ -117,10 +117,10 @@ def state_of(pod: Object) -> tuple[PodState, str]:
         return "ready", "Ready"
     if TROUBLE.search(waiting):
         return "stopped", waiting
-    if status.get("phase") != "Running":
-        return "starting", "starting" if (pod.get("spec") or {}).get("nodeName") else "Pending"
     if failure := reason_of(status, "terminated"):
         return "stopped", failure
+    if status.get("phase") != "Running":
+        return "starting", "starting" if (pod.get("spec") or {}).get("nodeName") else "Pending"
     is_overruled = all(each.get("ready") for each in status.get("containerStatuses") or ())
     return "notReady" if is_overruled else "starting", "not ready"
 

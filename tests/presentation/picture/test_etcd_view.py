@@ -107,3 +107,8 @@ async def test_a_running_cluster_shows_the_votes_before_the_line_about_the_new_l
     assert vote["turn"] < elected["turn"]
     cluster.faults.restart("etcd-2")
     await cluster.run_for(1)
+
+
+def test_a_change_among_items_of_the_same_type_is_listed():
+    old, new = ({"metrics": [{"type": "Resource", "target": each}, {"type": "Resource"}]} for each in (50, 80))
+    assert list(field_changes(old, new)) == ["metrics changed"]
