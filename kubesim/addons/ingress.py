@@ -31,6 +31,7 @@ from kubesim.addons.ingress_routes import (
     routes_of,
 )
 from kubesim.addons.program import Program
+from kubesim.api.attempts import NO_SERVICE_PORT
 from kubesim.api.certificates import curl_name_problem, loaded, make_certificate
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field, with_fields
@@ -227,7 +228,10 @@ class IngressController(Controller):
         taken = IngressRoute(route.ingress, f"{route.namespace}/{route.service}", path, rule=route.rule)
         endpoint = self._endpoint(route, connection)
         if endpoint is None:
-            page = self._page(pod, connection, 503, f"{taken.service} has no ready endpoint")
+            why = f"{taken.service} has no ready endpoint"
+            if service is not None and not _port_names(service, route):
+                why = f"{taken.service}{NO_SERVICE_PORT}{route.port}"
+            page = self._page(pod, connection, 503, why)
             return msgspec.structs.replace(page, route=taken)
         scheme = "https" if call.tls else "http"
         headers = {
@@ -299,8 +303,7 @@ class IngressController(Controller):
         service = self._services.get(key)
         if service is None:
             return None
-        ports = service.view(Service).spec.ports
-        names = [port.name for port in ports if route.port in (port.port, port.target_port, port.name)][:1]
+        names = _port_names(service, route)[:1]
         found = [
             (address, port.port)
             for stored in sorted(self._slices.by_index("service", key), key=lambda stored: stored.name)
@@ -409,6 +412,11 @@ class IngressController(Controller):
         self._pods.pop(pod.key, None)
         self._enqueue_all()
         self._network.detach(program_of(pod.namespace, pod.name))
+
+
+def _port_names(service: Stored, route: Route) -> list[str]:
+    ports = service.view(Service).spec.ports
+    return [port.name for port in ports if route.port in (port.port, port.target_port, port.name)]
 
 
 def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:

@@ -25,6 +25,7 @@ MASK = "***"  # Replaces what comes from a Secret.
 NO_PROCESS = "no process listens on port"  # The beginning of the reason for a closed port.
 LISTENS_ON = "; the Pod listens on "  # In that reason, it precedes the open ports.
 STILL_STARTING = " yet, because the program is still starting"  # The end of the reason for a closed port.
+NO_SERVICE_PORT = " has no port "  # In the reason of an Ingress controller, between a Service and the rule's port.
 QUEUE_FULL = "the request queue is full"  # The reason for a refusal by an overloaded container.
 TEXT_LENGTH_MAX = 200
 BODY_BYTES_MAX = 1000

@@ -127,7 +127,7 @@ class ClusterState:
     def pods_of(self, workload: str) -> list[str]:
         """Returns the keys of a workload's Pods, oldest first."""
         owners = dict.fromkeys(self._owners.values())
-        owned = {owner for owner in owners if owner and self.workload_of(owner) == workload}
+        owned = {owner for owner in owners if owner and workload in (owner, self.workload_of(owner))}
         return [key for key, owner in self._owners.items() if owner in owned or key == workload]
 
     def letter_of(self, key: str) -> str:

@@ -47,19 +47,25 @@ def policy(name, **spec):
     return header | {"metadata": {"name": name}, "spec": {"podSelector": {}, **spec}}
 
 
-def scenario_of(steps):
+def scenario_of(steps, commands=SETUP, **cluster):
     written = [
         {
             "at": f"{20 + 10 * index}s",
-            **step,
+            **{name: value for name, value in step.items() if name != "show"},
             "stops": [
                 {"after": "3s", "figure": "request-path", "title": title, "say": "{failed_requests} of {requests}."}
+                | {name: value for name, value in step.items() if name == "show"}
             ],
         }
         for index, (title, step) in enumerate(steps.items())
     ]
-    setup = [{"at": "0s", "kubectl": each, "stops": []} for each in SETUP]
-    spec = {"title": "Paths", "cluster": {"nodes": 1}, "until": f"{20 + 10 * len(steps)}s", "steps": setup + written}
+    setup = [{"at": "0s", "kubectl": each, "stops": []} for each in commands]
+    spec = {
+        "title": "Paths",
+        "cluster": {"nodes": 1, **cluster},
+        "until": f"{20 + 10 * len(steps)}s",
+        "steps": setup + written,
+    }
     return {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "paths"}, "spec": spec}
 
 
@@ -187,3 +193,65 @@ def test_a_policy_is_compared_with_the_labels_of_clients_only_after_the_question
     asked, answered = (final_state(stops[title]).clients for title in ("An allow rule", "One client connects"))
     assert [each.tags for each in asked] == [[Tag("role=friend")], [Tag("role=stranger")]]
     assert [each.tags[0].matches for each in answered] == [True, False]
+
+
+INGRESS_SETUP = (
+    "create deployment web --image=nginx:1.27",
+    "create deployment shell --image=busybox -- sleep 3600",
+    "create service nodeport web --tcp=80:80 --tcp=81:8081",
+    """patch service web -p '{"spec":{"ports":[{"port":81,"nodePort":31000}]}}'""",
+    "create ingress web --rule=/=web:99 --rule=/second=web:81",
+)
+CONTROLLER = "ingress-nginx-controller.ingress-nginx"
+INGRESS_STEPS = {
+    "unused": {"kubectl": "create service clusterip unused --clusterip=None", "show": ["service/unused", "dns"]},
+    "no Pod name": in_shell("wget -qO- web-0.db") | {"show": []},
+    "headless": {"kubectl": "expose deployment web --name=db --cluster-ip=None --port=80"},
+    "node port": in_shell("wget -qO- 192.168.49.2:31000"),
+    "wrong port": in_shell(f"wget -qO- {CONTROLLER}"),
+    "second port": in_shell(f"wget -qO- {CONTROLLER}/second"),
+    "policy": {"kubectl": "apply -f policy.json"},
+    "dropped": in_shell("wget -T 1 -qO- web"),
+    "new label": {"kubectl": "label namespace default team=a"},
+    "ReplicaSet": {"kubectl": "get services", "show": ["service/web", "replicaset/web-*"]},
+}
+
+
+@pytest.fixture(scope="module")
+def states(tmp_path_factory):
+    path = tmp_path_factory.mktemp("ingress") / "scenario.yaml"
+    path.write_text(json.dumps(scenario_of(INGRESS_STEPS, INGRESS_SETUP, addons=["ingress"])))
+    rule = {"from": [{"namespaceSelector": {"matchLabels": {"team": "a"}}}], "ports": [{"port": 80, "protocol": "UDP"}]}
+    path.with_name("policy.json").write_text(json.dumps(policy("team", ingress=[rule])))
+    return {stop.words.title: final_state(stop) for stop in stops_of(rows_of(path, seed=1))[0]}
+
+
+@pytest.mark.parametrize("title", ["node port", "second port"])
+def test_a_service_shows_the_port_that_a_request_has_used(states, title):
+    assert states[title].services[0].ports == Tag("81 → 8081", matches=False)
+
+
+def test_an_ingress_rule_with_a_wrong_port_does_not_blame_the_endpoints(states):
+    assert states["wrong port"].flows[-1].trail.reason == "no port 99"
+
+
+@pytest.mark.parametrize(("before", "after"), [("no Pod name", "headless"), ("dropped", "new label")])
+def test_a_headless_service_and_the_labels_of_a_namespace_are_on_the_path(states, before, after):
+    assert states[before].flows[-1].trail.reason
+    assert states[after].flows[-1].trail is None
+
+
+def test_a_policy_is_compared_with_a_client_that_bypasses_the_ingress_controller(states):
+    assert [states[title].policies[0].allows[0].matches for title in ("dropped", "new label")] == [False, True]
+
+
+def test_a_policy_names_any_protocol_but_tcp(states):
+    assert states["policy"].policies[0].allows[1] == Tag("on port 80/UDP")
+
+
+def test_the_replica_set_of_a_deployment_has_its_pods(states):
+    assert [len(each.backends) for each in states["ReplicaSet"].groups] == [1]
+
+
+def test_a_headless_service_without_endpoints_has_no_address(states):
+    assert (states["unused"].dns.name, states["unused"].dns.address) == ("unused", "")

@@ -5,9 +5,11 @@ from itertools import pairwise
 
 import pytest
 
+from kubesim.addons.catalogue import SYSTEM_NAMESPACES
 from kubesim.lessons.scenario import library
 from kubesim.presentation.figures.control_plane import Link, Server
 from kubesim.presentation.figures.targets import find_target
+from kubesim.presentation.figures.whole_cluster.user_objects import ADD_ON_NAMESPACES
 from kubesim.presentation.picture.pods import NAMED_COLOURS
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
@@ -263,3 +265,9 @@ def test_components_on_other_hosts_do_not_stop_with_the_control_plane_host(stops
     (stop,) = stops(({"crash": "control-plane"}, {}), **cluster)
     stopped = [name for name, each in final_state(stop).components.items() if each.problem == "stopped"]
     assert stopped == ["scheduler", "controller-manager", *also_stopped]
+
+
+def test_the_objects_of_an_add_on_take_no_cards(stops):
+    (stop,) = stops((CREATE, {}), addons=["ingress"])
+    assert ([card.name for card in final_state(stop).objects], final_state(stop).other_objects) == (["web"], "")
+    assert {"kube-system", *ADD_ON_NAMESPACES} == SYSTEM_NAMESPACES

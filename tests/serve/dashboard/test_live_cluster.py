@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.api.errors import InvalidError
+from kubesim.api.errors import ApiError, InvalidError
 from kubesim.api.resources import CONFIG_MAPS, NETWORK_POLICIES
 from kubesim.cluster import SimCluster
 from kubesim.presentation.figures.whole_cluster.latest_request import RequestIntervals
@@ -238,3 +238,18 @@ async def test_steady_traffic_does_not_travel_and_is_shown_only_while_it_fails(c
     await run_all(cluster, viewer, curl("nowhere"))
     await viewer.labels(60)
     assert (viewer.added, viewer.state["request"]["outcome"]) == ([], "DNS: unknown name")
+
+
+async def test_a_duplicate_name_and_a_forbidden_read_are_drawn(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "cluster")
+    for command in ("create namespace default", "get service kubernetes --as=eve"):
+        with pytest.raises(ApiError):
+            await cluster.kubectl.run(command)
+    assert await viewer.labels() == ["409 AlreadyExists", "403 Forbidden"]
+
+
+async def test_a_pod_that_runs_an_init_container_has_the_status_of_kubectl(cluster: SimCluster) -> None:
+    viewer = Viewer(cluster, "cluster")
+    spec = json.dumps({"spec": {"initContainers": [{"name": "wait", "image": "busybox", "command": ["sleep", "99"]}]}})
+    await run_all(cluster, viewer, f"run a --image=nginx:1.27 --overrides='{spec}'")
+    assert viewer.state["nodes"][0]["details"]["A"]["status"] == "Init:0/1"

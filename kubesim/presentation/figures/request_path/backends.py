@@ -95,9 +95,10 @@ class Backends:
     def _ports(self, service: str, ports: Sequence[Mapping[str, object]]) -> Tag | None:
         if not ports:
             return None
-        used = [each.path.port for each in self._subject.requests if each.service == service]
-        port = next((each for each in ports if each["port"] in used), ports[0])
+        used = [each for each in self._subject.requests if each.service == service]
+        port = next((port for port in ports if any(_has_used(each, port) for each in used)), ports[0])
         outcomes = [each for each in self._outcomes.values() if each.service == service]
+        outcomes = [each for each in outcomes if len(ports) == 1 or _has_used(each, port)]
         is_wrong = outcomes and all(open_ports(each.path).startswith("listens") for each in outcomes)
         return Tag(f"{port['port']} → {port.get('targetPort', port['port'])}", False if is_wrong else None)
 
@@ -194,6 +195,14 @@ class Backends:
         listens = open_ports(request.path)
         other = listens.rpartition(" ")[2]
         return Backend(view, port, bool(listens), bool(request.result.failure), other if other.isdigit() else "")
+
+
+def _has_used(request: Request, port: Mapping[str, object]) -> bool:
+    """An ingress controller connects directly to the target port."""
+    path = request.path
+    if path.ingress:
+        return path.hop != AT_INGRESS and path.target_port == port.get("targetPort")
+    return path.port in (port["port"], port.get("nodePort"))
 
 
 def label_tag(name: str, labels: Mapping[str, str], *, matches: bool) -> Tag:

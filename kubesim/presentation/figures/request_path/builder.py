@@ -97,7 +97,7 @@ class RequestPathFigure(Figure):
         if cluster.of_kind("NetworkPolicy"):
             from kubesim.presentation.figures.request_path.policies import with_policies  # It imports kube-proxy.
 
-            state = with_policies(cluster, state)
+            state = with_policies(cluster, state, subject.flows)
         policies = _most_relevant(state.policies, [*subject.named, *subject.focus.objects])
         hidden = {
             "Service": 0 if subject.is_chosen else len(set(user_services(cluster)).difference(subject.services)),

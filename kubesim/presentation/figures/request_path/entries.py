@@ -38,13 +38,22 @@ def dns_of(cluster: ClusterState, subject: Subject) -> Dns | None:
     else:
         service = next(iter(subject.services), "")
         name = short(service)
-        address = field(cluster.get(service) or {}, "spec.clusterIP") or ""
+        address = _address_of(cluster, service)
     workload = next((key for key in cluster.of_kind("Deployment") if selects(cluster, DNS_SERVICE, key)), "")
     if not workload:
         return Dns(name, address)
     endpoints = endpoints_of(cluster, DNS_SERVICE)
     pods = sorted(filter(cluster.get, endpoints), key=lambda key: not endpoints[key])[:DNS_PODS_MAX]
     return Dns(name, address, DNS_SERVICE, workload, list(map(cluster.pod_view, pods)))
+
+
+def _address_of(cluster: ClusterState, service: str) -> str:
+    """The name of a headless Service resolves to its ready Pods."""
+    spec = field(cluster.get(service) or {}, "spec") or {}
+    if spec.get("clusterIP") != "None":
+        return str(spec.get("externalName") or spec.get("clusterIP", ""))
+    pods = (cluster.get(key) for key, is_ready in endpoints_of(cluster, service).items() if is_ready)
+    return next((str(field(pod, "status.podIP") or "") for pod in pods if pod), "")
 
 
 def entry_of(cluster: ClusterState, subject: Subject) -> Entry | None:

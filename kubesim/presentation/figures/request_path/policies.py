@@ -11,8 +11,9 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.figures.request_path.backends import label_tag, limited
-from kubesim.presentation.figures.request_path.request_log import namespace_of
+from kubesim.presentation.figures.request_path.request_log import FlowHistory, namespace_of
 from kubesim.presentation.figures.request_path.subject import labels_of
+from kubesim.presentation.figures.request_path.trails import uses_ingress
 from kubesim.presentation.figures.request_path.views import ClientCard, PathState, PolicyCard, Tag
 from kubesim.presentation.picture.entries import short
 from kubesim.proxy.network_policy import EGRESS, INGRESS, ConnectionEnd, is_peer, isolates
@@ -21,12 +22,13 @@ TAGS_MAX = 2
 PEERS = {INGRESS: "from", EGRESS: "to"}
 
 
-def with_policies(cluster: ClusterState, state: PathState) -> PathState:
+def with_policies(cluster: ClusterState, state: PathState, flows: Sequence[FlowHistory]) -> PathState:
     """Returns the state with a card for each policy and direction that applies to its groups or clients."""
     servers = {each.key: each.backends[0].pod.key for each in state.groups if each.backends}
     clients = {each.key: each.key for each in state.clients if each.pod}
     controller = state.entry.controller if state.entry else None
-    senders = [controller.key] if controller else list(clients)
+    direct = [each.client for each in flows if each.client in clients and not uses_ingress(each.latest.path)]
+    senders = [controller.key, *direct] if controller else list(clients)
     cards = []
     peers: list[Object] = []
     isolated: dict[str, list[str]] = {INGRESS: [], EGRESS: []}
@@ -69,7 +71,8 @@ def _allowed(
 
 
 def _describe_port(port: Object) -> str:
-    return f"{port['port']}-{port['endPort']}" if port.get("endPort") else str(port.get("port", "any"))
+    numbers = f"{port['port']}-{port['endPort']}" if port.get("endPort") else port.get("port", "any")
+    return f"{numbers}/{port.get('protocol', 'TCP')}".removesuffix("/TCP")
 
 
 def _describe_peer(peer: Object) -> str:

@@ -212,13 +212,17 @@ class RequestLog:
                 target = history.latest.pod
                 if (is_deleted and key == target) or (has_new_labels and key in (history.client, target)):
                     history.current_count = 0
+        elif change.kind == "Namespace" and change.old and self._cluster.of_kind("NetworkPolicy"):
+            for history in self._histories.values():  # A namespaceSelector may match its new labels.
+                if change.new.name in map(namespace_of, (history.client, history.latest.pod)):
+                    history.current_count = 0
         elif change.kind in ("Service", "EndpointSlice"):
             service = next((f"Service {each}" for each in service_of_slice(change.new)), key_of(write))
             node_ports = [each.get("nodePort") for each in meta.field(change.object, "spec.ports") or ()]
             for history in self._histories.values():
                 path = history.latest.path
                 is_looked_up = path.uses_dns and (
-                    service == DNS_SERVICE or short(service) == path.host.partition(".")[0]
+                    service == DNS_SERVICE or short(service) in path.host.split(".")[:2]  # `db` or `db-0.db`.
                 )
                 is_opened = history.latest.node and path.port in node_ports
                 if service == history.latest.service or is_looked_up or is_opened:

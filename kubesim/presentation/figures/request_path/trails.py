@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubesim.api.attempts import LISTENS_ON, NO_PROCESS, QUEUE_FULL, STILL_STARTING
+from kubesim.api.attempts import LISTENS_ON, NO_PROCESS, NO_SERVICE_PORT, QUEUE_FULL, STILL_STARTING
 from kubesim.api.traffic import (
     AT_DNS,
     AT_EGRESS_POLICY,
@@ -100,6 +100,8 @@ def _end_of(request: Request) -> tuple[End, str]:
         return "egress", "dropped"
     if path.hop == AT_INGRESS and not path.ingress:
         return "ingress", "no rule matches" if path.status == "HTTP 404" else "rejected"
+    if path.hop == AT_INGRESS and (port := path.reason.partition(NO_SERVICE_PORT)[2]):
+        return "service", f"no port {port}"
     if path.hop in (AT_INGRESS, AT_SERVICE):
         return "service", "no local endpoints" if "Local" in path.reason else "no endpoints"
     if request.pod and path.hop != AT_ROUTE:

@@ -126,7 +126,8 @@ def _calls_of_request(fields: Mapping[str, Any], cluster: ClusterState) -> list[
         return [Call(NODE, "request", request, pod, cluster.now, by), response]
     if not is_refused:
         return _routed("request", request, by, cluster) if is_http_client else []
-    if fields["verb"] == "get" or fields["code"] in (404, 409):
+    is_users_error = by.startswith("kubectl") and fields.get("reason") in ("AlreadyExists", "Forbidden")
+    if not is_users_error and (fields["verb"] == "get" or fields["code"] in (404, 409)):
         return []  # Clients expect these, and continue.
     return _routed("error", status, by, cluster)
 

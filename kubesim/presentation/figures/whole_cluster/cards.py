@@ -157,7 +157,7 @@ class ObjectCards:
 
     def _owned_pods(self, key: str) -> list[str]:
         cluster = self._cluster
-        if kind_of(key) in REPLICATED_KINDS and cluster.workload_of(key) == key:
+        if kind_of(key) in REPLICATED_KINDS:
             return cluster.pods_of(key)
         kinds = ("Pod", *WORKLOAD_KINDS)
         owned = [each for kind in kinds for each, found in cluster.all(kind).items() if owner_of(found) == key]

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from msgspec.structs import replace
 
 from kubesim.api.wire import ADDED
+from kubesim.apiserver.kinds.core.pod_printer import status_column
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView
@@ -115,7 +116,7 @@ def detail_of(cluster: ClusterState, key: str, focus: Focus) -> PodDetail:
     pod = cluster.get(key) or {}
     status = pod.get("status") or {}
     containers = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
-    waiting = reason_of(status) if containers else "Pending"  # The kubelet has not reported yet.
+    waiting = reason_of(status) if status.get("phase") == "Running" else status_column(pod)
     app, suffix = app_of(pod)
     # Every deleted Pod has a grace period, which matters only at a stop about the kubelet.
     is_routine = cluster.pod_state(key) == "terminating" and not (focus.is_live or focus.actor.startswith("kubelet"))

@@ -29,6 +29,7 @@ BUILT_IN = (
     ("ServiceAccount", "default"),
 )
 SYSTEM_PREFIXES = ("system:", "system-", "kube-", "kubeadm:", "kubesim")  # Of objects without a namespace.
+ADD_ON_NAMESPACES = ("ingress-nginx", "metallb-system")  # Importing the addons would slow down each lesson.
 SYSTEM_LABELS = ("kubernetes.io/bootstrapping", "addonmanager.kubernetes.io/mode")
 
 
@@ -113,6 +114,8 @@ def _is_created_by_user(key: str, obj: Object) -> bool:
     if subjects and all(each.get("namespace") == "kube-system" for each in subjects):
         return False  # It belongs to an add-on.
     metadata = obj["metadata"]
+    if (metadata.get("namespace") or metadata["name"]) in ADD_ON_NAMESPACES:
+        return False
     if not metadata.get("namespace") and metadata["name"].startswith(SYSTEM_PREFIXES):
         return False
     return not any(label in SYSTEM_LABELS for label in metadata.get("labels") or ())
