@@ -22,7 +22,7 @@ from kubesim.controllers.endpoints.endpoint_slice_plan import MANAGED_BY, MANAGE
 from kubesim.etcd import Event, EventType, WatchRequest, prefix_end
 from kubesim.proxy.config import SERVICE_PROXY_NAME
 from kubesim.proxy.table import Table
-from kubesim.testing.checks.watching import Violation, was_restored
+from kubesim.testing.checks.watching import Violation
 
 REGISTRY = b"/registry/"
 SHOWN_MAX = 5
@@ -97,13 +97,15 @@ def ownerless(cluster: SimCluster) -> Iterable[tuple[Stored, str]]:
 async def compare_with_history(cluster: SimCluster) -> list[tuple[str, str]]:
     """Checks that the observer received every revision since its list exactly once.
 
-    Revisions between a broken watch and the following relist may be missing. A restored etcd reuses revisions.
+    Revisions between a broken watch and the following relist may be missing. Those up to an etcd restore are not
+    checked: etcd reuses them, and watchers that have passed them miss the new events.
     """
     observer = cluster.observer
     informers = {etcd_prefix(resource): observer.informers.of(resource) for resource in observer.resources}
     written: dict[tuple[int, bool], list[str]] = {}  # (revision, whether it deletes) -> keys that are observed.
     excused: set[int] = set()
-    for event in await events_since(cluster, observer.began_at):
+    restores = [record.fields["before"] for record in cluster.sim.trace.records if record.event == "etcd_restored"]
+    for event in await events_since(cluster, max([observer.began_at, *restores])):
         key = event.kv.key.decode()
         revision = event.kv.mod_revision
         informer = next((known for prefix, known in informers.items() if key.startswith(prefix)), None)
@@ -111,11 +113,10 @@ async def compare_with_history(cluster: SimCluster) -> list[tuple[str, str]]:
             written.setdefault((revision, event.type is EventType.DELETE), []).append(key)
             if is_within(informer.gaps, revision):
                 excused.add(revision)
-    is_restored = was_restored(cluster)
     found: list[tuple[str, str]] = []
     for (revision, is_deletion), keys in written.items():
         times = (observer.deleted if is_deletion else observer.seen).get(revision, 0)
-        if (times > len(keys) and not is_restored) or (times < len(keys) and revision not in excused):
+        if times > len(keys) or (times < len(keys) and revision not in excused):
             what = f"revision {revision} ({'DELETE' if is_deletion else 'PUT'})"
             found.append((keys[0], f"{what} arrived {times} times instead of {len(keys)}"))
     return found[:SHOWN_MAX]
