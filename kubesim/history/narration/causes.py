@@ -185,9 +185,9 @@ class Interpreter(ABC):
         silence: tuple[Reason, ...] = ()
         if is_ready_transition(change) and condition(change.object, "Ready").get("status") == "Unknown":
             renewed_ns = self.last_heartbeat_ns(change.new.name, change.time_ns)
-            seconds = 0.0 if renewed_ns is None else (change.time_ns - renewed_ns) / 1e9
+            seconds = None if renewed_ns is None else round((change.time_ns - renewed_ns) / 1e9, 1)
             nodes = flags_at(self.flag_changes, change.time_ns).controller_manager.node_lifecycle
-            silence = reason(Why.SILENCE, seconds=round(seconds, 1), grace=nodes.monitor_grace_period)
+            silence = reason(Why.SILENCE, seconds=seconds, grace=nodes.monitor_grace_period)
         news = news or (fallback_fact(change),)
         return InterpretedChange(
             revision, change.time_ns, origin.by, causes, facts, news, is_asked, silence, origin.decision
@@ -321,7 +321,8 @@ class RecentChanges(Interpreter):
         if kills := find_probe_kills(change, origin.causes):
             self._notes.setdefault(subject, ObjectHistory()).kills.update(kills)
         interpretation = self.interpret(change, origin)
-        if change.verb == DELETED and change.revision in self._interpretations:
+        known = self._interpretations.get(change.revision) if change.verb == DELETED else None
+        if known is not None and known.news[0].object == subject:
             interpretation = replace(interpretation, by="", causes=(MISSED,))  # The deletion itself was missed.
         if interpretation.is_asked and is_system_object(change):
             self._asked.add(change.revision)

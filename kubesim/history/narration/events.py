@@ -226,7 +226,7 @@ class Event(msgspec.Struct, frozen=True):
         """The key shared by events that can be merged into one line."""
         fact = self.fact
         details = () if fact.what in TALLIED + COUNTS + INCIDENTAL else fact.details
-        name = fact.name if fact.what in COUNTS else ""
+        name = fact.object if fact.what in COUNTS else ""
         return fact.kind, name, fact.gist, details, self.actor.partition("/")[0], self.because.shape
 
 

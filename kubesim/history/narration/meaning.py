@@ -15,7 +15,7 @@ import msgspec
 from msgspec.structs import replace
 
 from kubesim.api.conditions import condition, is_ready
-from kubesim.api.meta import controller_of
+from kubesim.api.meta import controller_of, field
 from kubesim.api.selectors import without_go_selectors
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP, TERMINAL_PHASES
 from kubesim.api.stored import Object
@@ -43,6 +43,7 @@ PULLED = re.compile(r'Successfully pulled image "(.+)" in (\S+) ')
 PRESENT = re.compile(r'Container image "(.+)" already present')
 GENERATED = re.compile(r'^\(combined from similar events\): |-[bcdfghjklmnpqrstvwxz2456789]{5}(?=")')
 LONG_MESSAGE = 400
+TEMPLATE_CONTAINERS = "spec.template.spec.containers"
 UID = re.compile(r"\([0-9a-f]{8}-[0-9a-f-]{27}\)")
 STARTING = ("ContainerCreating", "PodInitializing")
 # Waiting reason -> what must have changed for the container to start.
@@ -102,6 +103,9 @@ def fallback_fact(change: Change) -> Fact:
     for part in ("spec", "data"):
         before = old.get(part) or {}
         after = new.get(part) or {}
+        if not (isinstance(before, dict) and isinstance(after, dict)):  # In a custom resource.
+            before = {part: before}
+            after = {part: after}
         changed = [key for key in sorted({*before, *after}) if before.get(key) != after.get(key)]
         if changed[:1] == ["volumeName"]:
             return replace(about, what=What.VOLUME_ASSIGNED)
@@ -116,9 +120,12 @@ def fallback_fact(change: Change) -> Fact:
 
 
 def _created(kind: str, obj: Object) -> Fact:
-    size = values(replicas=(obj.get("spec") or {}).get("replicas"))
+    size = values(replicas=field(obj, "spec.replicas"))
     if kind == "Job" and (owner := controller_of(obj)) is not None and owner["kind"] == "CronJob":
-        due = (obj["metadata"].get("annotations") or {}).get(CRON_JOB_SCHEDULED_TIMESTAMP, "")
+        annotations = obj["metadata"].get("annotations") or {}
+        if annotations.get("cronjob.kubernetes.io/instantiate") == "manual":  # `kubectl create job --from`.
+            return Fact(What.CREATED)
+        due = annotations.get(CRON_JOB_SCHEDULED_TIMESTAMP, "")
         return Fact(What.CREATED, why=reason(Why.SCHEDULE, name=owner["name"], time=due[11:16]))
     is_number = all(isinstance(value, int) for _, value in size)  # A custom resource can have any value there.
     return Fact(What.CREATED, details=size if is_number else (), quiet=kind == "EndpointSlice")
@@ -128,7 +135,7 @@ def _differences(kind: str, old: Object, new: Object, kills: ProbeKills) -> Iter
     """Yields the facts of an update. The caller fills in the object's kind and name."""
     if kind == "Pod":
         yield from _of_pod(old, new, kills)
-    if "template" in (new.get("spec") or {}) and old["spec"].get("template") != new["spec"].get("template"):
+    elif field(new, TEMPLATE_CONTAINERS) and field(old, "spec.template") != new["spec"]["template"]:
         yield Fact(What.TEMPLATE_CHANGED, details=values(images=_images(old, new)))
     if kind == "PersistentVolumeClaim" and _phase(old) != _phase(new):
         yield Fact(What.PHASE_CHANGED, values(phase=_phase(new)))
@@ -188,7 +195,7 @@ def _condition(
 
 
 def _phase(obj: Object) -> str:
-    return str((obj.get("status") or {}).get("phase", ""))
+    return str(field(obj, "status.phase") or "")
 
 
 def _counts(obj: Object) -> Values:
@@ -206,19 +213,18 @@ def _counts(obj: Object) -> Values:
 
 def _images(old: Object, new: Object) -> str:
     """The images that are new in the Pod template."""
-    images = [
-        [
-            container.get("image", "")
-            for container in (obj["spec"]["template"].get("spec") or {}).get("containers") or ()
-        ]
-        for obj in (old, new)
-    ]
-    changed = [image for image in images[1] if image not in images[0]]
-    return ", ".join(changed)
+    before = _template_images(old)
+    return ", ".join(image for image in _template_images(new) if image not in before)
+
+
+def _template_images(obj: Object) -> list[str]:
+    containers = field(obj, TEMPLATE_CONTAINERS)  # A custom resource can have any value there.
+    return [str(field(each, "image") or "") for each in containers] if isinstance(containers, list) else []
 
 
 def _ready_endpoints(obj: Object) -> int:
-    return sum(bool((endpoint.get("conditions") or {}).get("ready")) for endpoint in obj.get("endpoints") or ())
+    """An endpoint without the condition counts as ready."""
+    return sum((each.get("conditions") or {}).get("ready") is not False for each in obj.get("endpoints") or ())
 
 
 def _reported(event: Object, *, quiet: bool) -> Fact:
@@ -286,14 +292,13 @@ def _ends(obj: Object) -> Iterator[tuple[str, Object]]:
 
 def _of_pod(old: Object, new: Object, kills: ProbeKills = NO_KILLS) -> Iterator[Fact]:
     """Yields the facts of a Pod update. The caller fills in the Pod's kind and name."""
-    ended = tuple(why for entry, end in _new_ends(old, new) for why in termination_reasons(entry["name"], end, kills))
     restarts = list(_restarts(old, new, kills))
-    yield from _phase_and_readiness(old, new, ended, has_restarted=bool(restarts))
+    yield from _phase_and_readiness(old, new, kills, has_restarted=bool(restarts))
     yield from restarts
     yield from _waits(old, new, kills)
 
 
-def _phase_and_readiness(old: Object, new: Object, ended: tuple[Reason, ...], *, has_restarted: bool) -> Iterator[Fact]:
+def _phase_and_readiness(old: Object, new: Object, kills: ProbeKills, *, has_restarted: bool) -> Iterator[Fact]:
     """Yields changes of phase and readiness, as one fact if they happen together."""
     was_ready = is_ready(old)
     is_now_ready = is_ready(new)
@@ -301,17 +306,34 @@ def _phase_and_readiness(old: Object, new: Object, ended: tuple[Reason, ...], *,
     is_deleted = "deletionTimestamp" in new["metadata"]
     if phase != (old.get("status") or {}).get("phase", ""):
         if phase in TERMINAL_PHASES:
-            codes = [(entry["state"].get("terminated") or {}).get("exitCode") for entry in _containers(new)]
+            codes = [(entry["state"].get("terminated") or {}).get("exitCode") for entry in _app_containers(new)]
             given = new["status"].get("reason")
             # The exit code is reported only if nothing else explains the termination.
             code = min(filter(None, codes), default=None) if is_deleted and not given else None
-            yield Fact(What.POD_ENDED, values(phase=phase, reason=given, code=code), why=() if is_deleted else ended)
+            why = () if is_deleted else _why_it_ended(old, new, kills)
+            yield Fact(What.POD_ENDED, values(phase=phase, reason=given, code=code), why=why)
         else:
             waited = [STARTS_AFTER.get(_waiting(entry).get("reason", "")) for entry in _containers(old)]
             why = next((reason(each) for each in waited if each), ())
             yield Fact(What.PHASE_CHANGED, values(phase=phase, is_ready=is_now_ready and not was_ready), why=why)
     elif is_now_ready != was_ready and phase not in TERMINAL_PHASES and not (is_now_ready and has_restarted):
-        yield Fact(What.POD_READY if is_now_ready else What.POD_UNREADY, why=ended)
+        why = () if is_now_ready else _exit_reasons(_newly_terminated(old, _containers(new)), kills)
+        yield Fact(What.POD_READY if is_now_ready else What.POD_UNREADY, why=why)
+
+
+def _why_it_ended(old: Object, new: Object, kills: ProbeKills) -> tuple[Reason, ...]:
+    """Names the containers that failed, or else the last ones to exit. A sidecar's exit code never fails a Pod."""
+    failed: list[Object] = []
+    if _phase(new) == "Failed":
+        sidecars = [
+            each["name"] for each in field(new, "spec.initContainers") or () if each.get("restartPolicy") == "Always"
+        ]
+        failed = [
+            each
+            for each in _containers(new)
+            if field(each, "state.terminated.exitCode") and each["name"] not in sidecars
+        ]
+    return _exit_reasons(failed or _newly_terminated(old, _app_containers(new)), kills)
 
 
 def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
@@ -327,9 +349,10 @@ def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
         restarts = max(restarts, entry["restartCount"])
         back_off = BACK_OFF.search(_waiting(was).get("message", ""))
         end = (entry.get("lastState") or {}).get("terminated")
+        had_completed = entry not in _app_containers(new) and field(was, "state.terminated.exitCode") == 0
         if back_off:
             whys += reason(Why.BACK_OFF_OVER, back_off=back_off[1])
-        elif end:
+        elif end and not had_completed:  # RestartAllContainers also reports a finished init container as killed.
             whys += termination_reasons(entry["name"], end, kills)
     if restarts:
         yield Fact(What.POD_RESTARTED, values(count=restarts, is_ready=became_ready), why=tuple(whys))
@@ -361,13 +384,15 @@ def _why_it_waits(entry: Object, kills: ProbeKills) -> tuple[Reason, ...]:
     return quoted(str(waiting.get("message", "")))
 
 
-def _new_ends(old: Object, new: Object) -> Iterator[tuple[Object, Object]]:
-    """Yields the newly terminated containers with their `terminated` state."""
-    before = {entry["name"]: entry for entry in _containers(old)}
-    for entry in _containers(new):
-        end = entry["state"].get("terminated") if entry.get("state") else None
-        if end and not (before.get(entry["name"], {}).get("state") or {}).get("terminated"):
-            yield entry, end
+def _newly_terminated(old: Object, entries: Iterable[Object]) -> list[Object]:
+    before = [entry["name"] for entry in _containers(old) if field(entry, "state.terminated")]
+    return [entry for entry in entries if field(entry, "state.terminated") and entry["name"] not in before]
+
+
+def _exit_reasons(entries: Iterable[Object], kills: ProbeKills) -> tuple[Reason, ...]:
+    return tuple(
+        why for each in entries for why in termination_reasons(each["name"], each["state"]["terminated"], kills)
+    )
 
 
 def termination_reasons(name: str, end: Object, kills: ProbeKills) -> tuple[Reason, ...]:
@@ -385,5 +410,11 @@ def _waiting(entry: Object) -> Object:
 
 
 def _containers(obj: Object) -> list[Object]:
+    """The statuses of all containers, including init containers and sidecars."""
+    status = obj.get("status") or {}
+    return [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
+
+
+def _app_containers(obj: Object) -> list[Object]:
     found: list[Object] = (obj.get("status") or {}).get("containerStatuses") or []
     return found

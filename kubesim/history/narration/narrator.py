@@ -15,7 +15,8 @@ from typing import Any
 
 from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
-from kubesim.api.stored import Object, Stored
+from kubesim.api.stored import Stored
+from kubesim.api.views import Node, Pod
 from kubesim.client.balanced import MOVED
 from kubesim.flags.extra_config import ExtraConfig
 from kubesim.flags.history import flags_at, recorded_flags
@@ -79,6 +80,7 @@ class Narrator:
         self._memory = RecentChanges(remembered)
         self._memory.flag_changes = flag_changes
         self._pods: dict[str, dict[str, Stored]] = {}  # Node -> key -> a user's Pod that a taint would evict.
+        self._tainted: dict[int, Change] = {}  # By revision: the changes whose NoExecute taints are not narrated yet.
         self._overdue_ns: dict[str, int] = {}  # Node -> when its next heartbeat is overdue. Invariant: ascending.
         self._silent: set[str] = set()  # Nodes whose missing heartbeats have been reported.
         # Whether etcd has a leader and free space, and was not just restored. If not, heartbeats are not expected.
@@ -177,6 +179,8 @@ class Narrator:
         is_echo = change.verb != "MODIFIED" and any(map(is_command, origin.causes))
         for fact in () if change.initial else interpretation.facts:
             if self._everything or not (fact.quiet or is_echo):
+                if EVICTING.matches(fact):
+                    self._tainted[change.revision] = change
                 is_first = not self._gathering
                 self._gathering.add(self._memory.event(fact, interpretation))
                 if is_first:
@@ -282,8 +286,10 @@ class Narrator:
     def _announce_evictions(self, taints: Group) -> None:
         due: dict[int, list[Stored]] = {}
         for event in taints.events:
+            if (change := self._tainted.pop(event.revision, None)) is None:
+                continue  # The same write has added another taint.
             for pod in self._pods.get(event.fact.name, {}).values():
-                if seconds := tolerated_seconds(pod.object, event.fact.get("key")):
+                if seconds := _countdown_seconds(pod, change):
                     due.setdefault(event.time_ns + seconds * NANOSECONDS_PER_SECOND, []).append(pod)
         for due_ns, pods in due.items():
             nodes = tuple(dict.fromkeys(pod.object["spec"]["nodeName"] for pod in pods))
@@ -378,13 +384,16 @@ def next_monitor_run_ns(time_ns: int, looked_ns: int, period_ns: int) -> int:
     return time_ns + (looked_ns - time_ns) % period_ns
 
 
-def tolerated_seconds(pod: Object, key: str) -> int | None:
-    """How long a Pod tolerates a NoExecute taint; None if it has no such toleration or tolerates it indefinitely."""
-    for toleration in (pod.get("spec") or {}).get("tolerations") or ():
-        if toleration.get("key") == key and toleration.get("effect") in (None, "", "NoExecute"):
-            seconds: int | None = toleration.get("tolerationSeconds")
-            return seconds
-    return None
+def _countdown_seconds(pod: Stored, node: Change) -> int | None:
+    """How long a Pod may stay after its node was tainted; None if the change starts no countdown."""
+    from kubesim.controllers.taints import get_min_toleration_seconds, get_no_execute_taints  # Rarely needed.
+
+    def tolerated_seconds(version: Stored) -> int | None:
+        taints = get_no_execute_taints(version.view(Node).spec.taints)
+        return get_min_toleration_seconds(taints, pod.view(Pod).spec.tolerations)
+
+    is_counting = node.old is not None and tolerated_seconds(node.old) is not None
+    return None if is_counting else tolerated_seconds(node.new)
 
 
 def last_monitor_run_ns(trace: Trace) -> int:

@@ -48,7 +48,7 @@ PREDICATES: dict[str, str] = {
     What.POD_READY: BECOMES + " ready",
     What.POD_UNREADY: BECOMES + " not ready",
     What.POD_ENDED: "[has |have |]terminated: {phase}< ({reason})>< (exit code {code})>",
-    What.POD_RESTARTED: "[has |have |]restarted {count} time{count:s}< and is ready{is_ready:?}>",
+    What.POD_RESTARTED: "[has |have |]restarted {count} time{count:s}< and [is|are|became] ready{is_ready:?}>",
     What.POD_WAITS: IS + " waiting: {reason}< again{again:?}>",
     What.IMAGE_PULLED: "pulled the image {image}",
     What.IMAGE_PRESENT: "[uses|use|used] the cached image {image}",
@@ -108,7 +108,7 @@ REASONS: dict[str, str] = {
     Why.TIMER: "after the timer {timer} has expired",
     Why.TRIGGER: "trigger: {text}",
     Why.SCHEDULE: "the schedule of CronJob {name}<, due at {time}>",
-    Why.SILENCE: "no heartbeat for {seconds:.1f} s<; the grace period is {grace:g} s>",
+    Why.SILENCE: "no heartbeat< for {seconds:.1f} s><; the grace period is {grace:g} s>",
     Why.CONTAINER_EXITED: ITS + " container {name} exited with code {code}",
     Why.CONTAINER_KILLED: ITS + " container {name} was killed: {reason}, exit code {code}",
     Why.PROBE_FAILED: ITS + " {probe} probe failed, so the kubelet killed container {name}",
@@ -169,6 +169,7 @@ HEADLINES: dict[FactPattern, str] = {
         "", What.NODE_TAINTED, effect="NoExecute"
     ): "Pods may stay on {who} only while they tolerate [its|their] NoExecute taint.",
     FactPattern("", What.REPORTED, reason="FailedScheduling"): "{who} cannot be scheduled.",
+    FactPattern("CronJob", What.REPORTED, reason="FailedCreate"): "{who} cannot create Jobs.",
     FactPattern("", What.REPORTED, reason="FailedCreate"): "{who} cannot create Pods.",
     FactPattern("", What.REPORTED, reason="FailedMount"): "A volume of {who} cannot be mounted.",
     FactPattern("", What.REPORTED, reason="Unhealthy"): "A probe of {who} fails.",
@@ -185,6 +186,8 @@ HEADLINES: dict[FactPattern, str] = {
     FactPattern("", What.FAULT, verb="restart"): "{target} restarts.",
     FactPattern("", What.FAULT, verb="pause"): "{target} is paused.",
     FactPattern("", What.FAULT, verb="resume"): "{target} resumes.",
+    FactPattern("", What.FAULT, verb="partition", peer="*"): "{target} is partitioned from the rest of the cluster.",
+    FactPattern("", What.FAULT, verb="repair", peer="*"): "{target} is reconnected.",
     FactPattern("", What.FAULT, verb="partition"): "{target} is partitioned< from {peer}>.",
     FactPattern("", What.FAULT, verb="repair"): "{target} is reconnected< to {peer}>.",
     FactPattern("", What.FAULT, verb="lag"): "The delay with which {target} receives watch events changes.",
@@ -244,7 +247,7 @@ def subject(kind: str, names: list[str]) -> str:
     """Names some objects: `Pod a`, `Pods web-7887448d46-a1b2c and …-d3e4f`, `8 Pods web-7887448d46-…`."""
     if len(names) == 1:
         return f"{kind} {names[0]}"
-    kinds = _plural_of(kind)
+    kinds = plural_of(kind)
     prefix = names[0].rpartition("-")[0] + "-"
     shares_prefix = len(prefix) >= SHARED_PREFIX_LENGTH_MIN and all(name.startswith(prefix) for name in names)
     if len(names) <= NAMES_SHOWN_MAX:
@@ -326,14 +329,17 @@ def _describe_trigger_details(triggers: Sequence[Fact]) -> str:
 
 
 def _object_names(facts: Iterable[Fact]) -> list[str]:
-    return _distinct(fact.name for fact in facts)
+    """The names of the objects, with their namespaces if two have the same name."""
+    objects = _distinct((fact.namespace, fact.name) for fact in facts)
+    names = _distinct(name for _, name in objects)
+    return names if len(names) == len(objects) else [f"{namespace}/{name}" for namespace, name in objects]
 
 
-def _plural_of(kind: str) -> str:
+def plural_of(kind: str) -> str:
     """`Pods`, `Endpoints`, `Ingresses`, `NetworkPolicies`."""
     if kind == "Endpoints":
         return kind
-    if kind.endswith("y"):
+    if kind.endswith("y") and not kind.endswith(("ay", "ey", "oy")):
         return f"{kind[:-1]}ies"
     return f"{kind}es" if kind.endswith("s") else f"{kind}s"
 

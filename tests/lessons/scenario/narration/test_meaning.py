@@ -8,10 +8,14 @@ import pytest
 
 from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Stored
+from kubesim.history.narration.causes import RecentChanges
 from kubesim.history.narration.events import Fact
 from kubesim.history.narration.meaning import facts_of_change, fallback_fact
+from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.narration.words import describe_reasons, text_of
 from kubesim.history.recording import Change
+from kubesim.history.recording.moments import Write, resource_made_up
+from kubesim.sim import Origin
 
 READY = [{"type": "Ready", "status": "True"}]
 NOT_READY = [{"type": "Ready", "status": "False"}]
@@ -60,6 +64,7 @@ def told(found: Change) -> list[str]:
             "is now Ready=Unknown (NodeStatusUnknown)",
         ),
         ("EndpointSlice", {}, {"endpoints": [{"conditions": {"ready": True}}]}, "now has 1 ready endpoint"),
+        ("EndpointSlice", {}, {"endpoints": [{"conditions": {}}]}, "now has 1 ready endpoint"),
     ],
 )
 def test_a_change_is_narrated_in_kubernetes_terms(
@@ -175,3 +180,89 @@ def test_long_warnings_that_differ_only_in_a_generated_name_are_narrated_once(le
     """A ReplicaSet retries with a new Pod name each time."""
     messages = [f'pods "web-{suffix}" is forbidden: {"x" * length}' for suffix in ("hz9q5", "vldp9")]
     assert len({event("FailedCreate", message, type_="Warning")[0].once for message in messages}) == told_times
+
+
+@pytest.mark.parametrize("field", ["containerStatuses", "initContainerStatuses"])
+def test_the_problems_of_an_init_container_are_narrated_too(field: str) -> None:
+    end = {"terminated": {"exitCode": 1}}
+    entry = {"name": "app", "restartCount": 1, "lastState": end, "state": {"waiting": {"reason": "CrashLoopBackOff"}}}
+    assert told(change("Pod", {}, {"status": {field: [entry]}})) == [
+        "has restarted 1 time",
+        "is waiting: CrashLoopBackOff",
+    ]
+    failed = {"status": {"phase": "Failed", field: [{"name": "app", "state": end}]}}
+    assert whys(change("Pod", {}, failed)) == [("has terminated: Failed", "its container app exited with code 1")]
+
+
+def test_a_pod_fails_because_of_the_container_that_failed_and_not_the_last_one() -> None:
+    ends = [{"name": name, "state": {"terminated": {"exitCode": code}}} for name, code in (("a", 1), ("b", 0))]
+    old = {"status": {"containerStatuses": ends[:1]}}
+    new = {"status": {"phase": "Failed", "containerStatuses": ends}}
+    assert whys(change("Pod", old, new)) == [("has terminated: Failed", "its container a exited with code 1")]
+
+
+@pytest.mark.parametrize(
+    ("fields", "texts"),
+    [
+        ({"spec": {"template": {"spec": {"containers": [{"image": "a"}]}}}}, ["has a new Pod template with a"]),
+        ({"spec": {"template": {"spec": {"containers": ["a"]}}}}, ["has a new Pod template"]),
+        ({"spec": {"template": "Hello"}}, []),
+        ({"spec": {"template": {"subject": "Hello"}}}, []),
+        ({"spec": ["template"]}, []),
+        ({"data": "text"}, []),
+        ({"status": "ok"}, []),
+    ],
+)
+def test_the_fields_of_a_custom_resource_can_have_any_type(fields: dict[str, Any], texts: list[str]) -> None:
+    old = {"apiVersion": "example.com/v1", "metadata": {"name": "a"}}
+    resource = resource_made_up(old, "Mail")
+    assert told(Change(0, "ADDED", resource, None, Stored(2, old | fields))) == ["is created"]
+    update = Change(0, "MODIFIED", resource, Stored(1, old), Stored(2, old | fields))
+    assert told(update) == texts
+    assert text_of(fallback_fact(update)).startswith("has a new")
+
+
+@pytest.mark.parametrize(
+    ("annotations", "why"), [({}, "the schedule of CronJob c"), ({"cronjob.kubernetes.io/instantiate": "manual"}, "")]
+)
+def test_a_job_that_a_user_creates_from_a_cron_job_is_not_scheduled(annotations: dict[str, str], why: str) -> None:
+    owners = [{"kind": "CronJob", "name": "c", "controller": True}]
+    job = {"metadata": {"name": "a", "annotations": annotations, "ownerReferences": owners}}
+    assert whys(change("Job", None, job)) == [("is created", why)]
+
+
+@pytest.mark.parametrize(
+    ("toleration", "earlier", "deadlines"),
+    [
+        ({"key": "a", "value": "x"}, "", [60]),
+        ({"key": "a", "value": "y"}, "", []),
+        ({"key": "a", "value": "x", "tolerationSeconds": -1}, "", []),
+        ({"operator": "Exists"}, "", [60]),
+        ({"operator": "Exists"}, "b", []),  # A second taint does not restart the countdown.
+    ],
+)
+def test_an_eviction_is_announced_when_its_countdown_begins(
+    toleration: dict[str, Any], earlier: str, deadlines: list[int]
+) -> None:
+    def node(keys: str) -> dict[str, Any]:
+        return {"spec": {"taints": [{"key": key, "value": "x", "effect": "NoExecute"} for key in keys]}}
+
+    pod = {"spec": {"nodeName": "a", "tolerations": [{"tolerationSeconds": 60} | toleration]}}
+    changes = [change("Pod", None, pod), change("Node", node(earlier), node(earlier + "a"))]
+    lines = narrate_moments(Write(0, each, Origin(0, "", ())) for each in changes)
+    assert [line.due for line in lines if line.due] == deadlines
+
+
+def test_the_time_without_heartbeats_is_omitted_if_it_is_unknown() -> None:
+    unknown = {"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}
+    (line,) = narrate_moments([Write(0, change("Node", {}, unknown), Origin(0, "", ()))])
+    assert line.because == "no heartbeat; the grace period is 50 s"
+
+
+@pytest.mark.parametrize(("kind", "writer"), [("Pod", ""), ("Service", "kubectl")])
+def test_a_deletion_was_missed_only_if_it_repeats_a_revision_of_its_object(kind: str, writer: str) -> None:
+    """The revisions of other objects are used again after an etcd restore."""
+    memory = RecentChanges()
+    origin = Origin(0, "kubectl", ())
+    memory.ingest(change(kind, None, {}), origin)
+    assert memory.ingest(change("Pod", {}, {}, "DELETED"), origin).by == writer

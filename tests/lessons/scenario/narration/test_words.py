@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubesim.history.narration.events import Because, Event, Fact, What, quoted, values
-from kubesim.history.narration.words import describe_events, describe_in_past_tense, subject, text_of
+from kubesim.history.narration.words import describe_events, describe_in_past_tense, headline, subject, text_of
 
 
 def bound(name: str, node: str, because: Because = Because()) -> Event:  # noqa: B008
@@ -82,3 +82,26 @@ def test_an_old_cause_is_narrated_with_the_elapsed_time() -> None:
         facts=(Fact(What.NODE_TAINTED, values(key="k", effect="NoExecute"), kind="Node", name="node-2"),), seconds=300.0
     )
     assert describe_events([bound("a", "n", because)])[2] == "300.0 s after Node node-2 gets the taint k:NoExecute"
+
+
+@pytest.mark.parametrize(("kind", "plural"), [("NetworkPolicy", "NetworkPolicies"), ("Gateway", "Gateways")])
+def test_a_kind_has_its_english_plural(kind: str, plural: str) -> None:
+    assert subject(kind, ["a", "b"]) == f"{plural} a and b"
+
+
+def test_objects_with_the_same_name_are_distinguished_by_their_namespaces() -> None:
+    def events(what: What) -> list[Event]:
+        return [Event(Fact(what, kind="Pod", name="db", namespace=each), "", Because()) for each in "ab"]
+
+    assert describe_events(events(What.CREATED))[1] == "Pods a/db and b/db are created"
+    assert len({event.shape for event in events(What.PODS_COUNTED)}) == 2
+
+
+def test_both_verbs_of_a_restart_agree_with_the_subject() -> None:
+    facts = [Fact(What.POD_RESTARTED, values(count=1, is_ready=True), kind="Pod", name=name) for name in "ab"]
+    assert describe_events([Event(each, "", Because()) for each in facts])[1].endswith("1 time and are ready")
+
+
+@pytest.mark.parametrize(("kind", "created"), [("Job", "Pods"), ("CronJob", "Jobs")])
+def test_the_headline_of_a_failed_creation_names_the_missing_kind(kind: str, created: str) -> None:
+    assert headline(Fact(What.REPORTED, values(reason="FailedCreate"), kind=kind, name="a")).endswith(f" {created}.")
