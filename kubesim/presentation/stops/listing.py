@@ -114,14 +114,17 @@ def _steps_of(rows: Iterable[Mapping[str, Any]], figure: str, *, lists_all: bool
     cluster.flags = flags_at(recorded_flags(rows), 0)
     figures = {name: each(cluster) for name, each in FIGURES.items()}
     steps: list[_Step] = []
-    shown = DEFAULT_FIGURE
+    inherited = DEFAULT_FIGURE
     for moment in order.take():
         cluster.observe(moment)
         for each in figures.values():
             each.observe(moment)
         if isinstance(start := moment.source, StepStart):
             named = [stop["figure"] for stop in start.stops or () if stop.get("figure") in FIGURES]
-            shown = named[0] if named else DEFAULT_FIGURE if start.stops is None else shown
+            if start.stops is None:
+                inherited = DEFAULT_FIGURE
+            shown = named[0] if named else inherited
+            inherited = named[-1] if named else inherited
             events = {event for name in ([figure] if figure else [shown, *named]) for event in FIGURES[name].events}
             steps.append(_Step(start.number, _summary(start.step), figure or shown, events))
         for occurrence in _selectable(moment, selector) if steps else ():
@@ -181,11 +184,14 @@ def _selector_of(occurrence: Occurrence) -> tuple[str, str]:
         return occurrence.type, ""
     else:
         see = f"{occurrence.type} {occurrence.kind.lower()}".strip()
+    names: tuple[str, ...] = DISTINCTIONS
     try:
         see = see if Selector(see, {}).matches(occurrence) else occurrence.type
     except CheckError:  # The kind is not built in.
         see = occurrence.type
-    values = ((name, occurrence.values.get(name)) for name in DISTINCTIONS if not is_rule)
+        names = ("kind", *names)
+    fields = occurrence.fields
+    values = ((name, fields.get(name)) for name in names if not is_rule)
     return see, ", ".join(f"{name}: {_json(value)}" for name, value in values if isinstance(value, str | int))
 
 

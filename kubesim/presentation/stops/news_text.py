@@ -10,7 +10,7 @@ from typing import Any
 
 from kubesim.history.decision_text import format_blockers, format_list, format_seconds, short_name
 from kubesim.history.narration.events import REFUSED, Fact, Line, What, values
-from kubesim.history.narration.words import describe_reasons, headline, text_of
+from kubesim.history.narration.words import describe_reasons, headline, plural_of, text_of
 from kubesim.history.outcomes import describe_attempt
 from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, component_of
 from kubesim.presentation.stops.news import News
@@ -18,7 +18,6 @@ from kubesim.presentation.stops.selection import StopSpec
 from kubesim.presentation.stops.sentences import SentenceError, code_span, escape_markdown, fill_markdown
 from kubesim.sim import DecisionRecord, Effect
 
-LISTED_MAX = 4
 SAY_WORDS = 15  # The sentences after this many words become the note.
 FAULTS_MAX = 3
 SENTENCE_END = re.compile(r"(?<=[\w)`]\.) (?=[A-Z])")
@@ -214,9 +213,10 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
     """Returns the words of a stop for a step's `say`, its question or its actions."""
     say = next((line.text for line in lines if line.style == "say"), "")
     ask = next((line.ask for line in lines if line.ask), None)
-    commands = [line.text for line in lines if line.style == "step"]
+    steps = [line for line in lines if line.style == "step"]
+    commands = [line.text for line in steps if line.text.startswith("kubectl ")]
     faults = [line for line in lines if line.style == "fault"]
-    packets = [escape_markdown(line.text) for line in lines if line.actor == "packet"]
+    packet = next((_of_packet(line) for line in lines if line.actor == "packet"), [])
     errors = [line.text.removeprefix(REFUSED) for line in lines if line.text.startswith(REFUSED)]
     if faults:
         title = FAULT_TITLES.get(faults[-1].verb, "Fault" if faults[-1].verb else faults[-1].actor.capitalize())
@@ -229,18 +229,23 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
         title = " ".join(word for n, word in enumerate(words) if n < 2 or words[1] in ("rollout", "set"))
         failure = ", which fails" if len(commands) == 1 else ", and kubectl reports an error"
         told = [f"You run {format_list([code_span(each) for each in commands])}{failure if errors else ''}."]
-    elif packets:
-        route, _, result = packets[0].partition(": ")
-        sender, _, receiver = route.partition(" → ")
-        sent = f"A client sends requests from {sender} to {receiver}."
-        return StopSpec(
-            "Requests", say or sent, f"{sent + ' ' if say else ''}The result: {result}.", figure="request-path"
-        )
+    elif steps:  # Of a lab's script.
+        title = "Step"
+        told = [escape_markdown(f"A step of the {steps[0].actor}: {format_list([line.text for line in steps])}.")]
+    elif packet:
+        first, *rest = [say, *packet] if say else packet
+        return StopSpec("Requests", first, " ".join(rest), figure="request-path")
     elif errors:
         title, told = "Command failed", [f"kubectl reports an error: {escape_markdown(errors[0].rstrip('.'))}."]
     else:
         title, told = "Question" if ask else "Explanation", []
-    return StopSpec(title, say or " ".join(told), ask=ask)
+    return StopSpec(title, say or " ".join(told), " ".join(packet), ask=ask)
+
+
+def _of_packet(line: Line) -> list[str]:
+    route, _, result = escape_markdown(line.text).partition(": ")
+    sender, _, receiver = route.partition(" → ")
+    return [f"A client sends requests from {sender} to {receiver}.", f"The result: {result}."]
 
 
 def describe_actor(actor: str) -> str:
@@ -270,12 +275,8 @@ def _title(type_: str) -> str:
 def _named(keys: Iterable[str]) -> str:
     """`Pod a`, `Pods a and b`, `Nodes a, b, c and 4 more`. The objects have the same kind."""
     names = [short_name(key).partition(" ") for key in dict.fromkeys(keys)]
-    kind = names[0][0] if len(names) == 1 else f"{names[0][0]}{'es' if names[0][0].endswith('s') else 's'}"
-    return f"{kind} {_listed([name for _, _, name in names])}"
-
-
-def _listed(names: Sequence[str]) -> str:
-    return f"{', '.join(names[:-1])} and {names[-1]}" if len(names) == LISTED_MAX else format_list(names)
+    kind = names[0][0] if len(names) == 1 else plural_of(names[0][0])
+    return f"{kind} {format_list([name for _, _, name in names])}"
 
 
 def app_of(pod: str) -> str:
@@ -298,7 +299,8 @@ def _of_decisions(news: News, now: float) -> str:
         fields["wait"] = format_seconds(max(0.0, record.until_ns / 1e9 - now))
     fields |= record.values
     known = fields | {"subjects": _named(news.objects), "count": len(news.objects)}
-    if created := [each.object for each in news.written if each.what is What.CREATED and each.kind == "Pod"]:
+    created = [each.object for each in news.written if each.what is What.CREATED and each.kind == "Pod"]
+    if created and len(news.objects) == 1:  # The sentences name one owner.
         known["created"] = _named(created)
     known["app"] = app_of(name)
     known["preemptor_app"] = app_of(str(fields.get("preemptor", "")))
@@ -392,19 +394,21 @@ def _nodes_of(facts: Sequence[Fact]) -> str:
     """The nodes in the order of their Pods, or `2 nodes (a and b)` if the two lists do not correspond."""
     by_pod = {each.object: each.get("node") or "" for each in facts}
     nodes = list(dict.fromkeys(by_pod.values()))
-    return _listed(nodes) if len(nodes) in (1, len(by_pod)) else f"{len(nodes)} nodes ({_listed(sorted(nodes))})"
+    return (
+        format_list(nodes) if len(nodes) in (1, len(by_pod)) else f"{len(nodes)} nodes ({format_list(sorted(nodes))})"
+    )
 
 
 def _unknown_writer(fact: Fact) -> str:
     """A recording of a real cluster does not identify writers."""
-    return {"ReplicaSet": "the Deployment controller", "Node": "the control plane"}.get(
-        fact.kind, "a request to the API server"
-    )
+    if fact.what is What.NODE_TAINTED and fact.get("key").startswith("node.kubernetes.io/"):
+        return "the control plane"
+    return "the Deployment controller" if fact.kind == "ReplicaSet" else "a request to the API server"
 
 
 def _of_line(line: Line, news: News) -> tuple[str, str]:
     actor = describe_actor(line.actor)
-    nodes = _listed([key.partition(" ")[2] for key in news.objects])
+    nodes = format_list([key.partition(" ")[2] for key in news.objects])
     if line.type == What.HEARTBEAT_MISSED:
         text = f"The control plane no longer receives heartbeats from {nodes}"
     elif line.type == What.HEARTBEAT_RESUMED:
@@ -425,6 +429,8 @@ def _of_line(line: Line, news: News) -> tuple[str, str]:
 
 
 def _of_fault(line: Line) -> str:
+    if line.text.startswith("skipped "):
+        return f"The {line.actor} action is {escape_markdown(line.text)}."
     ends = values(verb=line.verb, target=describe_actor(line.target), peer=describe_actor(line.peer))
     text = headline(Fact(What.FAULT, ends)) or f"kubesim injects the fault {code_span(line.text)}."
     return _capitalized(text) if line.verb else f"The {line.actor} changes: {code_span(line.text)}."

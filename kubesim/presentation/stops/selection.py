@@ -207,7 +207,9 @@ class WrittenStops:
         previous = previous or Cue(spec, 0, self._times[0])
         if not spec.see:
             return Cue(spec, previous.index, previous.seconds, previous.selected, place)
-        later = (each for each in _after(self._matches[place], previous.index) if _is_after(*each, previous))
+        has_run_past = previous.seconds > self._times[previous.index] + SAME_INSTANT_SECONDS
+        first = previous.index + 1 if has_run_past else previous.index
+        later = (each for each in _after(self._matches[place], first) if _is_after(*each, previous))
         chosen = list(later if spec.all else islice(later, 1))
         if not chosen:
             return None

@@ -15,7 +15,7 @@ from kubesim.presentation.stops.selection import StopSpec
 
 CODE_SPAN = re.compile(r"(`[^`]*`)")
 MARKUP = re.compile(r"[\\`*_\[\]<>&~]")
-FORMATS = ("duration", "list", "#NOUN", "?ONE|MANY")
+FORMATS = ("duration", "percent", "list", "#NOUN", "?ONE|MANY")
 QUESTION_TEXTS = ("question", "answer", "text", "say")
 
 
@@ -122,7 +122,11 @@ class _Formatter(TemplateFormatter):
             raise SentenceError(f"the format {format_spec!r} needs two words with a bar, as in {{count:?is|are}}")
         if format_spec.startswith("#") and self._missing and format_spec.count("|") > 1:
             raise SentenceError(f"the format {format_spec!r} can have only two words: for 1, and for other numbers")
-        if format_spec and (is_number_format or format_spec == "duration") and not isinstance(value, int | float):
+        if (
+            format_spec
+            and (is_number_format or format_spec in ("duration", "percent"))
+            and not isinstance(value, int | float)
+        ):
             raise ValueError("it is not a number")
         if format_spec == "list" and not (isinstance(value, list | tuple) and (value or not self._missing)):
             raise ValueError("it is not a list, or it is empty")

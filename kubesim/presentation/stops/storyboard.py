@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import chain, zip_longest
+from itertools import chain, cycle, zip_longest
 from typing import Any
 
 import msgspec
@@ -43,6 +43,7 @@ DRAWN_OBJECTS_MAX = 30_000  # Moments times Pods and nodes.
 OUTPUT_LINES_MAX = 16  # Of an automatic stop.
 NAME = r"[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?"
 POD_KEY = re.compile(rf"Pod {NAME}/({NAME})")
+REACHED_POD = re.compile(rf"(answered by|connected to) ({NAME}/{NAME})")  # In the result of a packet.
 POD_NAMES = re.compile(rf"\b(Pods? (?:such as )?)({NAME}(?:(?:, | and ){NAME})*)")
 
 
@@ -207,7 +208,12 @@ class Storyboard:
         return list(chain.from_iterable(drawn)), past.marks
 
     def _begin_step(self, start: StepStart, seconds: float) -> None:
-        self._step, self._began, self._count, self._printed = start.number, seconds, 0, []
+        self._step = start.number
+        self._began = seconds
+        self._count = 0
+        # A stop can show the output of the latest command, even if an earlier step has run it.
+        latest = max((place for place, (_, line) in enumerate(self._printed) if line.style == "step"), default=0)
+        self._printed = [(-1, line) for _, line in self._printed[latest:]]
         if start.stops is None:
             self._use_automatic_stops()
             return
@@ -406,7 +412,7 @@ class Storyboard:
         return command, output if len(output) <= OUTPUT_LINES_MAX else [*output[: OUTPUT_LINES_MAX - 1], "…"]
 
     def _output_at(self, cue: Cue) -> list[str]:
-        """Returns what the step's latest command has printed. kubectl prints after the writes that a stop selects."""
+        """Returns what the latest command has printed. kubectl prints after the writes that a stop selects."""
         output: list[Line] = []
         for index, line in self._printed:
             if line.style == "step" and index > cue.index:
@@ -436,11 +442,18 @@ def _with_letters(cue: Cue, name_pod: Callable[[str], str]) -> Words:
     """Replaces the names of Pods in the sentences of an automatic stop. An author's text stays as it is."""
     spec = cue.spec
     if _is_script(cue):
-        return Words(spec.title, spec.say, spec.note, spec.ask)
+        note = REACHED_POD.sub(lambda found: f"{found[1]} Pod " + name_pod(f"Pod {found[2]}"), spec.note)
+        return Words(spec.title, spec.say, note, spec.ask)
     namespace = next((each.namespace for each in cue.selected if each.namespace), "default")
+    pods = [each for each in cue.selected if each.kind == "Pod"]
+    # Pods of several namespaces can have the same name. A sentence lists them in the order of their selection.
+    keys = {pod.name: cycle([each.key for each in pods if each.name == pod.name]) for pod in pods}
+
+    def key_of_pod(name: str) -> str:
+        return next(keys[name]) if name in keys else f"Pod {namespace}/{name}"
 
     def replace(found: re.Match[str]) -> str:
-        return found[1] + re.sub(NAME, lambda name: name_pod(f"Pod {namespace}/{name[0]}"), found[2])
+        return found[1] + re.sub(NAME, lambda name: name_pod(key_of_pod(name[0])), found[2])
 
     return Words(spec.title, POD_NAMES.sub(replace, spec.say), POD_NAMES.sub(replace, spec.note))
 

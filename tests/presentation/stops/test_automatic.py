@@ -233,3 +233,58 @@ def test_a_leader_has_voted_for_itself_even_if_it_has_counted_other_votes_first(
 def test_a_warning_without_an_actor_is_a_sentence():
     rows = [step(0), line(1, "the command is interrupted", "warning"), end(9)]
     assert (1, "The command is interrupted.") in said(rows)[0]
+
+
+@pytest.mark.parametrize("name", ["a", "b"])
+def test_pods_of_several_namespaces_have_their_own_letters(name):
+    rows = [write(1, 1), write(1, 2, name=name, namespace="shop")]
+    rows += [write(3, 3, verb="MODIFIED"), write(3, 4, name=name, verb="MODIFIED", namespace="shop")]
+    for row in rows:
+        row["object"]["metadata"]["namespace"] = row["namespace"]
+    for row in rows[2:]:
+        row["object"]["spec"]["nodeName"] = "x"
+    assert said([step(0), *rows, end(9)])[0][-1] == (3, "The scheduler binds Pods A and B to x.")
+
+
+@pytest.mark.parametrize("before", [[], [line(5, "kubectl get pods", "step", after=1)]])
+def test_the_result_of_a_packet_is_shown_with_the_letter_of_the_pod(before):
+    packet = line(5, "x → web: answered by default/a on y: HTTP 200", "output", after=1, actor="packet")
+    stops, _ = stops_of([step(0), write(0, 1), *before, packet, end(9)], draws=False)
+    assert stops[-1].words.note.endswith("The result: answered by Pod A on y: HTTP 200.")
+
+
+@pytest.mark.parametrize(
+    ("action", "text"),
+    [
+        (line(1, "creates Pod web", "step", actor="lab"), "A step of the lab: creates Pod web."),
+        (
+            line(1, "skipped on a real cluster (save)", "fault", actor="etcd"),
+            "The etcd action is skipped on a real cluster (save).",
+        ),
+        (
+            line(1, "partition x ↔ *", "fault", type="fault", verb="partition", target="x", peer="*"),
+            "x is partitioned from the rest of the cluster.",
+        ),
+    ],
+)
+def test_an_action_that_is_no_command_is_described(action, text):
+    assert said([step(0), action, end(9)])[0] == [(1, text)]
+
+
+def test_the_pods_of_numbered_jobs_are_not_attributed_to_the_first():
+    rows = [step(0)]
+    for n in (1, 2):
+        rows += decision(1, n, "job.create-pods", "acts", "Job {name} needs a Pod.", f"Job default/work-{n}")
+        rows.append(write(1, n, name=f"p{n}", decided=n))
+    assert said([*rows, end(9)])[0] == [(1, "Job work-1 needs a Pod. This also affects Job work-2.")]
+
+
+def test_an_unknown_writer_that_cordons_a_node_is_not_the_control_plane():
+    rows = [write(0, 1, "Node", initial=True), write(5, 2, "Node", verb="MODIFIED")]
+    rows[1]["object"]["spec"]["unschedulable"] = True
+    assert said([*rows, end(9)])[0] == [(5, "A request to the API server cordons Node a.")]
+
+
+def test_several_objects_are_named_with_the_plural_of_their_kind():
+    rows = [write(1, n, "Policy", f"a-{n}", by="kubectl") for n in (1, 2)]
+    assert said([*rows, end(9)])[0] == [(1, "A user creates Policies a-1 and a-2.")]

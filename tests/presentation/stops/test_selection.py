@@ -118,3 +118,7 @@ def test_every_stop_is_true_or_has_a_warning_and_a_live_run_agrees_with_its_reco
             assert (codes[number - 1], 10 * number <= each.seconds) == (int(code), True)
     found, storyboard = streamed(rows)
     assert ([each for _, each in found], storyboard.warnings) == (stops, warnings)
+
+
+def test_a_stop_does_not_select_a_moment_that_the_previous_stop_has_run_past():
+    assert said(run([request(200, after=15), request(200)], 200, 200, 200)) == ([(25, "200 p1"), (30, "200 p3")], [])

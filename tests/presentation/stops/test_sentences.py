@@ -24,6 +24,7 @@ def fill(template, values=VALUES):
         ("{pods} {pods:?is|are}", "a and b are"),
         ("{n:#Knoten|Knoten}, {pods:#Kopie|Kopien}: {pods:list und}", "1 Knoten, 2 Kopien: a und b"),
         ("{x} s, {x:duration}", "45.1 s, 45 s"),
+        ("{n:percent}", "100%"),
         ("{name} `{name}`", r"a\_b `a_b`"),
         ("{n:?**one**|many} {n:?`a`|`b`}", "**one** `a`"),
         ("{pods:?|for {name}}", r"for a\_b"),

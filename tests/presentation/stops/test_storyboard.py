@@ -3,6 +3,7 @@
 import pytest
 
 from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
+from kubesim.presentation.stops.listing import list_moments
 from kubesim.presentation.stops.storyboard import Storyboard, stops_of
 from tests.presentation.stops.lessons import rows_of
 from tests.presentation.stops.rows import end, line, record, said, step, stop, streamed, write
@@ -147,3 +148,18 @@ def test_a_stop_that_names_an_object_that_never_exists_is_shown_with_a_warning()
     stops, warnings = stops_of(rows)
     assert stops[0].shown == ("resourcequota/taem", "deployment/web")
     assert warnings == ["steps.0.stops.0: resourcequota/taem does not exist at any time of the run"]
+
+
+def test_a_stop_can_show_the_output_of_an_earlier_step():
+    command = [line(0, "kubectl get pods", "step"), line(0, "NAME", "output")]
+    ((only,), _) = stops_of([step(0, stops=[]), *command, step(5, 1, [stop(output=True)]), end(9)], draws=False)
+    assert (only.command, only.output) == ("kubectl get pods", ["NAME"])
+
+
+def test_the_moments_of_a_step_are_listed_with_the_figure_of_the_previous_stop():
+    rows = [step(0, stops=[stop(figure="raft"), stop(figure="kubelet")]), step(5, 1, [stop()]), end(9)]
+    assert list(list_moments(rows, only_step=1))[1].startswith("# The figure kubelet ")
+
+
+def test_a_listed_moment_selects_a_custom_kind_with_where():
+    assert '    where: {kind: "Widget"}' in list_moments([step(0), write(1, 1, "Widget"), end(9)])
