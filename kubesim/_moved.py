@@ -53,6 +53,7 @@ MOVED = {
     "history.why": "why",
     "importing": "interop.importing",
     "interop.availability": "availability",
+    "interop.importing.references": "api.pod_references",
     "interop.what_if": "what_if",
     "kubelet.process_status": "containers.process_status",
     "kubelet.runtime": "runtime",

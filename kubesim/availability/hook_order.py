@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubesim.api.meta import field
+from kubesim.api.pod_references import pod_references
 from kubesim.api.stored import Object
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.helm_hooks import (
@@ -32,7 +33,6 @@ from kubesim.availability.helm_hooks import (
     with_keys_of,
 )
 from kubesim.history.decision_text import format_list
-from kubesim.interop.importing.references import pod_references
 from kubesim.interop.importing.world import pod_specs
 
 ANNOTATIONS = "metadata.annotations"
@@ -238,17 +238,7 @@ def dependencies(obj: Object) -> dict[str, list[str]]:
     """The subject of each object without which the Pods of `obj` cannot start, with the keys that they name."""
     needed: dict[str, list[str]] = {}
     for spec in pod_specs(obj):
-        for reference in (each for each in pod_references(_without_unused_volumes(spec)) if each.is_required):
+        for reference in (each for each in pod_references(spec) if each.is_required):
             keys = needed.setdefault(f"{reference.kind} {obj['metadata']['namespace']}/{reference.name}", [])
             keys += [key for key in reference.keys if key not in keys]
     return needed
-
-
-def _without_unused_volumes(spec: Object) -> Object:
-    """The kubelet skips a volume that no container mounts. The scheduler still needs its PersistentVolumeClaim."""
-    containers = (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
-    mounted = [mount.get("name") for each in containers for mount in each.get("volumeMounts") or ()]
-    used = [
-        each for each in spec.get("volumes") or () if each.get("name") in mounted or "persistentVolumeClaim" in each
-    ]
-    return {**spec, "volumes": used}

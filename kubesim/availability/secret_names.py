@@ -9,8 +9,8 @@ import re
 from collections.abc import Iterator, Sequence
 
 from kubesim.api.meta import field
+from kubesim.api.pod_references import pod_references
 from kubesim.api.stored import Object
-from kubesim.interop.importing.references import pod_references
 from kubesim.interop.importing.world import key_of, pod_specs, secrets_of
 
 SEPARATOR = re.compile(r"[-.]")

@@ -16,6 +16,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.pod_references import claim_name
 from kubesim.api.resources import (
     CONFIG_MAPS,
     SECRETS,
@@ -102,7 +103,9 @@ class VolumeFiles:
                 found[volume["name"]] = place_of_host_path(volume["hostPath"], on_node)
             elif "nfs" in volume:
                 found[volume["name"]] = place_of_nfs(volume["nfs"])
-            elif claim_name(pod, volume) and (bound := self._objects.of(pod).persistent_volumes.get(volume["name"])):
+            elif claim_name(pod.object, volume) and (
+                bound := self._objects.of(pod).persistent_volumes.get(volume["name"])
+            ):
                 found[volume["name"]] = place_of_persistent_volume(bound, fs_group)
         return found
 
@@ -201,13 +204,6 @@ def is_read_only(volume: Object) -> bool:
 def clean_path(path: str) -> str:
     """A path without `.`, repeated slashes, and slashes at its ends."""
     return posixpath.normpath(f"/{path}").lstrip("/")
-
-
-def claim_name(pod: Stored, volume: Object) -> str:
-    """The name of the PersistentVolumeClaim of a persistent or a generic ephemeral volume, or "" for any other."""
-    if "ephemeral" in volume:
-        return f"{pod.name}-{volume['name']}"
-    return str((volume.get("persistentVolumeClaim") or {}).get("claimName", ""))
 
 
 def is_in_memory(volume: Object) -> bool:

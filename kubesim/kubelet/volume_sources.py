@@ -15,6 +15,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.pod_references import claim_name
 from kubesim.api.resources import (
     CONFIG_MAPS,
     CSI_DRIVERS,
@@ -32,7 +33,7 @@ from kubesim.kubelet.mounted_files import MountedFiles
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.node_files import node_files
 from kubesim.kubelet.object_cache import ObjectCache
-from kubesim.kubelet.volume_files import claim_name, clean_path, entries
+from kubesim.kubelet.volume_files import clean_path, entries
 from kubesim.runtime import ContainerRuntime
 
 Spec = Mapping[str, Any]
@@ -124,7 +125,7 @@ class VolumeSources:
         elif medium := (volume.get("emptyDir") or {}).get("medium"):
             if medium != "Memory" and not medium.startswith("HugePages"):
                 raise MountError(f'unknown storage medium "{medium}"')
-        elif claim := claim_name(pod, volume):
+        elif claim := claim_name(pod.object, volume):
             bound = await self._bound_volume(pod, claim)
             _check_volume_mode(pod, volume["name"], bound["spec"].get("volumeMode") or "Filesystem")
             self._check_node(pod, bound)

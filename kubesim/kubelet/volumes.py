@@ -15,13 +15,13 @@ from collections.abc import Sequence
 
 import msgspec
 
+from kubesim.api.pod_references import claim_name
 from kubesim.api.stored import Object
 from kubesim.api.views import PodSpec
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
-from kubesim.kubelet.volume_files import claim_name
 from kubesim.kubelet.volume_sources import (
     TOKEN_VOLUME,
     ClaimError,
@@ -101,7 +101,7 @@ class VolumeManager:
         except ClaimError as error:
             self._events.warning(pod, "", "FailedMount", self._claim_error_message(pod, known, name, str(error)))
             backoff_ns = CLAIM_RETRY_NS
-            claim = f"PersistentVolumeClaim {pod.stored.namespace}/{claim_name(pod.stored, volume)}"
+            claim = f"PersistentVolumeClaim {pod.stored.namespace}/{claim_name(pod.stored.object, volume)}"
             if error.is_bound:
                 decision = MOUNT_FAILED(part=name, error=str(error), wait_seconds=backoff_ns / NANOSECONDS_PER_SECOND)
             else:

@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterator
 from msgspec.structs import replace
 
 from kubesim.api.attempts import MASK, TEXT_LENGTH_MAX, Attempt
-from kubesim.api.meta import field
+from kubesim.api.pod_references import pod_references
 from kubesim.api.resources import PODS, SECRETS, SERVICES, Resource
-from kubesim.api.stored import Object, Stored
+from kubesim.api.stored import Stored
 
 LENGTH_MIN = 4
 TOKEN_LENGTH_MIN = 12  # A value of this length is also masked inside a word.
@@ -80,17 +80,7 @@ def _contains(text: str, part: str) -> bool:
 
 
 def _secret_values(pod: Stored, get: Lookup) -> Iterator[str]:
-    for name in dict.fromkeys(filter(None, _secret_names(pod.object["spec"]))):
+    for name in dict.fromkeys(each.name for each in pod_references(pod.object["spec"]) if each.kind == "Secret"):
         if secret := get(SECRETS, f"{pod.namespace}/{name}"):
             for value in (secret.object.get("data") or {}).values():
                 yield b64decode(value or "")[:VALUE_LENGTH_MAX].decode(errors="replace").strip()
-
-
-def _secret_names(spec: Object) -> Iterator[str | None]:
-    kinds = ("containers", "initContainers", "ephemeralContainers")
-    for container in (each for kind in kinds for each in spec.get(kind) or ()):
-        yield from (field(each, "secretRef.name") for each in container.get("envFrom") or ())
-        yield from (field(each, "valueFrom.secretKeyRef.name") for each in container.get("env") or ())
-    for volume in spec.get("volumes") or ():
-        yield field(volume, "secret.secretName")
-        yield from (field(each, "secret.name") for each in field(volume, "projected.sources") or ())

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from kubesim.api.pod_references import claim_names, pod_references
 from kubesim.api.stored import Object, Stored
 
 Reference = tuple[str, str]  # (plural, name)
@@ -67,34 +68,5 @@ def references(pod: Object) -> set[Reference]:
     """Returns (plural, name) of every object in its namespace that the kubelet must read to run a Pod."""
     spec: Object = pod.get("spec") or {}
     found = {("serviceaccounts", spec.get("serviceAccountName", ""))}
-    found |= {("secrets", entry.get("name", "")) for entry in spec.get("imagePullSecrets") or ()}
-    for volume in spec.get("volumes") or ():
-        sources = [volume, *((volume.get("projected") or {}).get("sources") or ())]
-        for source in sources:
-            if "secret" in source:
-                found.add(("secrets", source["secret"].get("secretName") or source["secret"].get("name", "")))
-            if "configMap" in source:
-                found.add(("configmaps", source["configMap"].get("name", "")))
-        if "persistentVolumeClaim" in volume:
-            found.add(("persistentvolumeclaims", volume["persistentVolumeClaim"].get("claimName", "")))
-        if "ephemeral" in volume:
-            found.add(("persistentvolumeclaims", f"{pod['metadata']['name']}-{volume['name']}"))
-    for kind in ("initContainers", "containers", "ephemeralContainers"):
-        for container in spec.get(kind) or ():
-            found |= environment_references(container)
-    return found
-
-
-def environment_references(container: Object) -> set[Reference]:
-    """The references in a container's environment."""
-    found = set()
-    for entry in container.get("envFrom") or ():
-        for field, plural in (("secretRef", "secrets"), ("configMapRef", "configmaps")):
-            if field in entry:
-                found.add((plural, entry[field].get("name", "")))
-    for variable in container.get("env") or ():
-        source: Object = variable.get("valueFrom") or {}
-        for field, plural in (("secretKeyRef", "secrets"), ("configMapKeyRef", "configmaps")):
-            if field in source:
-                found.add((plural, source[field].get("name", "")))
-    return found
+    found |= {(f"{each.kind.lower()}s", each.name) for each in pod_references(spec)}
+    return found | {("persistentvolumeclaims", name) for name in claim_names(pod).values()}

@@ -13,12 +13,12 @@ import msgspec
 
 from kubesim.api.manifest import manifest_of, without
 from kubesim.api.meta import controller_of
+from kubesim.api.pod_references import pod_references
 from kubesim.api.quantity import milli
 from kubesim.api.services import LAST_APPLIED, MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.interop.importing.objects import KINDS, MADE_ANEW, STAGES, SYSTEM_NAMESPACES, resource_of
-from kubesim.interop.importing.references import pod_references
 
 MADE_BY_CONTROLLERS = {("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default"), ("Service", "kubernetes")}
 SNAPSHOT_KINDS = (KINDS | {"Node", "Event", "EndpointSlice"}) - {"Secret", "ConfigMap"}

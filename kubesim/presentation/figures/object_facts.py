@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Literal
 
 from kubesim.api.conditions import condition
+from kubesim.api.pod_references import claim_names
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
@@ -281,12 +282,12 @@ def _claim(subject: Subject) -> Iterator[Fact]:
         if uid and any(each["name"].endswith(uid) for each in (node.get("status") or {}).get("volumesAttached") or ()):
             yield Fact("attached to", short(key))
     pods = subject.neighbours("Pod").items()
-    users = [subject.cluster.letter_of(key) or short(key) for key, pod in pods if short(subject.key) in _claims(pod)]
+    users = [
+        subject.cluster.letter_of(key) or short(key)
+        for key, pod in pods
+        if short(subject.key) in claim_names(pod).values()
+    ]
     yield Fact("used by Pods", ", ".join(users) if 0 < len(users) <= PODS_MAX else str(len(users)))
-
-
-def _claims(pod: Object) -> list[str]:
-    return [(each.get("persistentVolumeClaim") or {}).get("claimName", "") for each in pod["spec"].get("volumes") or ()]
 
 
 def _volume_name(name: str) -> str:

@@ -1,15 +1,13 @@
-"""Reads from a Pod's spec what it needs, with the table of references that `kubesim why` uses."""
+"""Reads from a Pod's spec what it needs, and how its containers use it."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
+from kubesim.api import pod_references
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.dependencies.views import CONFIGURATION, IMAGES, PERMISSIONS, VOLUMES
-
-if TYPE_CHECKING:
-    from kubesim.why.references.reference import Field
 
 CLAIM = "PersistentVolumeClaim"
 VARIABLE = "variable"
@@ -45,39 +43,28 @@ def statuses_of(pod: Object) -> dict[str, Object]:
 
 def references_of(pod: Object) -> Iterator[Reference]:
     """Yields a Pod's references, except those that every Pod has."""
-    from kubesim.why.references.names import POD_NAMES, is_built_in
-    from kubesim.why.references.reference import fields_at
+    from kubesim.why.references.names import is_built_in
 
-    spec = pod.get("spec") or {}
     namespace = pod["metadata"].get("namespace", "")
-    for row in POD_NAMES:
-        for found in fields_at(spec, row.pattern):
-            if is_built_in(row.kind, namespace, found.value):
-                continue
-            target = f"{row.kind} {namespace}/{found.value}"
-            if row.kind == "ServiceAccount":
-                yield Reference(PERMISSIONS, target)
-            elif row.kind == CLAIM:
-                yield Reference(VOLUMES, target, volume=_elements(spec, found.path)[0]["name"])
-            elif found.path.startswith("imagePullSecrets"):
-                yield Reference(IMAGES, target)
-            elif row.kind in ("ConfigMap", "Secret"):
-                yield from _uses(pod, found, target)
-    for volume in spec.get("volumes") or ():
-        if "ephemeral" in volume:
-            claim = f"{CLAIM} {namespace}/{pod['metadata']['name']}-{volume['name']}"
-            yield Reference(VOLUMES, claim, volume=volume["name"])
+    named = pod_references.pod_references(pod.get("spec") or {})
+    used = [each for each in named if each.name and not is_built_in(each.kind, namespace, each.name)]
+    used.sort(key=lambda each: (not each.container, each.kind))
+    for found in used:
+        if found.source and found.kind != CLAIM and not found.path.startswith("ephemeralContainers"):
+            yield from _uses(pod, found, f"{found.kind} {namespace}/{found.name}")
+    for volume, claim in pod_references.claim_names(pod).items():
+        yield Reference(VOLUMES, f"{CLAIM} {namespace}/{claim}", volume=volume)
+    for found in (each for each in used if not each.source):
+        yield Reference(IMAGES if found.kind == "Secret" else PERMISSIONS, f"{found.kind} {namespace}/{found.name}")
 
 
-def _uses(pod: Object, found: Field, target: str) -> Iterator[Reference]:
-    elements = _elements(pod["spec"], found.path)
-    name = elements[0]["name"]
-    reference = Reference(CONFIGURATION, target, is_optional=bool(found.parent.get("optional")))
-    if not found.path.startswith("volumes"):
-        keys: tuple[str, ...] = (found.parent["key"],) if "key" in found.parent else ()
-        yield reference._replace(use=VARIABLE, label=elements[1].get("name", ""), container=name, keys=keys)
+def _uses(pod: Object, found: pod_references.Reference, target: str) -> Iterator[Reference]:
+    reference = Reference(CONFIGURATION, target, is_optional=bool(found.source.get("optional")))
+    if found.container:
+        yield reference._replace(use=VARIABLE, label=found.variable, container=found.container, keys=found.keys)
         return
-    paths = {each["path"]: each["key"] for each in found.parent.get("items") or ()}
+    name = found.volume
+    paths = {each["path"]: each["key"] for each in found.source.get("items") or ()}
     for container in containers_of(pod):
         for mount in (each for each in container.get("volumeMounts") or () if each["name"] == name):
             mounted = reference._replace(label=mount["mountPath"], container=container["name"], volume=name)
@@ -86,14 +73,3 @@ def _uses(pod: Object, found: Field, target: str) -> Iterator[Reference]:
                 yield mounted._replace(use=SUB_PATH, keys=keys or (path,))
             else:
                 yield mounted._replace(use=SUB_PATH if mount.get("subPathExpr") else FILE, keys=tuple(paths.values()))
-
-
-def _elements(spec: Object, path: str) -> list[Object]:
-    """Returns the list elements at the start of a path such as `containers[0].env[1].valueFrom`."""
-    elements = [spec]
-    for step in path.split("."):
-        name, _, index = step.removesuffix("]").partition("[")
-        if not index:
-            break
-        elements.append(elements[-1][name][int(index)])
-    return elements[1:]
