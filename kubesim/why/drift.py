@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from itertools import takewhile
 
 from kubesim.api.meta import controller_of, field
+from kubesim.api.pod_references import pod_references
 from kubesim.api.scheduling import tolerates
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node, Pod, Taint
@@ -20,16 +21,10 @@ from kubesim.why.ownership import (
 )
 from kubesim.why.past import History
 from kubesim.why.references.placement import BUILT_IN_TAINTS
-from kubesim.why.references.reference import fields_at
 from kubesim.why.reports import container_statuses
 from kubesim.why.statement import Statement
 
 RECREATE = "To apply the change, replace the Pod, for example with `kubectl rollout restart` on its workload."
-# For each kind: its field in envFrom, its field in valueFrom, and its field in a volume.
-REFERENCES = {
-    "ConfigMap": ("configMapRef", "configMapKeyRef", "configMap"),
-    "Secret": ("secretRef", "secretKeyRef", "secret"),
-}
 PODS_MAX = 20
 WORKLOAD_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
 
@@ -40,7 +35,7 @@ def _ignored_changes(past: History, pod: Stored) -> Iterator[Statement]:
         return
     for container in (*pod.object["spec"]["containers"], *(pod.object["spec"].get("initContainers") or ())):
         if revision := _start_revision(past, pod, container["name"]):
-            for kind in REFERENCES:
+            for kind in ("ConfigMap", "Secret"):
                 yield from _old_environment(past, pod, container, kind, revision)
                 yield from _changed_volumes(past, pod, container, kind, revision)
     if node := past.get("Node", pod.object["spec"]["nodeName"]):
@@ -76,24 +71,20 @@ def _entries(stored: Stored) -> Object:
 
 
 def _old_environment(past: History, pod: Stored, container: Object, kind: str, revision: int) -> Iterator[Statement]:
-    whole, single, _ = REFERENCES[kind]
-    references = [each.get(whole) for each in container.get("envFrom") or ()]
-    references += [field(each, f"valueFrom.{single}") for each in container.get("env") or ()]
-    for reference in filter(None, references):
-        if _has_changed(past, kind, f"{pod.namespace}/{reference.get('name')}", revision, reference.get("key")):
+    for reference in pod_references(pod.object["spec"]):
+        is_read = reference.kind == kind and reference.container == container["name"]
+        if is_read and _has_changed(past, kind, f"{pod.namespace}/{reference.name}", revision, *reference.keys):
             yield Statement(
-                f"{kind} {reference['name']} has changed since container {container['name']} of Pod {pod.name} "
+                f"{kind} {reference.name} has changed since container {container['name']} of Pod {pod.name} "
                 "started. Environment variables are set only at the start, and the change restarts nothing.",
                 RECREATE,
             )
 
 
 def _changed_volumes(past: History, pod: Stored, container: Object, kind: str, revision: int) -> Iterator[Statement]:
-    volumes = {each["name"]: each for each in pod.object["spec"].get("volumes") or ()}
-    source = REFERENCES[kind][2]
-    patterns = (f"{source}.name|secretName", f"projected.sources[].{source}.name")
+    references = [each for each in pod_references(pod.object["spec"]) if each.kind == kind]
     for mount in container.get("volumeMounts") or ():
-        names = [each.value for pattern in patterns for each in fields_at(volumes.get(mount["name"]), pattern)]
+        names = [each.name for each in references if each.volume == mount["name"]]
         for name in (each for each in names if _has_changed(past, kind, f"{pod.namespace}/{each}", revision)):
             effect = "The kubelet updates the files after a delay, but does not restart the container."
             if mount.get("subPath") or mount.get("subPathExpr"):

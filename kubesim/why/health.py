@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of, field
+from kubesim.api.pod_references import claim_names
 from kubesim.api.stored import Object, Stored
 from kubesim.flags.delays import extra_delays
 from kubesim.history.imported import Source
@@ -198,11 +199,7 @@ class Health:
                 self._add(each, each)
 
     def _check_claims(self) -> None:
-        users = {
-            field(volume, "persistentVolumeClaim.claimName"): pod
-            for pod in self.pods
-            for volume in pod.object["spec"].get("volumes") or ()
-        }
+        users = {name: pod for pod in self.pods for name in claim_names(pod.object).values()}
         for claim in self._living("PersistentVolumeClaim"):
             user = users.get(claim.name)
             suspect = None if user is None else self._suspect_of.get(self.owner_of(user).uid)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubesim.api.meta import field
+from kubesim.api.pod_references import CLAIM, pod_references
 from kubesim.api.stored import Stored
 from kubesim.apiserver.omissions.finding import POD_PATHS, find_omissions
 from kubesim.history.imported import Source
@@ -33,6 +34,5 @@ def _with_used(past: History, stored: Stored | None) -> Iterator[Stored]:
     elif (prefix := POD_PATHS.get(stored.object["kind"])) is not None:
         spec = field(stored.object, f"{prefix}spec") or {}
         yield from _with_used(past, past.get("RuntimeClass", spec.get("runtimeClassName") or ""))
-        for volume in spec.get("volumes") or ():
-            if claim := field(volume, "persistentVolumeClaim.claimName"):
-                yield from _with_used(past, past.get("PersistentVolumeClaim", f"{stored.namespace}/{claim}"))
+        for claim in (each for each in pod_references(spec) if each.kind == CLAIM):
+            yield from _with_used(past, past.get(CLAIM, f"{stored.namespace}/{claim.name}"))

@@ -23,7 +23,7 @@ from kubesim.why.answer import why
 from kubesim.why.attempts import unresolved_attempts
 from kubesim.why.connectivity import network_findings
 from kubesim.why.findings import Finding
-from kubesim.why.health import CHECKED_KINDS, Health, Suspect
+from kubesim.why.health import CHECKED_KINDS, WORKLOADS, Health, Suspect
 from kubesim.why.node_network import node_network
 from kubesim.why.outages import CONTROL_PLANE_PROCESSES, api_outage, disturbance, node_outage, outage
 from kubesim.why.overload import overload_findings
@@ -133,7 +133,8 @@ def _limits(past: History, health: Health, listed: set[str]) -> Iterator[str]:
 
 def _troubled_namespaces(past: History, namespace: str) -> list[str]:
     """The other namespaces in which the status or a reference of an object shows trouble."""
-    used = {key.partition("/")[0] for kind in ("Pod", "Deployment", "Service") for key in past.keys(kind)}
+    kinds = ("Pod", "Service", "Ingress", "PersistentVolumeClaim", *WORKLOADS)
+    used = {key.partition("/")[0] for kind in kinds for key in past.keys(kind)}
     others = [name for name in sorted(used - {namespace}) if past.knows("Deployment", name)]
     return [name for name in others[:NAMESPACES_MAX] if _has_trouble(past, name)]
 
@@ -193,7 +194,7 @@ def _gist(cause: str, suspect: Suspect) -> tuple[str, str]:
     pod = suspect.evidence.object
     if pod["kind"] != "Pod":
         return cause, ""
-    containers = pod["spec"]["containers"]
+    containers = [*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ())]
     names = "|".join(re.escape(each["name"]) for each in containers)
     text = re.sub(rf"(?<=ontainer )(?:{names})\b", "", cause.replace(suspect.evidence.name, ""))
     has_run = field(pod, "status.phase") != "Pending" or "Init" in str(field(pod, "status.containerStatuses"))

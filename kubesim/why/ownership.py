@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of, field
+from kubesim.api.pod_references import claim_names
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Stored
@@ -93,6 +94,8 @@ def retention(past: History, pod: Stored) -> Iterator[Statement]:
         limits = [f"{name} {field(cron_job.object, f'spec.{name}')}" for name in HISTORY_LIMITS]
         text += f" CronJob {cron_job.name} keeps its latest finished Jobs: {format_list(limits)}."
         remedy = "Lower the CronJob's history limits, or set ttlSecondsAfterFinished in its Job template."
+    if (seconds := field(job.object, "spec.ttlSecondsAfterFinished")) is not None:
+        remedy = f"Delete Job {job.name}, or wait until {seconds} s after it has finished (ttlSecondsAfterFinished)."
     yield Statement(text, remedy)
 
 
@@ -108,7 +111,9 @@ def old_revision(past: History, pod: Stored, reasons: list[Statement]) -> Iterat
 
 def consumers(past: History, claim: Stored, reasons: list[Statement]) -> Iterator[Statement]:
     """Reports a consumer that has bypassed the scheduler, or that a StatefulSet's PVC has no consumer."""
-    pods = [pod for pod in past.living("Pod", naming=f'"{claim.name}"') if _mounts(pod, claim)]
+    owner = controller_of(claim.object) or {}  # The spec of its Pod does not name the PVC of an ephemeral volume.
+    named = past.living("Pod", naming=owner["uid"] if owner.get("kind") == "Pod" else f'"{claim.name}"')
+    pods = [pod for pod in named if pod.namespace == claim.namespace and claim.name in claim_names(pod.object).values()]
     if any(each.rule == "pvc.wait-for-first-consumer" for each in reasons):
         for pod in [pod for pod in pods if field(pod.object, "spec.nodeName") and is_active(pod)][:1]:
             yield Statement(
@@ -127,18 +132,13 @@ def consumers(past: History, claim: Stored, reasons: list[Statement]) -> Iterato
         )
 
 
-def _mounts(pod: Stored, claim: Stored) -> bool:
-    names = [field(each, "persistentVolumeClaim.claimName") for each in field(pod.object, "spec.volumes") or ()]
-    return pod.namespace == claim.namespace and claim.name in names
-
-
 def bypassed_budget(past: History, pod: Stored) -> Iterator[Statement]:
     """Reports the PDB of a Pod that was deleted without an eviction. `pod` is its last state."""
     if condition(pod.object, "DisruptionTarget"):
         return
     for budget in past.living("PodDisruptionBudget", pod.revision):
         selector = field(budget.object, "spec.selector")
-        if budget.namespace == pod.namespace and selector and label_selector(selector).matches(labels_of(pod.object)):
+        if budget.namespace == pod.namespace and label_selector(selector).matches(labels_of(pod.object)):
             yield Statement(
                 f"PodDisruptionBudget {budget.name} selected Pod {pod.name}, but a PDB only limits evictions, such as "
                 "those of `kubectl drain`. It does not apply when a user or a controller deletes a Pod."

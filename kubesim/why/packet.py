@@ -13,11 +13,12 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kubesim.api.attempts import NO_PROCESS
 from kubesim.api.certificates import curl_name_problem, loaded, names_of, openssl_problem
 from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import NODES, PODS, SERVICES
-from kubesim.api.services import balancer_addresses
+from kubesim.api.services import TERMINAL_PHASES, balancer_addresses
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import (
     ANSWERED,
@@ -49,7 +50,7 @@ HTTP_PORT = 80
 HTTPS_PORT = 443
 KINDS = "svc|services?|pods?|po|nodes?"
 TARGET = re.compile(
-    rf"(?:(?P<scheme>https?)://)?(?P<host>(?:(?:{KINDS})/)?[^/:\s]+)(?::(?P<port>\d{{1,5}}))?(?P<path>/\S*)?"
+    rf"(?:(?P<scheme>https?)://)?(?P<host>(?:(?:{KINDS})/)?[^/:?\s]+)(?::(?P<port>\d{{1,5}}))?(?P<path>[/?]\S*)?"
 )
 
 
@@ -242,6 +243,8 @@ def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
         return Sender(node, address, pod.namespace, f"Pod {pod.key} ({address}) on {node}", pod)
     kernel = cluster.pod_network.kernels.get(name)
     if kernel is not None:
+        if kind not in ("", "node", "nodes"):
+            raise TraceError(f'there is no Pod "{key}"; the node is "node/{name}"')
         return Sender(name, kernel.address, namespace, f"the node {name} ({kernel.address})")
     nodes = ", ".join(cluster.pod_network.kernels) or "none"
     known = f'nodes: {nodes}; use "outside" for an external client'
@@ -261,17 +264,25 @@ def target_of(cluster: ObservedCluster, target: str, namespace: str) -> Target:
 
 
 def _target(cluster: ObservedCluster, match: re.Match[str], namespace: str) -> Target:
-    usual = HTTPS_PORT if match["scheme"] == "https" else 0
     host = match["host"]
-    port = int(match["port"] or usual)
-    path = match["path"] or "/"
+    port = int(match["port"] or 0)
+    path = match["path"] or ""
     kind, slash, name = host.partition("/")
+    if slash and match["scheme"] and not port and cluster.get(SERVICES, f"{namespace}/{kind}"):
+        host = kind  # `http://node/shop` is a path of the Service `node`.
+        path = f"/{name}{path}"
+        slash = ""
+    path = f"/{path.removeprefix('/')}"
+    if match["scheme"] == "https":
+        port = port or HTTPS_PORT
+    elif match["scheme"] and not slash:
+        port = port or HTTP_PORT
     if slash and kind in ("svc", "service", "services"):
         host = name
     elif slash and kind in ("pod", "pods", "po"):
         return _pod_target(cluster, f"{namespace}/{name}", port, path)
     elif slash:
-        host = name
+        host = _kernel(cluster, name).name
     if (kernel := cluster.pod_network.kernels.get(host)) is not None:
         return Target(kernel.address, port or HTTP_PORT, path)
     return Target(host, port or _port_of(cluster, host, namespace) or HTTP_PORT, path)
@@ -322,6 +333,8 @@ async def explain_failure(cluster: ObservedCluster, reply: Reply) -> str:
 
 def _of_pod(pod: Stored, reply: Reply) -> str:
     """Explains why a Pod refused the connection."""
+    if not reply.reason.startswith(NO_PROCESS):
+        return ""  # A container does listen, for example only at 127.0.0.1.
     states = [
         (each["name"], next(iter(each.get("state") or {"waiting": {}}), "waiting"), each.get("restartCount", 0))
         for each in (pod.object.get("status") or {}).get("containerStatuses") or ()
@@ -364,8 +377,13 @@ async def _of_the_dead(
         return f"{knows}; no Pod has this address"
     if (pod := cluster.get(PODS, f"{namespace}/{name}")) is not None:
         phase = (pod.object.get("status") or {}).get("phase", "")
-        return f"{knows}; the Pod {namespace}/{name} has terminated ({phase})"
+        if phase in TERMINAL_PHASES:
+            return f"{knows}; the Pod {namespace}/{name} has terminated ({phase})"
+        if _ip(pod) == endpoint.ip:  # It uses the network of its node, so the rule is not stale.
+            return _of_node(cluster, pod)
     seconds = await _deleted_for(cluster, namespace, name, revision)
+    if pod is not None and seconds is None:
+        return f"{knows}; the Pod {namespace}/{name} no longer has this address"
     since = f"was deleted {seconds:.0f} s ago" if seconds is not None else "is deleted"
     return f"{knows}; the Pod {namespace}/{name} {since}"
 

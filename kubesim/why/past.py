@@ -81,7 +81,7 @@ class History(Interpreter):
         self.import_directory = ""  # For a running copy of an imported cluster: the directory of its scenario.
         self.context = ""  # For a snapshot that was just read from a real cluster: its context in the kubeconfig.
         self.inspection: Inspection | None = None  # Only for the current state of a running simulation.
-        self._revision = 0  # The default revision of `get`, `last_state` and `living`.
+        self._revision = 0  # The default revision of `get`, `last_state`, `life` and `living`.
         self._interpretations: dict[int, InterpretedChange] = {}
         self._about: dict[str, list[int]] = {}
         self._scope: Scope | None = None  # None if nothing was left out.
@@ -164,6 +164,7 @@ class History(Interpreter):
         ones, only changes to its spec or conditions are returned. Bisection finds them without reading the rest.
         """
         revisions = self.revisions(name)
+        until = until or self._revision
         end = bisect_right(revisions, until) if until else len(revisions)
         cut = max(0, end - RECENT_MAX)
         turns = islice(self._turns(revisions, 0, cut - 1), TURNS_MAX)
@@ -191,9 +192,15 @@ class History(Interpreter):
         return filter(None, (self.written(revisions[place]) for place in reversed(range(end))))
 
     def custom_resource(self, word: str) -> Resource | None:
-        """Finds a custom resource by its singular or plural name, if it has ever had an object."""
-        name = word.lower().partition(".")[0]
-        return next((row for row in self.custom_resources() if name in (row.plural, row.singular)), None)
+        """Finds a custom resource by a name that kubectl accepts, if it has ever had an object."""
+        name, _, group = word.lower().partition(".")
+        for row in self.custom_resources():
+            definition = self.last_state("CustomResourceDefinition", f"{row.plural}.{row.group}")
+            short_names = field(definition.object, "spec.names.shortNames") if definition else None
+            is_in_group = row.group.startswith(group) or group.partition(".")[2] == row.group
+            if is_in_group and name in (row.plural, row.singular, *(short_names or ())):
+                return row
+        return None
 
     @cached_property
     def faults(self) -> list[Record]:
@@ -300,7 +307,9 @@ class History(Interpreter):
 def _stance(written: Write | None) -> tuple[Any, ...]:
     """The fields of an object whose changes are not just bookkeeping."""
     obj = written.change.object if written else {"metadata": {}}
-    conditions = [(each.get("type"), each.get("status")) for each in (obj.get("status") or {}).get("conditions") or ()]
+    found = field(obj, "status.conditions")
+    entries = found if isinstance(found, list) else []  # The status of a custom resource can have any shape.
+    conditions = [(field(each, "type"), field(each, "status")) for each in entries]
     return obj.get("spec"), conditions, *map(obj["metadata"].get, ("uid", "generation", "deletionTimestamp"))
 
 

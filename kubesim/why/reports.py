@@ -20,7 +20,10 @@ from kubesim.why.past import History
 from kubesim.why.standing import is_unobserved
 from kubesim.why.statement import Statement, age
 
-PROBLEM_CONDITIONS = ("Failed", "ReplicaFailure", "ScalingLimited", "DisruptionTarget", "Suspended")  # If True.
+# These conditions report a problem if they are True. The last three are usual in custom resources.
+PROBLEM_CONDITIONS = (
+    "Failed", "ReplicaFailure", "ScalingLimited", "DisruptionTarget", "Suspended", "Degraded", "Stalled", "Error",
+)  # fmt: skip
 # These conditions only say that Pods or containers are not ready.
 RESTATING_CONDITIONS = {"Deployment": ("Available", "Progressing"), "Pod": ("Ready", "Initialized", "ContainersReady")}
 RESTATING_EVENTS = ("Back-off ", "Error: ErrImagePull", "Error: ImagePullBackOff")  # The start of their messages.
@@ -61,7 +64,9 @@ def lacks_pods(obj: Object) -> bool:
     if obj["kind"] == "DaemonSet":
         return bool(status.get("numberReady", 0) < status.get("desiredNumberScheduled", 0))
     if obj["kind"] == "Job":
-        return not (spec.get("suspend") or any(map(status.get, ("active", "succeeded", "completionTime"))))
+        succeeded = status.get("succeeded", 0) + len(field(status, "uncountedTerminatedPods.succeeded") or ())
+        is_done = succeeded >= (spec.get("completions") or 1) or status.get("completionTime")
+        return not (spec.get("suspend") or status.get("active") or is_done)
     if obj["kind"] not in ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"):
         return False
     desired = spec.get("replicas", 1)

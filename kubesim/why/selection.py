@@ -17,9 +17,10 @@ FOREIGN_PODS_REMEDY = "Give those Pods other labels, or create the workload with
 def scale_target(past: History, autoscaler: Stored) -> Stored | None:
     """The Deployment or StatefulSet that an HPA scales."""
     reference = autoscaler.object["spec"]["scaleTargetRef"]
-    if reference["kind"] not in ("Deployment", "StatefulSet"):
-        return None
-    return past.get(reference["kind"], f"{autoscaler.namespace}/{reference['name']}")
+    for kind in ("Deployment", "StatefulSet"):
+        if reference["kind"] in (kind, kind.lower()):
+            return past.get(kind, f"{autoscaler.namespace}/{reference['name']}")
+    return None
 
 
 def foreign_pods(past: History, autoscaler: Stored, _: list[Statement]) -> Iterator[Statement]:
@@ -43,6 +44,8 @@ def service_targets(past: History, service: Stored, reasons: list[Statement]) ->
     names = list(dict.fromkeys(f"{each.object['kind']} {each.name}" for each in workloads))
     if len(names) > 1:
         yield Statement(f"Service {service.name} selects Pods by their labels alone, and matches {format_list(names)}.")
+    if service.object["spec"].get("clusterIP", "None") == "None":
+        return  # A headless or ExternalName Service forwards no port.
     specs = [pod.object["spec"] for pod in pods]
     containers = [each for spec in specs for each in (*spec["containers"], *(spec.get("initContainers") or ()))]
     declared = sorted({port["containerPort"] for each in containers for port in each.get("ports") or ()})

@@ -104,7 +104,7 @@ def _job_state(_: History, job: Object) -> str:
     for type_ in ("Complete", "Failed", "Suspended"):
         if condition(job, type_).get("status") == "True":
             return f"is {type_}"
-    completions = pluralize(spec.get("completions") or spec.get("parallelism", 1), "completion")
+    completions = pluralize(spec.get("completions", 1), "completion")
     failed = f", {status['failed']} failed" if status.get("failed") else ""
     return (
         f"has {status.get('succeeded', 0)} of {completions}; {pluralize(status.get('active', 0), 'Pod')} active{failed}"
@@ -125,7 +125,7 @@ def _autoscaler_state(_: History, autoscaler: Object) -> str:
     replicas = pluralize(status.get("desiredReplicas") or status.get("currentReplicas", 0), "replica")
     allowed = f"{spec.get('minReplicas', 1)} to {spec['maxReplicas']} are allowed"
     if not status.get("desiredReplicas") and not status.get("currentReplicas"):
-        return f"has not scaled {target['kind']} {target['name']} yet"
+        return f"is not scaling {target['kind']} {target['name']}"
     return f"keeps {target['kind']} {target['name']} at {replicas} ({allowed})"
 
 
@@ -162,7 +162,7 @@ def ready_endpoints(past: History, service: Object) -> int:
         for each in slices_of(past, service)
         if each.get("ports") or not service["spec"].get("ports")  # Without its named port, a Pod gets no traffic.
         for endpoint in each.get("endpoints") or ()
-        if (endpoint.get("conditions") or {}).get("ready")
+        if (endpoint.get("conditions") or {}).get("ready") is not False
         for address in endpoint.get("addresses") or ()
     }
     return len(ready)

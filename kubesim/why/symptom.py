@@ -16,6 +16,7 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.services import balancer_addresses
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import ANSWERED, AT_API_SERVER, Connection, HttpCall, Reply
+from kubesim.history.decision_text import format_list
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.proxy.packet import number_of
@@ -23,6 +24,7 @@ from kubesim.why.answer import Answer, blockers_of
 from kubesim.why.attempts import Case, allowed_connection, describe_attempt, describe_sender, explain_attempt
 from kubesim.why.attempts.connections import running_since
 from kubesim.why.attempts.explanation import DEFAULT_PORTS
+from kubesim.why.attempts.ingresses import has_host
 from kubesim.why.overload import current_overloads, describe_overload
 from kubesim.why.packet import Sender, Target, TraceError, describe_certificate, look_up, send, sender_of, with_loopback
 from kubesim.why.past import History
@@ -72,18 +74,19 @@ async def try_symptom(cluster: ObservedCluster, source: str, text: str, namespac
         )
     sender = _running_sender(cluster, source or OUTSIDE, namespace)
     pod = sender.pod.key if sender.pod else ""
+    addresses = [address]
     if sender.pod is not None or not address:
         question, found = await look_up(cluster, sender, target.host, hidden=True, asks_cluster=False)
         if not found.addresses:
             return Trial(text, failed_lookup(sender.node, question, found, pod))
-        address = found.addresses[0]
+        addresses = list(found.addresses)
         notes = ()
     if sender.pod is not None and not running_since(sender.pod.object):
         notes += (f"Pod {sender.pod.name} has no running container; the attempt used its address and DNS settings.",)
     if not target.port:
-        outcome = f"From {describe_sender(sender.node, pod)}, {target.host} resolves to {address}."
+        outcome = f"From {describe_sender(sender.node, pod)}, {target.host} resolves to {format_list(addresses)}."
         return Trial(text, outcome=outcome, notes=notes)
-    trial = await _try_connection(cluster, sender, text, target, address)
+    trial = await _try_connection(cluster, sender, text, target, addresses[0])
     return trial._replace(notes=(*notes, *trial.notes))
 
 
@@ -132,7 +135,7 @@ def _address_without_dns(cluster: ObservedCluster, host: str) -> tuple[str, tupl
     if (kernel := cluster.pod_network.kernels.get(host)) is not None:
         return kernel.address, ()
     ingresses = cluster.all(INGRESSES)
-    if any(rule.get("host") == host for each in ingresses for rule in field(each.object, "spec.rules") or ()):
+    if any(has_host(each, host) for each in ingresses):
         for address in (address for each in ingresses for address in balancer_addresses(each.object)):
             return address, (f"This assumes that {host} resolves to {address}, the Ingress controller's address.",)
     return "", ()
@@ -147,6 +150,8 @@ def _pod_of(cluster: ObservedCluster, source: str, namespace: str) -> str:
     workload = cluster.get(resource, f"{namespace}/{name}")
     if workload is None:
         raise TraceError(f'there is no {resource.kind} "{name}" in the namespace "{namespace}"')
+    if not field(workload.object, "spec.selector"):
+        raise TraceError(f"a {resource.kind} has no Pod selector; use --from job/NAME or --from POD")
     selector = label_selector(field(workload.object, "spec.selector"))
     pods = [
         pod

@@ -6,13 +6,14 @@ from collections.abc import Iterator
 from itertools import islice
 
 from kubesim.api.meta import controller_of, field
+from kubesim.api.pod_references import claim_name, claim_names
 from kubesim.api.services import SHARED_STORAGE
 from kubesim.api.stored import Object, Stored
 from kubesim.history.decision_text import format_list
 from kubesim.why.crashes import printable
 from kubesim.why.past import History
 from kubesim.why.recent import RECENT_NS
-from kubesim.why.references.reference import pod_fields
+from kubesim.why.references.reference import POD_SPECS, pod_fields
 from kubesim.why.statement import Statement, age
 
 PODS_MAX = 200  # How many Pods of the namespace are searched for an earlier user of the volume.
@@ -26,13 +27,13 @@ def lost_files(past: History, stored: Stored) -> list[Statement]:
     keys = islice(past.keys("Pod", f"{stored.namespace}/"), PODS_MAX)
     records = [each for key in keys for each in past.decisions(f"Pod {key}") if "lost" in each.values]
     for record in sorted(records, key=lambda each: -each.number):
-        pod = past.last_state("Pod", record.subject.partition(" ")[2])
+        pod = past.as_of(record.after).last_state("Pod", record.subject.partition(" ")[2])  # Not its successor.
         if pod is None or past.now_ns - record.time_ns > RECENT_NS or not _belongs_to(pod, stored):
             continue
         name, paths = next(iter(record.values["lost"].items()))
-        claims = _claims(pod)
+        claims = claim_names(pod.object)
         mounts = [
-            f"PVC {claims[mount['name']]} is mounted at {mount['mountPath']}"
+            f"PVC {claims[mount['name']]} was mounted at {mount['mountPath']}"
             for container in pod.object["spec"]["containers"]
             for mount in container.get("volumeMounts") or ()
             if container["name"] == name and mount["name"] in claims
@@ -50,6 +51,8 @@ def lost_files(past: History, stored: Stored) -> list[Statement]:
 
 def unmounted_claims(stored: Stored) -> Iterator[Statement]:
     """Reports a PVC of a Pod or of a workload's Pods that no container uses."""
+    if stored.object["kind"] not in POD_SPECS:
+        return
     volumes = [each.value for each in pod_fields(stored, "volumes[]")]
     names = [each["name"] for each in volumes if "persistentVolumeClaim" in each]
     names += [field(each, "metadata.name") for each in field(stored.object, "spec.volumeClaimTemplates") or ()]
@@ -61,21 +64,15 @@ def unmounted_claims(stored: Stored) -> Iterator[Statement]:
         )
 
 
-def _claims(pod: Stored) -> dict[str, str]:
-    """The names of a Pod's PVCs, by volume."""
-    volumes = pod.object["spec"].get("volumes") or ()
-    return {each["name"]: name for each in volumes if (name := field(each, "persistentVolumeClaim.claimName"))}
-
-
 def _belongs_to(pod: Stored, stored: Stored) -> bool:
     """Whether a Pod is the object, its predecessor, one of its Pods or a user of it."""
     owner = controller_of(pod.object) or {}
     kind = stored.object["kind"]
     if kind == "Pod":
         is_successor = owner.get("kind") == "ReplicaSet" and owner == controller_of(stored.object)
-        return pod.name == stored.name or (is_successor and _claims(pod) == _claims(stored))
+        return pod.name == stored.name or (is_successor and claim_names(pod.object) == claim_names(stored.object))
     if kind == "PersistentVolumeClaim":
-        return stored.name in _claims(pod).values()
+        return stored.name in claim_names(pod.object).values()
     if kind == "Deployment":
         return owner.get("kind") == "ReplicaSet" and owner["name"].rpartition("-")[0] == stored.name
     return owner.get("uid") == stored.uid
@@ -87,7 +84,7 @@ def moved_host_paths(past: History, pod: Stored) -> Iterator[Statement]:
     if not node or (controller_of(pod.object) or {}).get("kind") == "DaemonSet":
         return
     for volume in _writable_volumes(pod.object):
-        path = _host_path(past, pod.namespace, volume)
+        path = _host_path(past, pod, volume)
         users = _users(past, pod, volume) if path else ()
         earlier = next((each for each in users if field(each.object, "spec.nodeName") not in (None, node)), None)
         if earlier is None:
@@ -115,11 +112,11 @@ def _writable_volumes(pod: Object) -> list[Object]:
     return [volume for volume in pod["spec"].get("volumes") or () if volume["name"] in writable]
 
 
-def _host_path(past: History, namespace: str, volume: Object) -> str:
+def _host_path(past: History, pod: Stored, volume: Object) -> str:
     """The host path of a volume or of its PersistentVolume; "" if it has none."""
     source = volume
-    if claim_name := field(volume, "persistentVolumeClaim.claimName"):
-        claim = past.get("PersistentVolumeClaim", f"{namespace}/{claim_name}")
+    if name := claim_name(pod.object, volume):
+        claim = past.get("PersistentVolumeClaim", f"{pod.namespace}/{name}")
         bound = past.get("PersistentVolume", field(claim.object, "spec.volumeName") or "") if claim else None
         source = bound.object["spec"] if bound else {}
     return str(field(source, "hostPath.path") or "")
@@ -132,8 +129,9 @@ def _is_shared(past: History, path: str) -> bool:
 
 def _users(past: History, pod: Stored, volume: Object) -> Iterator[Stored]:
     """Yields the last state of other Pods that had the same volume, beginning with an earlier Pod of the same name."""
+    source = _source(past, pod, volume)
     for other in filter(None, _other_pods(past, pod)):
-        if any(_source(each) == _source(volume) for each in field(other.object, "spec.volumes") or ()):
+        if source and any(_source(past, other, each) == source for each in field(other.object, "spec.volumes") or ()):
             yield other
 
 
@@ -145,5 +143,8 @@ def _other_pods(past: History, pod: Stored) -> Iterator[Stored | None]:
         yield past.last_state("Pod", key) if key != pod.key else None
 
 
-def _source(volume: Object) -> tuple[str | None, str | None]:
-    return field(volume, "persistentVolumeClaim.claimName"), field(volume, "hostPath.path")
+def _source(past: History, pod: Stored, volume: Object) -> str:
+    """The hostPath of a volume, or the UID of its PVC: a later PVC with the same name has other data."""
+    key = f"{pod.namespace}/{claim_name(pod.object, volume)}"
+    claim = past.get("PersistentVolumeClaim", key, pod.revision)
+    return claim.uid if claim else str(field(volume, "hostPath.path") or "")

@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 
 from kubesim.cluster import SimCluster
+from tests.explained import ask
+from tests.why.test_questions import run_step
 from tests.why.test_references import answer_after
 
 pytestmark = pytest.mark.cluster(nodes=1)
@@ -89,3 +91,11 @@ async def test_a_workload_is_not_blamed_for_the_pods_of_one_with_a_longer_name(c
     bot = {"pod": {"serviceAccountName": "bot"}}
     steps = ["create sa bot", {"Deployment/web": {"replicas": 0, **bot}}, {"Deployment/web-admin": bot}, 10, LIST]
     assert "RBAC denied" not in str(await answer_after(cluster, steps, "deploy/web"))
+
+
+async def test_the_advice_works_for_a_second_object_and_for_a_user_with_a_space(cluster: SimCluster) -> None:
+    for name, user in (("a", "ada"), ("b", "ada"), ("a", "'Jane Doe'")):
+        await run_step(cluster, {"refused": f"get secret {name} --as={user}"}, [])
+        for command in re.findall("`kubectl (.*?)`", ask(cluster, "refusal")["remedies"][0]):
+            await cluster.kubectl.run(command)
+        assert "allowed now" in ask(cluster, "refusal")["reasons"][0]

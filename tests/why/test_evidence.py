@@ -132,4 +132,4 @@ async def test_a_file_beside_the_pvc_is_reported_as_lost(cluster: SimCluster, pa
     await cluster.apply(manifest)
     await cluster.run_for(10)
     for name in ("pod/db", "pvc/data"):
-        assert (f"wrote {path} outside its volumes: PVC data is mounted at /data" in said(cluster, name)) == is_lost
+        assert (f"wrote {path} outside its volumes: PVC data was mounted at /data" in said(cluster, name)) == is_lost

@@ -10,6 +10,7 @@ from kubesim.api.resources import PODS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.why.packet import PacketTrace, TraceError, target_of, trace_packet
+from kubesim.why.symptom import try_symptom
 
 WEB: Object = {
     "apiVersion": "v1",
@@ -104,7 +105,7 @@ async def test_a_trace_distinguishes_a_refused_connection_from_a_node_that_is_do
 async def test_a_trace_to_the_kubernetes_service_reaches_the_apiserver_as_an_anonymous_client(
     cluster: SimCluster,
 ) -> None:
-    codes = [(await trace_packet(cluster, "node-1", target)).code for target in ("http://kubernetes", "kubernetes")]
+    codes = [(await trace_packet(cluster, "node-1", target)).code for target in ("http://kubernetes:443", "kubernetes")]
     assert codes == [400, 403], "it wants TLS, and then to know who asks"
     cluster.faults.crash("apiserver")
     assert (await trace_packet(cluster, "node-1", "kubernetes")).outcome == "refused"
@@ -117,6 +118,8 @@ async def test_a_trace_to_the_kubernetes_service_reaches_the_apiserver_as_an_ano
     [
         ("nobody", "web", 'there is no Pod "default/nobody" and no node "nobody"'),
         ("node-1", "pod/nobody", 'there is no Pod "default/nobody"'),
+        ("pod/node-1", "web", 'there is no Pod "default/node-1"'),
+        ("node-1", "node/web", 'there is no node named "web"'),
         ("node-1", "web:99999", '"web:99999" is not a Service, Pod, name or address'),
     ],
 )
@@ -136,10 +139,15 @@ async def test_a_target_can_be_a_service_a_node_an_address_or_a_url(cluster: Sim
         ("web", 8080, "/"),
         ("web", 8080, "/"),
         ("web.default.svc.cluster.local", 8080, "/"),
-        ("web", 8080, "/shop"),
+        ("web", 80, "/shop"),
         ("192.168.49.3", 30000, "/"),
         ("10.0.0.1", 53, "/"),
     ]
+    await cluster.kubectl.run("create service clusterip node --tcp=80")
+    await cluster.run_for(1)
+    assert target_of(cluster, "http://node/shop", "default")[:3] == ("node", 80, "/shop")
+    assert target_of(cluster, "http://svc/web", "default")[:3] == ("web", 8080, "/")
+    assert target_of(cluster, "http://web:81?a=1", "default")[:3] == ("web", 81, "/?a=1")
 
 
 async def test_a_trace_does_not_wait_for_a_held_link(cluster: SimCluster) -> None:
@@ -158,3 +166,39 @@ async def test_a_trace_from_outside_explains_why_an_external_address_fails(clust
         "no response: no node announces 192.0.2.7: default/web has externalTrafficPolicy Local, and no ready endpoint "
         "on a running node",
     ]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_verdict_is_true_for_loopback_the_host_network_and_a_recreated_pod(cluster: SimCluster) -> None:
+    async def verdict(target: str, *commands: str) -> str:
+        for command in commands:
+            await cluster.kubectl.run(command)
+            await cluster.run_for(15)
+        return (await trace_packet(cluster, "node-1", target)).verdict
+
+    server = "run db --image=python:alpine --command -- python -m http.server 80 --bind 127.0.0.1"
+    host = """run host --image=nginx --port=81 --expose --overrides='{"spec": {"hostNetwork": true}}'"""
+    loopback = await verdict("db", server, "expose pod db --port=80")
+    on_host = await verdict("host", host)
+    cluster.faults.crash("kube-proxy/node-1")
+    assert "default/db was deleted" in await verdict("db", "delete pod db --now", server)
+    assert "only at 127.0.0.1" in loopback
+    assert "terminated" not in on_host
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_symptom_can_involve_a_wildcard_host_a_headless_service_or_a_cron_job(cluster: SimCluster) -> None:
+    for command in (
+        "create cronjob report --image=nginx --schedule=@yearly",
+        "create job now --from=cronjob/report",
+        "create service clusterip peers --clusterip=None",
+        "create deployment peers --image=nginx --replicas=2",
+        "create ingress all --rule=*.shop.io/=peers:80",
+        "patch ingress all --subresource=status -p 'status: {loadBalancer: {ingress: [{ip: 192.0.2.1}]}}'",
+    ):
+        await cluster.kubectl.run(command)
+    await cluster.run_for(10)
+    assert (await try_symptom(cluster, "", "www.shop.io", "default")).outcome.endswith("192.0.2.1.")
+    assert (await try_symptom(cluster, "job/now", "peers", "default")).outcome.count("10.244.") == 2
+    with pytest.raises(TraceError, match="has no Pod selector"):
+        await try_symptom(cluster, "cronjob/report", "peers", "default")

@@ -10,7 +10,7 @@ from kubesim.cluster import SimCluster
 from kubesim.why import ClusterHistory
 from kubesim.why.references import describe_missing
 from tests.explained import ask
-from tests.why.test_questions import run_step
+from tests.why.test_questions import DEFAULT_SPECS, run_step
 
 NETWORKING = "networking.k8s.io/v1"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -338,3 +338,39 @@ async def test_a_missing_name_is_described_by_what_exists(cluster: SimCluster) -
         "There is no Service old in namespace default; it was deleted just now.",
         "There is no Service web in namespace x; that namespace does not exist; there is one in namespace default.",
     ]
+    before = past.as_of(past.revisions("Service default/kv-master")[0])
+    assert "deleted" not in describe_missing(before, "Service", "default", "web")
+
+
+MOUNTS = {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+CLAIM_SPEC = DEFAULT_SPECS["PersistentVolumeClaim"]
+TEMPLATES = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": CLAIM_SPEC}]}
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_only_a_reference_that_a_new_pod_needs_is_a_problem(cluster: SimCluster) -> None:
+    pod = {"volumes": [{"name": "data", "configMap": {"name": "settings"}}]}
+    for step in (
+        "create configmap settings",
+        {"ReplicaSet/mounts": {"pod": pod, "container": MOUNTS}},
+        {"Deployment/ignores": {"pod": pod}},
+        {"PersistentVolume/disk": {}},
+        {"StatefulSet/replaces": {**TEMPLATES, "pod": CLAIM, "container": MOUNTS}},
+        {"CronJob/nightly": {"schedule": "0 5 * * *"}},
+        policy("nightly"),
+        20,
+        "delete configmap settings",
+    ):
+        await run_step(cluster, step, [])
+    assert [each["objects"] for each in ask(cluster, "")["problems"]] == [["replicaset/mounts"]]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_pvc_of_an_ephemeral_volume_belongs_to_its_pod(cluster: SimCluster) -> None:
+    def pod(storage_class: str, **more: str) -> dict[str, Any]:
+        source = {"volumeClaimTemplate": {"spec": CLAIM_SPEC | {"storageClassName": storage_class}}}
+        return {"pod": {"volumes": [{"name": "data", "ephemeral": source}], **more}, "container": MOUNTS}
+
+    steps = [{"StorageClass/local": LOCAL_CLASS}, {"Pod/a": pod("none")}, {"Pod/b": pod("local", nodeName="node-1")}]
+    assert "its nodeName is already set" in (await answer_after(cluster, steps, "pvc/b-data"))["reasons"][0]
+    assert ask(cluster, "")["problems"][0]["objects"] == ["pod/a", "persistentvolumeclaim/a-data"]

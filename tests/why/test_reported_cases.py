@@ -4,13 +4,21 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from typing import Any
 
+import pytest
 import yaml
 
 from kubesim.addons import Addons
+from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
-from tests.explained import ask, rules_of, stated
+from kubesim.why import ClusterHistory
+from kubesim.why.references import find_unresolved
+from kubesim.why.reports import lacks_pods
+from tests.explained import ask, rules_of, said, stated
+from tests.why.test_questions import run_step
+from tests.why.test_references import CLAIM, TEMPLATES, WEB
 
 MANIFESTS = Path(__file__).parent / "manifests"
 
@@ -218,3 +226,108 @@ async def test_a_failure_after_a_program_that_is_not_simulated_names_the_simulat
     await cluster.run_for(30)
     reasons = " ".join(ask(cluster, "pod/check")["reasons"])
     assert 'may be the cause, because the log has the notice "kubesim: the program jq is not simulated' in reasons
+
+
+async def run_steps(cluster: SimCluster, *steps: Any) -> None:
+    for step in steps:
+        await run_step(cluster, step, [])
+
+
+def definition(kind: str) -> dict[str, Any]:
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    names = {"kind": kind, "plural": f"{kind.lower()}s", "shortNames": [kind.lower()[:4]]}
+    versions = [{"name": "v1", "served": True, "storage": True, "schema": schema}]
+    spec = {"group": "x.io", "scope": "Namespaced", "names": names, "versions": versions}
+    top = {"apiVersion": "apiextensions.k8s.io/v1", "spec": spec}
+    return {f"CustomResourceDefinition/{names['plural']}.x.io": {"top": top}}
+
+
+def custom(kind: str, **fields: Any) -> dict[str, Any]:
+    return {f"{kind}/a": {"top": {"apiVersion": "x.io/v1", **fields}}}
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_custom_resource_is_not_read_like_a_built_in_kind(
+    cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    conditions = [
+        {"type": "Degraded", "status": "False", "message": "healthy"},
+        {"type": "Stalled", "status": "True", "message": "no backup"},
+    ]
+    database = custom("Database", spec=TEMPLATES, status={"conditions": conditions})
+    await run_steps(cluster, definition("Database"), definition("Service"), 2, database, custom("Service"))
+    for kind in ("database", "data", "databases.v1.x.io"):
+        assert ask(cluster, f"{kind}/a")["reasons"] == [
+            "Database a has the condition Stalled=True (no reason): no backup."
+        ]
+    for kind, error in (("databases.y.io", "unknown kind"), ("services.x.io", "kubectl"), ("lease", "kubectl")):
+        with pytest.raises(BadRequestError, match=error):
+            ask(cluster, f"{kind}/a")
+    monkeypatch.setattr("kubesim.why.past.RECENT_MAX", 1)
+    await run_steps(cluster, custom("Database", status="busy"), custom("Database", status="idle"))
+    assert ask(cluster, "database/a")["now"] == "Database a exists."
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_less_common_specs_get_true_sentences(cluster: SimCluster) -> None:
+    endpoints = {"addressType": "IPv4", "ports": [{"port": 80}], "endpoints": [{"addresses": ["10.4.5.6"]}]}
+    label = {"labels": {"kubernetes.io/service-name": "manual"}}
+    target = {"apiVersion": "apps/v1", "kind": "deployment", "name": "web"}
+    await run_steps(
+        cluster,
+        WEB,
+        "expose deploy web --port=1234 --cluster-ip=None",
+        {"HorizontalPodAutoscaler/web": {"scaleTargetRef": target, "maxReplicas": 3}},
+        {"Service/manual": {"ports": [{"port": 80}]}},
+        {"EndpointSlice/manual": {"metadata": label, "top": {"apiVersion": "discovery.k8s.io/v1", **endpoints}}},
+        {"Job/once": {"ttlSecondsAfterFinished": 600, "container": {"command": ["true"]}}},
+        {"Job/queue": {"parallelism": 2}},
+        {"PodDisruptionBudget/all": {"selector": {}, "minAvailable": 1}},
+        20,
+    )
+    once, *_, web = cluster.all(PODS)
+    past = ClusterHistory(cluster)
+    assert find_unresolved(past, past.living("HorizontalPodAutoscaler")[0]) == []
+    assert "forwards port" not in said(cluster, "svc/web")
+    assert "has 1 ready endpoint" in said(cluster, "svc/manual")
+    assert "0 of 1 completion" in said(cluster, "job/queue")
+    assert "set ttlSecondsAfterFinished" not in str(ask(cluster, f"pod/{once.name}"))
+    await run_steps(cluster, "scale deploy web --replicas=0", 20)
+    assert "PodDisruptionBudget all selected" in said(cluster, f"pod/{web.name}")
+    assert "is not scaling" in ask(cluster, "hpa/web")["now"]
+
+
+@pytest.mark.parametrize(("completions", "expected"), [(3, True), (1, False), (None, False)])
+def test_a_job_without_active_pods_lacks_some_until_enough_have_succeeded(completions: Any, expected: bool) -> None:
+    assert lacks_pods({"kind": "Job", "spec": {"completions": completions}, "status": {"succeeded": 1}}) == expected
+
+
+@pytest.mark.cluster(nodes=2)
+async def test_a_recreated_pod_or_pvc_is_not_confused_with_its_predecessor(cluster: SimCluster) -> None:
+    for node, path in (("node-1", "/wrong"), ("node-2", "/srv")):
+        mounts = {"volumeMounts": [{"name": "data", "mountPath": path}]}
+        await run_steps(
+            cluster,
+            "delete pod,pvc --all",
+            5,
+            {f"PersistentVolume/{node}": {"hostPath": {"path": f"/{node}"}}},
+            {"PersistentVolumeClaim/data": {}},
+            {"Pod/db": {"pod": {**CLAIM, "nodeName": node}, "container": mounts}},
+            40,
+            "exec db -- sh -c 'mkdir -p /srv; echo 1 > /srv/table'",
+        )
+    assert "mounted it on" not in said(cluster, "pod/db")
+    assert "PVC data was mounted at /wrong" in said(cluster, "pod/db")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_overview_distinguishes_init_containers_and_finds_namespaces_without_pods(
+    cluster: SimCluster,
+) -> None:
+    job = {"metadata": {"namespace": "shop"}, "pod": {"serviceAccountName": "none"}}
+    for name in ("one", "two"):
+        init = {"name": "setup", "image": "busybox", "command": ["false", name]}
+        await run_steps(cluster, {f"Pod/{name}": {"pod": {"initContainers": [init]}}})
+    await run_steps(cluster, "create namespace shop", {"Job/report": job}, 10)
+    assert ask(cluster, "", "kube-public")["otherNamespaces"] == ["default", "shop"]
+    assert len(ask(cluster, "")["problems"]) == 2

@@ -19,6 +19,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.resources import PODS, Resource, find_resource
 from kubesim.api.stored import Stored
+from kubesim.client.observer import kind_name
 from kubesim.cluster import SimCluster
 from kubesim.history.imported import Source
 from kubesim.history.last_heartbeats import heartbeats
@@ -109,6 +110,8 @@ def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
             )
         return as_data(refused, past.began_unix_ns)
     resource, name = resource_and_name(past, wanted)
+    if resource.kind == "Lease" or kind_name(resource) != resource.kind:
+        raise BadRequestError(f"`why` cannot explain {resource.qualified}; try `kubectl describe {wanted}`")
     namesakes: list[str] = []
     if "/" not in wanted:
         resource, name, namesakes = resolve_bare_name(past, namespace, name)

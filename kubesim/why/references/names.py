@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from kubesim.api.meta import field
+from kubesim.api.pod_references import CLAIM, Reference, pod_references
 from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Stored
 from kubesim.apiserver.auth.policy import bootstrap_objects
 from kubesim.why.past import History
-from kubesim.why.references.reference import ALWAYS, REFERS, Field, Unresolved, cite, fields_at, pod_fields
+from kubesim.why.references.reference import ALWAYS, POD_SPECS, REFERS, Field, Unresolved, cite, fields_at, pod_fields
 from kubesim.why.references.search import find_missing, find_missing_key, key_of
 
 
@@ -25,22 +27,12 @@ class Name(NamedTuple):
 CONTAINERS = "initContainers|containers[]"
 ENVIRONMENT = ("kubelet.container.missing-",)
 MOUNT = ("kubelet.volume.missing-", "kubelet.volume.mount-failed")
-POD_NAMES = (
-    Name(f"{CONTAINERS}.envFrom[].configMapRef.name", "ConfigMap", ENVIRONMENT),
-    Name(f"{CONTAINERS}.envFrom[].secretRef.name", "Secret", ENVIRONMENT),
-    Name(f"{CONTAINERS}.env[].valueFrom.configMapKeyRef.name", "ConfigMap", ENVIRONMENT),
-    Name(f"{CONTAINERS}.env[].valueFrom.secretKeyRef.name", "Secret", ENVIRONMENT),
-    Name("volumes[].configMap.name", "ConfigMap", MOUNT),
-    Name("volumes[].secret.secretName", "Secret", MOUNT),
-    Name("volumes[].projected.sources[].configMap.name", "ConfigMap", MOUNT),
-    Name("volumes[].projected.sources[].secret.name", "Secret", MOUNT),
-    Name(
-        "volumes[].persistentVolumeClaim.claimName",
-        "PersistentVolumeClaim",
-        ("scheduler.pvc-missing", "kubelet.volume.claim-not-ready"),
-    ),
-    Name("imagePullSecrets[].name", "Secret", ("kubelet.container.pull-secret-missing",)),
-    Name("serviceAccountName", "ServiceAccount", ("admission.service-account-missing",)),
+PULL_SECRET = "kubelet.container.pull-secret-missing"
+POD_RULES = {
+    CLAIM: ("scheduler.pvc-missing", "kubelet.volume.claim-not-ready"),
+    "ServiceAccount": ("admission.service-account-missing",),
+}
+POD_CLASSES = (
     Name("priorityClassName", "PriorityClass", ("admission.priority-class-missing",)),
     Name("runtimeClassName", "RuntimeClass", ("admission.runtime-class-missing",)),
 )
@@ -60,6 +52,7 @@ NAMES = {
     "ClusterRoleBinding": BINDING_NAMES,
 }
 IS_NAMESPACED = {row.kind: row.namespaced for row in RESOURCES}
+LOWER_CASE_KINDS = {kind.lower(): kind for kind in IS_NAMESPACED}  # An HPA accepts these, too.
 # Kubernetes creates these itself, and a virtual run does not store them.
 BUILT_IN = {
     "ConfigMap": ("kube-root-ca.crt",),
@@ -73,13 +66,31 @@ def missing_names(past: History, stored: Stored) -> Iterator[Unresolved]:
     for row in NAMES.get(stored.object["kind"], ()):
         for found in fields_at(stored.object, row.pattern):
             yield from _check(past, stored, row, found)
-    for row in POD_NAMES:
+    if spec := POD_SPECS.get(stored.object["kind"]):
+        # A StatefulSet replaces a volume that has the name of one of its PVC templates.
+        replaced = [each.value for each in fields_at(stored.object, "spec.volumeClaimTemplates[].metadata.name")]
+        for reference in pod_references(field(stored.object, spec) or {}):
+            if reference.name and reference.volume not in replaced:
+                row = Name(reference.path, reference.kind, _explained_rules(reference))
+                yield from _check(
+                    past, stored, row, Field(f"{spec}.{reference.path}", reference.name, reference.source)
+                )
+    for row in POD_CLASSES:
         for found in pod_fields(stored, row.pattern):
             yield from _check(past, stored, row, found)
 
 
+def _explained_rules(reference: Reference) -> tuple[str, ...]:
+    if reference.path.startswith("imagePullSecrets"):
+        return (PULL_SECRET,)
+    if not reference.is_required:
+        return ()
+    return POD_RULES.get(reference.kind, MOUNT if reference.volume else ENVIRONMENT)
+
+
 def _check(past: History, stored: Stored, row: Name, found: Field) -> Iterator[Unresolved]:
-    kind = row.kind or found.parent.get("kind")
+    kind = row.kind or found.parent.get("kind", "")
+    kind = LOWER_CASE_KINDS.get(kind, kind)
     if kind not in IS_NAMESPACED:
         for known in (each for each in IS_NAMESPACED if str(kind).lower() in (each.lower(), f"{each.lower()}s")):
             path = f"{found.path.rpartition('.')[0]}.kind"
@@ -99,18 +110,17 @@ def _check(past: History, stored: Stored, row: Name, found: Field) -> Iterator[U
     key = key_of(namespace, found.value)
     if is_built_in(kind, namespace, found.value):
         return
-    explains = () if found.parent.get("optional") else row.explains
     verb = "has that optional reference" if found.parent.get("optional") else REFERS
     if finding := find_missing(past, kind, namespace, found.value):
         if kind == "Role" and (past.get("ClusterRole", found.value) or is_built_in("ClusterRole", "", found.value)):
             finding = f"{finding.removesuffix('.')}; there is a ClusterRole with that name."
         text = f"{cite(finding, stored, found.path, verb)} {row.effect}".rstrip()
-        yield Unresolved(text, explains, f"{kind} {key}", is_notable=bool(row.effect))
+        yield Unresolved(text, row.explains, f"{kind} {key}", is_notable=bool(row.effect))
     elif kind in ("ConfigMap", "Secret") and past.knows(kind, namespace) and (source := past.get(kind, key)):
         prefix = f"{found.path.rpartition('.')[0]}."
         for entry in (*fields_at(found.parent, "key", prefix), *fields_at(found.parent, "items[].key", prefix)):
             if finding := find_missing_key(source, entry.value):
-                yield Unresolved(cite(finding, stored, entry.path, verb), explains, f"{kind} {key}")
+                yield Unresolved(cite(finding, stored, entry.path, verb), row.explains, f"{kind} {key}")
 
 
 def is_built_in(kind: str, namespace: str, name: str) -> bool:

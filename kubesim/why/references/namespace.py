@@ -11,7 +11,7 @@ from kubesim.why.findings import Finding
 from kubesim.why.observations import selects
 from kubesim.why.ownership import is_active
 from kubesim.why.past import History
-from kubesim.why.references.names import missing_names
+from kubesim.why.references.names import PULL_SECRET, missing_names
 from kubesim.why.references.network import ingress_references, named_ports, peer_references, selector_references
 from kubesim.why.references.reference import ALWAYS, Unresolved
 from kubesim.why.references.search import matching_workload
@@ -19,9 +19,8 @@ from kubesim.why.references.search import matching_workload
 # The status of the other kinds with references, such as a PVC or an HPA, reports those that do not resolve.
 KINDS = (
     "Deployment", "StatefulSet", "DaemonSet", "CronJob", "Pod", "Service", "Ingress", "NetworkPolicy",
-    "PodDisruptionBudget", "ServiceAccount", "RoleBinding",
+    "PodDisruptionBudget", "ServiceAccount", "RoleBinding", "ReplicaSet", "ReplicationController",
 )  # fmt: skip
-PULL_SECRET = "kubelet.container.pull-secret-missing"
 
 
 def reference_findings(past: History, namespace: str) -> Iterator[Finding]:
@@ -29,7 +28,7 @@ def reference_findings(past: History, namespace: str) -> Iterator[Finding]:
     for kind in KINDS:
         for stored in past.living_in(kind, namespace):
             is_default = "kubernetes.io/bootstrapping" in stored.metadata.labels
-            is_replica = kind == "Pod" and controller_of(stored.object) is not None
+            is_replica = kind in ("Pod", "ReplicaSet") and controller_of(stored.object) is not None
             if is_active(stored) and not is_default and not is_replica:
                 yield from _findings(past, stored)
 

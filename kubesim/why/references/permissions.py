@@ -6,6 +6,7 @@ request, and only to the user who sent it.
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 
 from kubesim.api.stored import Stored
@@ -186,11 +187,12 @@ def _grant_commands(subject: Subject, request: Attributes) -> str:
         return ""
     kind = "role" if request.namespace else "clusterrole"
     scope = f" -n {request.namespace}" if request.namespace else ""
-    name = f"{_split(subject)[1]}-{request.verb}-{request.what.replace('/', '-')}"
+    words = (_split(subject)[1], request.verb, request.what, request.name if _has_name(request) else "")
+    name = shlex.quote("-".join(filter(None, words)).replace("/", "-"))
+    grantee = f"--{subject[0].lower()}={shlex.quote(subject[1])}"
     resource = request.what.replace(request.resource, f"{request.resource}.{request.group}".rstrip("."), 1)
-    only = f" --resource-name={request.name}" if _has_name(request) else ""
+    only = f" --resource-name={shlex.quote(request.name)}" if _has_name(request) else ""
     return (
         f"To allow only this request, run `kubectl create {kind} {name} --verb={request.verb} --resource={resource}"
-        f"{only}{scope}` and `kubectl create {kind}binding {name} --{kind}={name} --{subject[0].lower()}={subject[1]}"
-        f"{scope}`."
+        f"{only}{scope}` and `kubectl create {kind}binding {name} --{kind}={name} {grantee}{scope}`."
     )

@@ -13,7 +13,7 @@ from kubesim.api.selectors import Selector
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import LISTED_MAX, format_list
 from kubesim.why.past import History
-from kubesim.why.references.reference import title
+from kubesim.why.references.reference import POD_SPECS, title
 from kubesim.why.statement import age
 
 SIMILAR = 0.7  # The smallest similarity of a near miss.
@@ -29,7 +29,7 @@ CONFUSED_KINDS = {
     "StatefulSet": "Deployment",
     "PersistentVolumeClaim": "PersistentVolume",
 }
-WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
+WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob")
 
 
 def similarity(one: str, other: str) -> float:
@@ -133,7 +133,8 @@ def _workloads(past: History, namespace: str) -> list[Stored]:
 
 
 def _template_labels(workload: Stored) -> Mapping[str, str]:
-    return field(workload.object, "spec.template.metadata.labels") or {}
+    template = POD_SPECS[workload.object["kind"]].removesuffix(".spec")
+    return field(workload.object, f"{template}.metadata.labels") or {}
 
 
 def matching_workload(past: History, namespace: str, selector: Selector) -> Stored | None:
@@ -151,7 +152,7 @@ def _workload_hints(past: History, namespace: str, selector: Selector) -> Iterat
 
 
 def _format_labels(labels: Mapping[str, str]) -> str:
-    return ",".join(f"{key}={value}" for key, value in sorted(labels.items()))
+    return ",".join(f"{key}={value}" for key, value in sorted(labels.items())) or "no labels"
 
 
 def _other_labels(kind: str, candidates: list[Stored], selector: Selector) -> str:
