@@ -99,7 +99,7 @@ def observation_of(entry: TrackedExpectation, cause: Cause, rows: Sequence[Objec
         return Observation(False, None if entry.kind == "eventually" else at, seen=seen)
     if entry.kind in ("always", "never"):
         return Observation(True)
-    return Observation(True, at, cause.last_before(at))
+    return Observation(True, at, cause.last_before(entry.at_seconds))
 
 
 def observe_counterexample(rows: Sequence[Object], counterexample: Counterexample) -> Observation:

@@ -78,6 +78,9 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
     differences = [Item(finding_of(row), len(pairs)) for row in rows if row.status == "differs"]
     found = [{each.identity: each for each in state_findings(*pair, rules)} for pair in pairs]
     differences += [Item(each, len(pairs)) for key, each in found[0].items() if all(key in more for more in found)]
+    unfinished = [side.run for side in (*a, *b) if not any("end" in row for row in side.run.rows)]
+    if unfinished and not differences:
+        raise ComparisonError(f"{unfinished[0].label}: the run did not finish, so its expectations cannot be checked")
     lesson = replace(
         events, names=names, expectations=rows, allowance=allowance_of(rules), widened=0, changes=tuple(outline.changes)
     )

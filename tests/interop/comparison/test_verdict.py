@@ -138,3 +138,16 @@ async def test_a_step_waits_for_the_predicted_state_or_until_nothing_changes(clu
     assert 0 < await seconds_to_settle({**empty, ("Pod/web", "Pods that are Running, ready"): "1"}) < 15
     await asyncio.sleep(1)
     assert await seconds_to_settle(empty) == 15
+
+
+def test_a_cause_may_occur_at_the_same_instant_as_its_effect() -> None:
+    expect = {"eventually": READY, "timing": TIMER}
+    sides = ([recording(0, real=real, expect=expect, created_after=1.0004)] for real in (True, False))
+    assert judged(*sides).status == "agrees"
+
+
+def test_an_interrupted_replay_gets_no_verdict() -> None:
+    expect = {"never": {"get": "pod/broken"}}
+    real = recording(5, real=True, expect=expect)
+    with pytest.raises(ComparisonError, match="did not finish"):
+        judged([replace(real, rows=real.rows[:-1])], [recording(5, real=False, expect=expect)])
