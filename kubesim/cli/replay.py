@@ -55,6 +55,8 @@ def replay(
       kubesim replay node-failure --context minikube --dry-run
       kubesim replay node-failure --context minikube --allow-disruption
     """
+    if clean_up and dry_run:
+        raise click.UsageError("--clean-up cannot be combined with --dry-run")
     if clean_up:
         return until_interrupted(lambda sim: remove_leftovers(sim, access, options))
     if not scenario:
@@ -104,12 +106,13 @@ async def play(
     timeline = Timeline(sys.stdout, quiet=quiet)
     started = wall_seconds()
     async with Session(sim, access, options, tell) as session:
+        if not dry_run:
+            await session.clean_leftovers()  # A killed run may have left nodes stopped or full.
         plan = await session.plan(loaded)
         if dry_run:
             show_plan(session, plan, loaded.scenario.spec.title)
             return 0
         await session.check(plan)
-        await session.clean_leftovers()
         for warning in plan.warnings:
             tell(f"warning: {warning}")
         for adaptation in plan.adaptations:

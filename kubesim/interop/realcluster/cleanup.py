@@ -16,7 +16,7 @@ from contextlib import suppress
 from kubesim.api.conditions import is_ready
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.meta import field
-from kubesim.api.resources import BY_PLURAL, LEASES, NAMESPACES, NODES
+from kubesim.api.resources import BY_PLURAL, LEASES, NAMESPACES, NODES, Resource
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Options
 from kubesim.client.client import Client
@@ -25,7 +25,7 @@ from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Oper
 from kubesim.interop.realcluster.drivers.driver import COMPONENTS, RUNTIME, STATIC_PODS, run_command
 from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
 from kubesim.interop.realcluster.renaming import NODE_LEASES
-from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL
+from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL, is_created_by, run_of
 from kubesim.interop.realcluster.storage import reclaim_volumes
 from kubesim.system.processes import is_running
 
@@ -33,7 +33,7 @@ GONE_SECONDS_MAX = 90
 READY_SECONDS_MAX = 90  # For each of two attempts to start a node.
 POLL_SECONDS = 1.0
 # A node can be Ready although these have not been undone, so their commands must succeed. They can be repeated.
-MUST_SUCCEED = (RUNTIME, STATIC_PODS)
+MUST_SUCCEED = (RUNTIME, STATIC_PODS, *COMPONENTS)
 
 Tell = Callable[[str], None]
 
@@ -54,23 +54,18 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
         not_ready = [name for name in faulted if not await becomes_ready(client, driver, name, operations, tell)]
         problems += [f"node {name} is not Ready" for name in not_ready]
         for name, before in undo.nodes.items():
-            node = await wait_for_node(client, name)
-            if patch := repair_patch(node.object, before):
-                tell(f"clean up: restoring node {name}")
-                await client.merge_patch(NODES, name, patch)
-        # The journal also lists a namespace whose creation failed because it already existed.
-        listed = [name for _, plural, name in undo.made if plural == NAMESPACES.plural]
-        related = [name for name in listed if name.startswith(f"{namespace}-")]
-        await reclaim_volumes(client, [namespace, *related], tell)
+            with suppress(NotFoundError):  # The user has removed the node, or it is in `not_ready`.
+                if patch := repair_patch((await client.get(NODES, name)).object, before):
+                    tell(f"clean up: restoring node {name}")
+                    await client.merge_patch(NODES, name, patch)
+        await reclaim_volumes(client, undo.namespaces(namespace), tell)
         for api_version, plural, name in undo.made:
-            await delete_cluster_object(client, api_version, plural, name, tell)
+            await delete_cluster_object(client, resource_of(api_version, plural), name, namespace, tell)
         if not_ready or needs_retry:
             return problems  # The namespace holds the journal, which a later cleanup needs.
         await delete_namespace(client, namespace, tell)
-        for name in related:
+        for name in undo.namespaces(namespace)[1:]:
             await wait_until_deleted(client, name, tell)
-    except TimeoutError:
-        problems.append("a node has not rejoined the cluster")
     except (ApiError, TransportError) as error:
         problems.append(str(error))
     return problems
@@ -135,18 +130,19 @@ async def wait_for_node(client: Client, name: str) -> Stored:
                 await asyncio.sleep(POLL_SECONDS)
 
 
-async def delete_cluster_object(client: Client, api_version: str, plural: str, name: str, tell: Tell) -> None:
-    """Deletes a cluster-scoped object if the replay created it."""
-    resource = BY_PLURAL.get((api_version, plural))
-    if resource is None:
-        return
-    try:
+def resource_of(api_version: str, plural: str) -> Resource:
+    """A built-in or custom resource that the journal names."""
+    group, _, version = api_version.rpartition("/")
+    return BY_PLURAL.get((api_version, plural)) or Resource(group, version, plural, plural, False, custom=True)
+
+
+async def delete_cluster_object(client: Client, resource: Resource, name: str, namespace: str, tell: Tell) -> None:
+    """Deletes a cluster-scoped object if the replay in `namespace` created it."""
+    with suppress(NotFoundError):
         found = await client.get(resource, name)
-        if RUN_LABEL in (found.object["metadata"].get("labels") or {}):
+        if is_created_by(namespace, found.object):
             tell(f"clean up: deleting {resource.singular} {name}")
-            await client.delete(resource, name)
-    except NotFoundError:
-        return
+            await client.delete(resource, name, uid=found.uid)
 
 
 async def delete_namespace(client: Client, namespace: str, tell: Tell) -> None:
@@ -182,23 +178,21 @@ def manual_commands(access: Access, driver: Driver, namespace: str, undo: Undo) 
         for command in driver.commands(operation, operation.node) or ()
     ]
     lines += [f"{kubectl} uncordon {name}" for name, before in undo.nodes.items() if not before.unschedulable]
-    lines += [f"{kubectl} delete {plural} {name}" for _, plural, name in undo.made]
+    kinds = dict.fromkeys(resource_of(api_version, plural).qualified for api_version, plural, _ in undo.made)
+    lines += [f"{kubectl} delete {kind} -l {RUN_LABEL}={run_of(namespace)}" for kind in kinds]
     return [*lines, f"{kubectl} delete namespace {namespace}"]
-
-
-async def leftovers(client: Client) -> list[Stored]:
-    """Namespaces of replays whose process has exited. Replays from other machines may still run and are skipped."""
-    found = await client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))
-    return [item for item in found.items if is_abandoned(item)]
 
 
 def is_abandoned(namespace: Stored) -> bool:
     """Whether the process that created a namespace ran on this machine and has exited."""
-    metadata = namespace.object["metadata"]
-    if metadata.get("deletionTimestamp"):
-        return False
-    host, _, pid = (metadata.get("annotations") or {}).get(OWNER_ANNOTATION, "").rpartition("/")
-    return host == socket.gethostname() and pid.isdecimal() and not is_running(int(pid))
+    pid = local_owner(namespace)
+    return pid is not None and not is_running(pid) and not field(namespace.object, "metadata.deletionTimestamp")
+
+
+def local_owner(namespace: Stored) -> int | None:
+    """The ID of the process that created a namespace; None if that was on another machine."""
+    host, _, pid = (field(namespace.object, "metadata.annotations") or {}).get(OWNER_ANNOTATION, "").rpartition("/")
+    return int(pid) if host == socket.gethostname() and pid.isdecimal() else None
 
 
 def owner() -> str:
@@ -208,11 +202,13 @@ def owner() -> str:
 
 async def clean_leftovers(client: Client, driver: Driver, tell: Tell, *, everything: bool = False) -> list[str]:
     """Cleans up after earlier replays; with `everything`, also after those that may still be running elsewhere."""
-    found = await leftovers(client)
-    if everything:
-        found = list((await client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))).items)
+    found = (await client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))).items
+    running = {each.name: pid for each in found if (pid := local_owner(each)) and is_running(pid)}
     problems: list[str] = []
-    for namespace in found:
+    for namespace in found if everything else filter(is_abandoned, found):
+        if pids := [pid for name, pid in running.items() if is_created_by(name, namespace.object)]:
+            tell(f"keeping the namespace {namespace.name}, because its process {pids[0]} is still running")
+            continue
         tell(f"an earlier run has left the namespace {namespace.name} behind")
         problems += await clean(client, driver, namespace.name, read_undo(namespace.object), tell)
     return problems

@@ -14,12 +14,12 @@ import msgspec
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import milli, value
+from kubesim.api.quota.amounts import pod_requests, texts
 from kubesim.api.stored import Object
 from kubesim.interop.realcluster.journal import node_before
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import NodeSpec, Spec
-from kubesim.presentation.picture.entries import total_requests
 from kubesim.runtime import HOLLOW_VERSION
 from kubesim.sim.clock import VIRTUAL_EPOCH
 
@@ -69,17 +69,17 @@ class CpuFit(msgspec.Struct, frozen=True):
 
 def real_nodes(nodes: Sequence[Object], pods: Sequence[Object]) -> list[RealNode]:
     """Subtracts the requests of the running Pods from each node's allocatable resources."""
-    running: dict[str, list[Object]] = {}
+    running: dict[str, list[dict[str, str]]] = {}
     for pod in pods:
         if field(pod, "status.phase") not in ("Succeeded", "Failed"):
-            running.setdefault(pod["spec"].get("nodeName", ""), []).append(pod["spec"])
+            running.setdefault(pod["spec"].get("nodeName", ""), []).append(texts(pod_requests(pod)))
     found = []
     for node in nodes:
-        specs = running.get(node["metadata"]["name"], [])
+        requests = running.get(node["metadata"]["name"], [])
         allocatable = field(node, "status.allocatable") or {}
-        cpu = milli(allocatable.get("cpu", 0)) - sum(total_requests(spec, "cpu") for spec in specs)
-        memory = value(allocatable.get("memory", 0)) - sum(total_requests(spec, "memory") for spec in specs) // 1000
-        slots = value(allocatable.get("pods", 0)) - len(specs)
+        cpu = milli(allocatable.get("cpu", 0)) - sum(milli(each.get("cpu", 0)) for each in requests)
+        memory = value(allocatable.get("memory", 0)) - sum(value(each.get("memory", 0)) for each in requests)
+        slots = value(allocatable.get("pods", 0)) - len(requests)
         found.append(RealNode(node, max(0, cpu), max(0, memory), max(0, slots)))
     return found
 
@@ -151,11 +151,12 @@ def seconds_until_start(spec: Spec, unix_seconds: float) -> float:
     return (simulated_start - unix_seconds) % spec.replay.clock_period
 
 
-def without_skipped_commands(loaded: Loaded) -> Loaded:
-    """The scenario without the commands of `replay.skipCommands`."""
+def without_skipped_commands(loaded: Loaded, more: Collection[str] = ()) -> Loaded:
+    """The scenario without the commands of `replay.skipCommands` and of `more`."""
     spec = loaded.scenario.spec
+    skipped = {*spec.replay.skip_commands, *more}
     steps = [
-        step.model_copy(update={"kubectl": [line for line in step.kubectl if line not in spec.replay.skip_commands]})
+        step.model_copy(update={"kubectl": [line for line in step.kubectl if line not in skipped]})
         for step in spec.steps
     ]
     return with_spec(loaded, steps=steps)

@@ -11,14 +11,16 @@ from typing import Any
 import msgspec
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ApiError
+from kubesim.api.errors import ForbiddenError, NotFoundError
+from kubesim.api.meta import field
 from kubesim.api.resources import NAMESPACES, NODES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
 from kubesim.client.client import Client
 from kubesim.interop.realcluster.drivers import Operation
 from kubesim.interop.realcluster.drivers.driver import NODE
-from kubesim.interop.realcluster.safety import UNDO_ANNOTATION
+from kubesim.interop.realcluster.safety import UNDO_ANNOTATION, is_created_by
+from kubesim.interop.realcluster.storage import provisioned_for
 
 OF_KUBERNETES = "node.kubernetes.io/"  # Taints that the control plane adds and removes automatically.
 
@@ -40,6 +42,11 @@ class Undo(msgspec.Struct):
     nodes: dict[str, NodeBefore] = {}
     made: list[tuple[str, str, str]] = []  # (apiVersion, plural, name) of cluster-scoped objects.
 
+    def namespaces(self, main: str) -> list[str]:
+        """The replay's main namespace, followed by those that are named after it."""
+        listed = [name for _, plural, name in self.made if plural == NAMESPACES.plural]
+        return [main, *(name for name in listed if name.startswith(f"{main}-"))]
+
 
 class Journal:
     """Stores `undo` in the namespace's annotation. `client` must not rename anything."""
@@ -57,14 +64,31 @@ class Journal:
         await self._write()
 
     async def about_to_write(self, request: Request) -> None:
-        """Records a cluster-wide change before it is sent. The request uses the real cluster's names."""
+        """Records a cluster-wide change before it is sent. The request uses the real cluster's names.
+
+        Raises ForbiddenError for a change that the cleanup could not undo.
+        """
         resource = request.resource
-        if resource == NODES:
-            if request.name not in self.undo.nodes:
-                self.undo.nodes = {**self.undo.nodes, request.name: await self.look(request.name)}
-                await self._write()
-        elif request.verb == "create" and not request.subresource:
-            await self.about_to_create(resource, (request.body or {}).get("metadata", {}).get("name", ""))
+        name = name_of(request)
+        if not name:
+            raise ForbiddenError(f"{resource.qualified}: a replay needs the name of a cluster-scoped object")
+        try:
+            existing = (await self._client.get(resource, name)).object
+        except NotFoundError:
+            await self.about_to_create(resource, name)  # Server-side apply creates an object with a patch.
+            return
+        if self._owns(existing) or (request.verb == "create" and not request.subresource):
+            return  # The API server answers a create request with AlreadyExists.
+        if resource != NODES or request.verb == "delete":
+            raise ForbiddenError(
+                f'{resource.qualified} "{name}": a replay may not {request.verb} an object that it did not create'
+            )
+        if name not in self.undo.nodes:
+            self.undo.nodes = {**self.undo.nodes, name: node_before(existing)}
+            await self._write()
+
+    def _owns(self, obj: Object) -> bool:
+        return is_created_by(self._namespace, obj) or provisioned_for(obj) in self.undo.namespaces(self._namespace)
 
     async def about_to_create(self, resource: Resource, name: str) -> None:
         """Records a cluster-scoped object before it is created."""
@@ -73,15 +97,17 @@ class Journal:
 
     async def look(self, name: str) -> NodeBefore:
         """The current values of a node's mutable fields."""
-        try:
-            return node_before((await self._client.get(NODES, name)).object)
-        except ApiError:
-            return NodeBefore()  # The node does not exist; the request itself will report that.
+        return node_before((await self._client.get(NODES, name)).object)
 
     async def _write(self) -> None:
         text = msgspec.json.encode(self.undo).decode()
         patch = {"metadata": {"annotations": {UNDO_ANNOTATION: text}}}
         await self._client.merge_patch(NAMESPACES, self._namespace, patch)
+
+
+def name_of(request: Request) -> str:
+    """The name of the object that a request creates or changes."""
+    return request.name or str(field(request.body, "metadata.name") or "")
 
 
 def read_undo(namespace: Object) -> Undo:

@@ -14,7 +14,7 @@ from collections.abc import Callable
 import msgspec
 
 from kubesim.api.errors import ApiError
-from kubesim.api.resources import NAMESPACES, NODES
+from kubesim.api.resources import EVENTS, LEASES, NAMESPACES, NODES
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
@@ -27,8 +27,9 @@ from kubesim.interop.realcluster.cluster_time import (
     skew_warning,
 )
 from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.interop.realcluster.safety import LOOKING, check
-from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
+from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES
+from kubesim.interop.realcluster.safety import Permission, check
+from kubesim.interop.realcluster.stage import OBSERVED, OF_THE_API_SERVICE, USER_AGENT, RealStage
 from kubesim.sim import Simulation, Tasks
 
 NODE_NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")  # A valid node name in a scenario.
@@ -62,7 +63,7 @@ async def attach(
             tell(f"warning: {warning}")
         await adopt_cluster_time(sim, transport)
         client = Client(transport, USER_AGENT)
-        await check(client, access, LOOKING)
+        await check(client, access, permissions_to_record(namespace))
         nodes = await names_of_nodes(client, namespace, access)
         attached = NamespaceRecording(namespace, version.text)
         stage = RealStage(sim, transport, nodes, namespace, "", may_disrupt=False, read_only=True)
@@ -74,6 +75,15 @@ async def attach(
     finally:
         await transport.close()
     return attached
+
+
+def permissions_to_record(namespace: str) -> tuple[Permission, ...]:
+    """The permissions without which the observer would wait forever."""
+    watched = [(NODES, ""), (LEASES, NODE_LEASES)]
+    watched += [(resource, namespace) for resource in OBSERVED if resource not in (NODES, LEASES)]
+    if namespace != DEFAULT:
+        watched += [(resource, DEFAULT) for resource in (EVENTS, *OF_THE_API_SERVICE)]
+    return tuple(Permission(verb, resource, where) for resource, where in watched for verb in ("list", "watch"))
 
 
 async def record(

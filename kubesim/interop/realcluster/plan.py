@@ -67,6 +67,7 @@ class PlannedStep(msgspec.Struct, frozen=True):
     acts: list[PlannedFault]
     impossible: list[str]
     disrupts: list[str]  # Why it affects the whole cluster.
+    impossible_commands: list[str] = []
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -87,6 +88,7 @@ class Plan(msgspec.Struct, frozen=True):
     impossible_setup: list[str] = []  # What cannot be prepared before the first step.
     flags: dict[str, str] = {}  # The cluster's simulated flags that differ from their defaults.
     lacks: list[str] = []  # What else the scenario needs of the cluster, and how to get it.
+    aliases: dict[str, str] = {}  # Like `nodes`, for unused nodes whose names the scenario gives to others.
 
     @property
     def impossible(self) -> list[str]:
@@ -118,11 +120,13 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
     too_few_nodes = ""
     if len(schedulable) < required.min_nodes or not set(required.named_nodes) <= set(nodes):
         too_few_nodes = nodes_needed(required, len(schedulable), len(names), tool)
+    unused = [node.name for node in cluster if node.name not in nodes.values()]
     plan = make_plan(loaded, driver, targets, len(schedulable))
     return msgspec.structs.replace(
         plan,
         lacks=runtime_needed(plan, driver, cluster),
         nodes=nodes,
+        aliases={f"other-{name}": name for name in unused if name in nodes},
         adaptations=adaptations_of(loaded, cpu),
         too_few_nodes=too_few_nodes,
         real_nodes=available,
@@ -195,7 +199,10 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int,
     """Plans one step."""
     planned = PlannedStep(index, when_of(step), list(step.kubectl), [], [], [])
     for line in step.kubectl:
+        reasons = len(planned.impossible)
         check_command(loaded, parse_command(line), line, planned)
+        if len(planned.impossible) > reasons:
+            planned.impossible_commands.append(line)
     if step.registry:
         planned.impossible.append("image registries can only be changed in a simulation")
     if step.etcd:
@@ -252,7 +259,8 @@ def check_command(loaded: Loaded, command: Command, line: str, planned: PlannedS
                     f"kubectl {line}: a replay can only create or change the namespaces in `replay.namespaces`"
                 )
         elif not resource.namespaced and verb not in NODE_VERBS:
-            planned.disrupts.append(f"kubectl {line}: {resource.plural} are cluster-scoped")
+            certainty = "are" if resource.version else "may be"
+            planned.disrupts.append(f"kubectl {line}: {resource.plural} {certainty} cluster-scoped")
         elif where not in own:
             planned.impossible.append(
                 f"kubectl {line}: an object is in namespace {where}, outside the replay's namespace"
@@ -272,16 +280,17 @@ def written_resources(loaded: Loaded, command: Command) -> list[tuple[Resource, 
         ]
     if command.words[0] not in TYPED_VERBS:
         return []
-    words = command.verb.path[1:2] if command.words[0] == "create" else command.arguments
+    targets = [word for word in command.arguments if "=" not in word and not word.endswith("-")]  # Not labels.
+    words = list(command.verb.path[1:2]) if command.words[0] == "create" else targets
     kinds = (
-        [word.partition("/")[0] for word in words if "/" in word and "=" not in word]
+        [word.partition("/")[0] for word in words if "/" in word]
         if "/" in "".join(words[:1])
         else "".join(words[:1]).split(",")
     )
     if len(kinds) == 1 and find_resource(kinds[0]) == NAMESPACES:
         after_kind = words if "/" in words[0] else words[1:]
-        names = command.arguments if command.words[0] == "create" else after_kind
-        return [(NAMESPACES, name.rpartition("/")[2]) for name in names if "=" not in name] or [(NAMESPACES, "")]
+        names = targets if command.words[0] == "create" else after_kind
+        return [(NAMESPACES, name.rpartition("/")[2]) for name in names] or [(NAMESPACES, "")]
     # A kind that is not built in may be cluster-scoped.
     return [
         (find_resource(kind) or Resource("", "", kind, kind, kind in ("all", "token")), "") for kind in kinds if kind

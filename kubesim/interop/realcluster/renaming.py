@@ -19,18 +19,24 @@ from kubesim.api.errors import ForbiddenError
 from kubesim.api.image_names import normalised
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import milli
-from kubesim.api.resources import LEASES, NAMESPACES, PERSISTENT_VOLUMES, Resource
+from kubesim.api.resources import LEASES, NAMESPACES, NODES, PERSISTENT_VOLUMES, Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
-from kubesim.api.wire import Request, Response, Transport, WatchEvent, WatchStream
-from kubesim.interop.realcluster.journal import Journal
+from kubesim.api.wire import APPLY_PATCH, Request, Response, Transport, WatchEvent, WatchStream
+from kubesim.interop.realcluster.journal import Journal, name_of
 from kubesim.interop.realcluster.safety import RUN_LABEL
 from kubesim.lessons.scenario.replay import StandIn
 
 DEFAULT = "default"
 NODE_LEASES = "kube-node-lease"
 WRITES = ("create", "update", "patch", "delete", "deletecollection")
-QUESTIONS = "authorization.k8s.io"  # Reviews are POST requests, but change nothing.
+QUESTIONS = ("authentication.k8s.io", "authorization.k8s.io")  # Reviews are POST requests, but change nothing.
+NAME_LABEL = "kubernetes.io/metadata.name"  # Of every namespace.
+
+# Where a name is replaced. A namespace also appears in the kubelet's `web_NAMESPACE(uid)` and in `web.NAMESPACE.svc`.
+INSIDE_WORD = r"(?<=_){0}(?=\()|(?<![\w-]){0}(?=\.svc)"
+ANY_WORD = r"(?<![\w.-]){0}(?![\w-]|\.\w)|" + INSIDE_WORD
+AS_NAMESPACE = r'(?<="namespace":"){0}(?=")|(?<=assigned ){0}(?=/)|' + INSIDE_WORD
 
 
 class Substitutions(msgspec.Struct, frozen=True):
@@ -48,12 +54,10 @@ NO_SUBSTITUTIONS = Substitutions()
 class Renaming:
     """Replaces names in strings. Only whole words match; `-` is part of a word, and so is a `.` inside one."""
 
-    def __init__(self, names: Mapping[str, str]) -> None:
+    def __init__(self, names: Mapping[str, str], places: str = ANY_WORD) -> None:
         self._names = {old: new for old, new in names.items() if old != new}
         words = "|".join(sorted(map(re.escape, self._names), key=len, reverse=True))
-        # A namespace also appears in the kubelet's `web_NAMESPACE(uid)` and in `web.NAMESPACE.svc`.
-        places = rf"(?<![\w.-])(?:{words})(?![\w-]|\.\w)|(?<=_)(?:{words})(?=\()|(?<![\w-])(?:{words})(?=\.svc)"
-        self._pattern = re.compile(places) if words else None
+        self._pattern = re.compile(places.format(f"(?:{words})")) if words else None
 
     def text(self, text: str) -> str:
         """Replaces the names in a string."""
@@ -88,7 +92,11 @@ class RenamedTransport:
         self._out = Renaming(nodes)
         self._substitutions = substitutions
         self._namespaces = {DEFAULT: namespace, **substitutions.namespaces} if namespace else {}
-        names = {**nodes, **self._namespaces, **substitutions.namespaces}
+        names = {**nodes, **substitutions.namespaces}
+        if not read_only:
+            names |= self._namespaces
+        # Unlike a replay's namespace, one that is only recorded may be named like a Deployment, a label or an image.
+        self._recorded_namespace = Renaming({namespace: DEFAULT} if read_only else {}, AS_NAMESPACE)
         for image, stand_in in substitutions.stand_ins.items():
             names[image] = stand_in.image
         back = {theirs: ours for ours, theirs in names.items()}
@@ -116,6 +124,7 @@ class RenamedTransport:
 
     async def connect(self, request: Request) -> Session:
         """Opens a stream to a process through the API server."""
+        self._guard(request)
         return await self._inner.connect(self._outward(request))
 
     def over(self, inner: Transport) -> RenamedTransport:
@@ -136,7 +145,7 @@ class RenamedTransport:
 
     def _guard(self, request: Request) -> None:
         resource = request.resource
-        if request.verb not in WRITES or resource.group == QUESTIONS:
+        if request.verb not in WRITES or resource.group in QUESTIONS:
             return
         if self._read_only:
             raise refusal(resource, "this connection is read-only")
@@ -159,7 +168,7 @@ class RenamedTransport:
             name = self._namespaces.get(request.name, request.name)
             if (given := field(body, "metadata.name")) in self._namespaces:
                 body = with_fields(body, {"name": self._namespaces[given]}, "metadata")
-        if request.verb == "create" and not resource.namespaced and isinstance(body, dict) and not request.name:
+        if needs_run_label(request) and isinstance(body, dict):
             body = with_run_label(body, self._run)
         return msgspec.structs.replace(
             request,
@@ -180,10 +189,10 @@ class RenamedTransport:
         return self._out.text(request.options.field_selector)
 
     def _namespace_of(self, request: Request) -> str:
-        """Maps the scenario's `default` to the replay's namespace. No other namespace is read."""
+        """Maps the scenario's `default` to the replay's namespace. A request for all namespaces reads only that."""
         resource = request.resource
         given = request.namespace
-        if not resource.namespaced or not self._namespace or given == NODE_LEASES:
+        if not resource.namespaced or not self._namespace:
             return given
         if resource == LEASES and not given:
             return NODE_LEASES
@@ -193,13 +202,15 @@ class RenamedTransport:
         """Replaces the namespaces, images, storage and CPU amounts in a body with those of the replay."""
         if isinstance(value, list):
             return [self.substituted(part, key) for part in value]
-        if isinstance(value, str) and key in ("namespace", "namespaces"):
+        if isinstance(value, str) and key in ("namespace", "namespaces", NAME_LABEL):
             return self._namespaces.get(value, value)
         if isinstance(value, str):
             return self._substitutions.values.get((key, value), value)
         if not isinstance(value, dict):
             return value
         result = {name: self.substituted(part, name) for name, part in value.items()}
+        if value.get("key") == NAME_LABEL and "values" in value:
+            result["values"] = self.substituted(value["values"], NAME_LABEL)
         if stand_in := self._substitutions.stand_ins.get(str(value.get("image"))):
             result["image"] = stand_in.image
             if stand_in.command:
@@ -210,7 +221,7 @@ class RenamedTransport:
         return result
 
     def _inward(self, stored: Stored) -> Stored:
-        obj: Object = self._back.json(stored.object)
+        obj: Object = self._back.json(self._recorded_namespace.json(stored.object))
         return stored if obj is stored.object else Stored(stored.revision, obj)
 
 
@@ -236,12 +247,15 @@ class RenamedWatch:
 def is_cluster_wide(request: Request) -> bool:
     """Whether a request makes a cluster-wide change."""
     resource = request.resource
-    return request.verb in WRITES and not resource.namespaced and resource.group != QUESTIONS
+    return request.verb in WRITES and not resource.namespaced and resource.group not in QUESTIONS
 
 
-def name_of(request: Request) -> str:
-    """The name of the object that a request creates or changes."""
-    return request.name or str(field(request.body, "metadata.name") or "")
+def needs_run_label(request: Request) -> bool:
+    """Whether a request sends a whole cluster-scoped object, other than a node that is already registered."""
+    if not is_cluster_wide(request) or request.subresource:
+        return False
+    replaces = request.verb == "update" or request.patch_type == APPLY_PATCH
+    return request.verb == "create" or (replaces and request.resource != NODES)
 
 
 def with_run_label(obj: Object, run: str) -> Object:

@@ -27,6 +27,7 @@ from kubesim.api.resources import (
     SERVICES,
     Resource,
 )
+from kubesim.api.stored import Object
 from kubesim.api.wire import Request
 from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
@@ -89,6 +90,17 @@ def run_namespace(scenario: str, suffix: str) -> str:
     return f"kubesim-{short}-{suffix}"
 
 
+def run_of(namespace: str) -> str:
+    """The value of RUN_LABEL for the replay in a namespace."""
+    return namespace.removeprefix("kubesim-")
+
+
+def is_created_by(namespace: str, obj: Object) -> bool:
+    """Whether the replay in a namespace has created a cluster-scoped object."""
+    labels: dict[str, str] = obj["metadata"].get("labels") or {}
+    return labels.get(RUN_LABEL) == run_of(namespace)
+
+
 # The permissions that the context's user needs.
 #
 # Every user may create SelfSubjectAccessReviews, so a missing permission is reported before the replay starts instead
@@ -126,13 +138,6 @@ ALWAYS = (
     Permission("create", DEPLOYMENTS),
 )
 CLUSTER_WIDE = (Permission("patch", NODES),)
-LOOKING = (
-    Permission("list", NODES),
-    Permission("watch", NODES),
-    Permission("list", PODS),
-    Permission("watch", PODS),
-    Permission("list", EVENTS),
-)
 
 
 async def check_permissions(client: Client, access: Access, *, cluster_wide: bool) -> None:

@@ -11,6 +11,7 @@ Closing undoes everything, however the replay ended, and reports the commands fo
 from __future__ import annotations
 
 import asyncio
+import shlex
 from collections.abc import Awaitable, Callable
 from functools import partial
 from types import TracebackType
@@ -19,7 +20,7 @@ from typing import Self, TypeVar
 import msgspec
 
 from kubesim.api.connection import Login
-from kubesim.api.errors import ApiError, NotFoundError, TransportError
+from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
 from kubesim.api.resources import NAMESPACES, NODES, PODS, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
@@ -55,7 +56,7 @@ from kubesim.interop.realcluster.fitting import (
     seconds_until_start,
     without_skipped_commands,
 )
-from kubesim.interop.realcluster.journal import Journal, NodeBefore, repair_patch
+from kubesim.interop.realcluster.journal import Journal, NodeBefore, Undo, repair_patch
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
 from kubesim.interop.realcluster.real_flags import fit_flags, is_default, read_flags
@@ -139,6 +140,8 @@ class Session:
                 self._watchdog.cancel()
             for transport in self._connections:
                 await transport.close()
+        if isinstance(error, ApiError | TransportError):
+            raise RealClusterError(f'a request to context "{self.access.context}" failed: {error}') from None
 
     # -- before -----------------------------------------------------------------------------------------
 
@@ -192,7 +195,10 @@ class Session:
 
     async def clean_leftovers(self, *, everything: bool = False) -> list[str]:
         """Cleans up after earlier replays, and returns the problems."""
-        return await cleaning.clean_leftovers(self.client, self.driver, self._tell, everything=everything)
+        problems = await cleaning.clean_leftovers(self.client, self.driver, self._tell, everything=everything)
+        if problems and not everything:
+            self._tell(f"warning: not everything could be cleaned up: {'; '.join(problems)}")
+        return problems
 
     # -- the run ----------------------------------------------------------------------------------------
 
@@ -204,10 +210,13 @@ class Session:
 
         With `predict`, each step waits until the cluster has settled, and only the recording can be judged.
         """
+        impossible = [line for step in plan.steps for line in step.impossible_commands]
+        for line in impossible:
+            self._tell(f"left out: kubectl {line}")
 
         async def replay(stage: RealStage, description: Object) -> RunResult:
             played = StagedRun(
-                without_skipped_commands(loaded), narrate, stage, lambda fault: self._inject(plan, fault),
+                without_skipped_commands(loaded, impossible), narrate, stage, lambda fault: self._inject(plan, fault),
                 trace_to=trace_to, everything=everything,
             )  # fmt: skip
             played.server = self.version.text
@@ -230,8 +239,8 @@ class Session:
     async def run(self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]) -> Result:
         """Prepares the scenario's namespace and nodes, and calls `work` with them and with their description."""
         suffix = self._sim.chance.uid().replace("-", "")[:SUFFIX_DIGITS]
-        run = f"{loaded.scenario.metadata.name}-{suffix}"
         self._namespace = safety.run_namespace(loaded.scenario.metadata.name, suffix)
+        run = safety.run_of(self._namespace)
         await self._create_namespace(self._namespace, run, {safety.OWNER_ANNOTATION: cleaning.owner()})
         self._journal = Journal(self.client, self._namespace, self.driver.name)
         settings = loaded.scenario.spec.replay
@@ -240,7 +249,7 @@ class Session:
         }
         failed_pulls = await self._prepare(plan, list(real_images.values()), run)
         namespaces = {name: self._related_namespace(name) for name in settings.namespaces}
-        names = plan.nodes | mirror_names(plan.static_pods, plan.nodes)
+        names = plan.nodes | plan.aliases | mirror_names(plan.static_pods, plan.nodes)
         values = HOST_PATH_VALUES if settings.host_path_storage else {}
         stage = RealStage(
             self._sim, self._transport, names, self._namespace, run,
@@ -347,6 +356,8 @@ class Session:
                 "kube-controller-manager running?"
             ) from None
         except (ApiError, TransportError) as error:
+            if isinstance(error, AlreadyExistsError) and name == self._namespace:
+                self._namespace = ""  # The cleanup must not delete it.
             raise RealClusterError(f"the namespace {name} cannot be created: {error}") from None
 
     async def _account_of(self, namespace: str) -> None:
@@ -361,7 +372,7 @@ class Session:
     # -- after ------------------------------------------------------------------------------------------
 
     async def _clean(self) -> None:
-        undo = self._journal.undo if self._journal is not None else Journal(self.client, "", "").undo
+        undo = self._journal.undo if self._journal is not None else Undo()
         problems: list[str] = []
         try:
             problems = await cleaning.clean(self.client, self.driver, self._namespace, undo, self._tell)
@@ -373,7 +384,15 @@ class Session:
                 self._tell(f"not everything could be cleaned up: {'; '.join(problems)}. To finish manually:")
                 for line in cleaning.manual_commands(self.access, self.driver, self._namespace, undo):
                     self._tell(f"  {line}")
-                self._tell(f"or: kubesim replay --clean-up --context {self.access.context}")
+                self._tell(f"or: {self._cleanup_command()}")
+
+    def _cleanup_command(self) -> str:
+        words = ["kubesim", "replay", "--clean-up", "--context", self.access.context]
+        if self.access.context in self.options.allowed_contexts:
+            words += ["--allow-context", self.access.context]
+        if self.options.driver != "auto":
+            words += ["--driver", self.options.driver]
+        return shlex.join(words)
 
     def _reachable(self, lost: TransportError | None) -> None:
         if self._watchdog is not None:
@@ -399,7 +418,7 @@ async def run_commands(commands: list[list[str]], purpose: str) -> None:
 
 def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[Pull]) -> Object:
     """Describes the real nodes and the adaptations for the recording. `simulated_counterpart` reads this."""
-    names = {real: name for name, real in plan.nodes.items()}
+    names = {real: name for name, real in (plan.nodes | plan.aliases).items()}
     nodes = []
     # With --skip-impossible, the simulated side needs the scenario's own nodes for the skipped steps.
     for node in () if plan.too_few_nodes else plan.real_nodes:

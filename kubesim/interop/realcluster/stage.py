@@ -23,6 +23,7 @@ from kubesim.sim import Simulation, Tasks
 USER_AGENT = "kubesim"
 # The replay's namespace holds its journal, which is not part of the scenario.
 OBSERVED = tuple(resource for resource in RECORDED if resource != NAMESPACES)
+OF_THE_API_SERVICE = (SERVICES, ENDPOINTS, ENDPOINT_SLICES)  # Each has an object `kubernetes` in `default`.
 
 
 class NamespaceObserver(Observer):
@@ -42,7 +43,7 @@ class NamespaceObserver(Observer):
         if is_default:
             return  # These objects are already watched.
         self._follow_beside(EVENTS, DEFAULT, "involvedObject.kind=Node")
-        for resource in (SERVICES, ENDPOINTS, ENDPOINT_SLICES):
+        for resource in OF_THE_API_SERVICE:
             self._follow_beside(resource, DEFAULT, "metadata.name=kubernetes")
 
     def _follow_beside(self, resource: Resource, namespace: str, field_selector: str = "") -> None:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection
 from kubesim.api.errors import ApiError, ForbiddenError, NotFoundError, TransportError
 from kubesim.api.meta import field
 from kubesim.api.resources import PERSISTENT_VOLUMES, STORAGE_CLASSES
+from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.interop.realcluster.errors import RealClusterError
 
@@ -28,6 +29,13 @@ async def storage_needed(client: Client) -> list[str]:
     return ["needs minikube's StorageClass standard; enable its addons default-storageclass and storage-provisioner"]
 
 
+def provisioned_for(volume: Object) -> str:
+    """The namespace of the PVC for which a provisioner has created a PersistentVolume; "" for any other object."""
+    if volume["metadata"]["name"] != f"pvc-{field(volume, 'spec.claimRef.uid')}":
+        return ""
+    return str(field(volume, "spec.claimRef.namespace"))
+
+
 async def reclaim_volumes(client: Client, namespaces: Collection[str], tell: Callable[[str], None]) -> None:
     """Lets the provisioner delete the volumes that it created for these namespaces, even with the policy Retain."""
     try:
@@ -35,8 +43,7 @@ async def reclaim_volumes(client: Client, namespaces: Collection[str], tell: Cal
     except ForbiddenError:
         return  # A replay does not require this permission.
     for volume in volumes:
-        claim = field(volume.object, "spec.claimRef") or {}
-        is_ours = claim.get("namespace") in namespaces and volume.name == f"pvc-{claim.get('uid')}"
+        is_ours = provisioned_for(volume.object) in namespaces
         if is_ours and field(volume.object, "spec.persistentVolumeReclaimPolicy") == "Retain":
             tell(f"clean up: deleting persistentvolume {volume.name}")
             patch = {"spec": {"persistentVolumeReclaimPolicy": "Delete"}}

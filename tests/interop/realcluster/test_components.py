@@ -296,3 +296,8 @@ def test_the_server_must_be_reachable_and_report_its_version(served: Any) -> Non
         await transport.close()
 
     run_in_wall_time(nobody)
+
+
+def test_controllers_can_be_chosen_by_their_older_names() -> None:
+    names = "attachdetach,ephemeral-volume,nodeipam,persistentvolume-expander,ttl"
+    assert len(components.chosen_controllers(names, signs_tokens=False, allocates=True)) == 5

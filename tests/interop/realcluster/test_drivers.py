@@ -62,7 +62,7 @@ def kubeadm_commands(on_node: str, quote: str) -> dict[tuple[str, str], str]:
     for name in ("scheduler", "controller-manager"):
         paths = [f"/etc/kubernetes/manifests/kube-{name}.yaml", f"/etc/kubernetes/kube-{name}.yaml.stopped"]
         commands[name, "crash"] = commands[name, "stop"] = f"{on_node} mv {paths[0]} {paths[1]}"
-        commands[name, "restart"] = f"{on_node} mv {paths[1]} {paths[0]}"
+        commands[name, "restart"] = f"{on_node} sh -c {quote}test -e {paths[0]} || mv {paths[1]} {paths[0]}{quote}"
     file = "/etc/kubernetes/manifests/kubesim-replay"
     commands["static-pods", "write"] = f"{on_node} sh -c {quote}echo e30= | base64 -d >{file}.run.0.json{quote}"
     commands["static-pods", "remove"] = f"{on_node} sh -c {quote}rm -f {file}.run.*.json{quote}"
@@ -220,6 +220,8 @@ def test_commands_from_a_driver_file_work_for_any_cluster(tmp_path: Path) -> Non
         ("a: [", "line 2 is not valid YAML"),
         ("nodes: {}", '"nodes" is unknown; a driver file has node, kubelet, runtime, link'),
         ("node: {explode: x}", 'node has no verb "explode"; valid verbs: crash, stop'),
+        ("node: {crash: []}", "node.crash: a command must be a string"),
+        ("node: {crash: 'a {node.name}'}", "available placeholders"),
         ("node: {crash: 5}", "node.crash: a command must be a string"),
         (
             "node: {crash: 'a {nodes}'}",

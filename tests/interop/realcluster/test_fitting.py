@@ -204,3 +204,14 @@ async def test_a_replay_starts_at_the_same_point_of_a_cron_period_as_a_simulatio
         await played.play()
         start = played.cluster.sim.clock.unix_seconds()
     assert seconds_until_start(loaded.scenario.spec, start + 3600 - 7) == 7
+
+
+def test_an_unused_node_does_not_share_its_name_with_a_node_of_the_scenario() -> None:
+    nodes = real_nodes([node("node-1", control_plane=True, tainted=True), node("node-2")], [])
+    replay = describe_replay(plan("rolling-update", nodes), {}, [])
+    assert [each["name"] for each in replay["nodes"]] == ["node-1", "other-node-1"]
+
+
+def test_the_overhead_of_a_pod_is_not_free() -> None:
+    pod = {"spec": {"nodeName": "a", "containers": [], "overhead": {"cpu": "250m"}}}
+    assert real_nodes([node("a")], [pod])[0].free_milli_cpu == 1750

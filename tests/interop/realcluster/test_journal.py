@@ -71,6 +71,6 @@ def test_the_manual_cleanup_commands_are_exact(minikube: Callable[[str], None]) 
         "docker unpause m03",
         "minikube node start m02 -p minikube",
         "kubectl --context minikube uncordon m04",
-        "kubectl --context minikube delete priorityclasses high",
+        "kubectl --context minikube delete priorityclasses.scheduling.k8s.io -l kubesim.dev/run=x",
         "kubectl --context minikube delete namespace kubesim-x",
     ]

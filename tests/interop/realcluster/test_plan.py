@@ -66,6 +66,8 @@ def test_a_lesson_reports_why_it_cannot_be_replayed_on_a_real_cluster() -> None:
     [
         ("wait node/a --for=condition=Ready", False, False),
         ("set image deployment/web nginx=example.com/nginx", False, False),
+        ("label namespace default pod-security.kubernetes.io/enforce-", False, False),
+        ("annotate pod/a example.com/note-", False, False),
         ("create pc urgent", True, False),
         ("delete pod/a node/b", True, False),
         ("set subject clusterrolebinding a --user=b", True, False),
@@ -79,3 +81,7 @@ def test_every_verb_is_classified_by_what_it_writes(line: str, disrupts: bool, i
     planned = PlannedStep(0, "", [], [], [], [])
     check_command(load_scenario(library()["node-failure"]), parse_command(line), line, planned)
     assert (bool(planned.disrupts), bool(planned.impossible)) == (disrupts, is_impossible)
+
+
+def test_a_custom_kind_is_not_said_to_be_cluster_scoped() -> None:
+    assert any(why.endswith("website may be cluster-scoped") for why in plan("custom-resource").disrupts)

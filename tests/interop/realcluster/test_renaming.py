@@ -153,3 +153,34 @@ def test_scenario_nodes_are_mapped_to_workers_first() -> None:
         "node-1": "node-1", "node-2": "node-2",
     }  # fmt: skip
     assert node_map(["node-1", "node-2"], [node("only")]) == {"node-1": "only"}
+
+
+async def test_a_recorded_namespace_may_be_named_like_its_application() -> None:
+    def objects(namespace: str) -> dict[str, Any]:
+        message = f"Successfully assigned {namespace}/redis, redis_{namespace}(1), redis.{namespace}.svc"
+        return {"metadata": {"name": "redis", "namespace": namespace}, "image": "redis/redis:7", "message": message}
+
+    transport = RenamedTransport(Echo(objects("redis")), {}, "redis", "", may_disrupt=False, read_only=True)
+    assert (await Client(transport, "tester").get(PODS, "redis", "default")).object == objects("default")
+
+
+def test_a_selector_for_the_default_namespace_selects_that_of_the_run() -> None:
+    def selector(name: str) -> dict[str, Any]:
+        key = "kubernetes.io/metadata.name"
+        expressions = [{"key": key, "values": [name]}, {"key": "tier", "values": ["default"]}]
+        return {"matchLabels": {key: name}, "matchExpressions": expressions}
+
+    assert RenamedTransport(Echo(), {}, OURS, "x", may_disrupt=False).substituted(selector("default")) == selector(OURS)
+
+
+async def test_exec_is_limited_to_the_namespaces_of_the_run() -> None:
+    with pytest.raises(ForbiddenError, match='not to "shop"'):
+        await client_of(Echo()).execute("db", ["true"], "shop")
+
+
+async def test_listing_the_namespace_of_node_leases_does_not_make_the_real_one_writable() -> None:
+    echo = Echo()
+    listed = Substitutions({"kube-node-lease": f"{OURS}-leases"})
+    transport = RenamedTransport(echo, {}, OURS, "x", may_disrupt=False, substitutions=listed)
+    await Client(transport, "tester").delete(LEASES, "node-1", "kube-node-lease")
+    assert echo.asked[0].namespace == f"{OURS}-leases"

@@ -1,12 +1,34 @@
-"""Which clusters may be used."""
+"""Which clusters may be used, and what a replay may change there."""
 
 from __future__ import annotations
 
-import pytest
+import asyncio
+import json
+import socket
+from unittest.mock import AsyncMock
 
+import click
+import pytest
+from msgspec.structs import replace
+
+from kubesim.api.errors import ApiError, ForbiddenError, TransportError
+from kubesim.api.resources import NAMESPACES, NODES
+from kubesim.api.wire import ClientCertificate
+from kubesim.cli import replay
 from kubesim.client.kubeconfig import Access
+from kubesim.cluster import ADMIN
+from kubesim.interop.realcluster import cleanup, namespace_recording, session
 from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.interop.realcluster.safety import check_context, kind_of, run_namespace
+from kubesim.interop.realcluster.journal import Journal
+from kubesim.interop.realcluster.safety import (
+    OWNER_ANNOTATION,
+    RUN_LABEL,
+    UNDO_ANNOTATION,
+    check_context,
+    kind_of,
+    run_namespace,
+)
+from kubesim.lessons.scenario import ScenarioError, library, load_scenario
 
 NEAR = "https://127.0.0.1:6443"
 
@@ -49,3 +71,159 @@ def test_a_development_context_name_with_a_public_server_is_rejected() -> None:
 def test_the_namespace_of_a_run_is_a_dns_label() -> None:
     assert run_namespace("node-failure", "a1b2c") == "kubesim-node-failure-a1b2c"
     assert len(run_namespace("x" * 80, "a1b2c")) <= 63
+
+
+class Target:
+    """Replaces the HTTP transport, so that a replay runs on a simulated cluster in virtual time."""
+
+    access = access("kind-test")
+    patience = 1.0
+    credential = ADMIN
+
+    def __init__(self, cluster, directory):
+        self.cluster = cluster
+        self.directory = directory
+        self.messages = []
+        self.read = AsyncMock(return_value=b'{"gitVersion": "v1.36.2"}')
+        self.close = AsyncMock()
+
+    async def request(self, request):
+        return await self.cluster.client.transport.request(replace(request, credential=self.credential))
+
+    async def watch(self, request):
+        return await self.cluster.client.transport.watch(replace(request, credential=self.credential))
+
+    def scenario(self, *steps, name="mine"):
+        spec = {"title": "T", "until": "1s", "cluster": {"nodes": 3}, "steps": steps}
+        scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": name}, "spec": spec}
+        (self.directory / "scenario.yaml").write_text(json.dumps(scenario))
+        return load_scenario(self.directory / "scenario.yaml")
+
+    def session(self, **options):
+        allowed = session.Options(driver="none", allow_disruption=True, **options)
+        return session.Session(self.cluster.sim, self.access, allowed, self.messages.append)
+
+    async def replay(self, loaded, **options):
+        async with self.session(**options) as opened:
+            await opened.play(loaded, await opened.plan(loaded), lambda _: None)
+
+    async def names(self, kinds):
+        return (await self.cluster.kubectl(f"get {kinds} -o name")).split()
+
+    async def leave(self, name, owner, **undo):
+        annotations = {OWNER_ANNOTATION: owner, UNDO_ANNOTATION: json.dumps(undo)}
+        metadata = {"name": name, "labels": {RUN_LABEL: name}, "annotations": annotations}
+        await self.cluster.client.create(NAMESPACES, {"metadata": metadata})
+
+
+@pytest.fixture
+def target(cluster, tmp_path, monkeypatch):
+    made = Target(cluster, tmp_path)
+    for module in (session, namespace_recording):
+        monkeypatch.setattr(module, "HttpTransport", lambda _: made)
+    return made
+
+
+async def test_a_lesson_does_not_delete_the_users_definition_of_the_same_name(target) -> None:
+    manifests = library()["custom-resource"].parent / "manifests"
+    (target.directory / "crd.yaml").write_bytes((manifests / "definition.yaml").read_bytes())
+    await target.cluster.kubectl("apply -f -", stdin=(manifests / "definition.yaml").read_text())
+    with pytest.raises(ScenarioError, match="did not create"):
+        await target.replay(target.scenario({"kubectl": ["apply -f crd.yaml", "delete -f crd.yaml"]}))
+    assert await target.names("crd")
+
+
+async def test_the_cluster_has_the_same_objects_after_a_replay(target) -> None:
+    for name, key in (("applied", "name"), ("replaced", "name"), ("generated", "generateName")):
+        manifest = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {key: name}, "value": 1}
+        (target.directory / f"{name}.json").write_text(json.dumps(manifest))
+    (target.directory / "node.yaml").write_text("{apiVersion: v1, kind: Node, metadata: {name: extra}}")
+    await target.cluster.kubectl("create priorityclass theirs")
+    await target.cluster.kubectl(f"label priorityclass theirs {RUN_LABEL}=another")
+    before = await target.names("priorityclasses,nodes,namespaces")
+    allowed = ["apply --server-side -f applied.json", "create -f replaced.json", "replace -f replaced.json"]
+    allowed += ["label priorityclass applied a=b", "create -f node.yaml", "cordon extra"]
+    refused = ["create priorityclass theirs", "create -f generated.json", "delete node node-2"]
+    steps = [{"kubectl": allowed}, {"kubectl": refused, "mayFail": True}]
+    await target.replay(target.scenario(*steps))
+    assert set(await target.names("priorityclasses,nodes,namespaces")) == set(before)
+
+
+async def test_impossible_commands_are_skipped(target) -> None:
+    steps = [{"kubectl": ["create configmap a -n kube-system", "create configmap b", "get configmap b"]}]
+    await target.replay(target.scenario(*steps), skip_impossible=True)
+    assert "left out: kubectl create configmap a -n kube-system" in target.messages
+
+
+async def test_a_scenario_may_have_a_long_name(target) -> None:
+    await target.replay(target.scenario({"say": "hello"}, name="x" * 60))
+
+
+async def test_a_namespace_that_already_existed_is_not_deleted(target, monkeypatch) -> None:
+    monkeypatch.setattr(session.safety, "run_namespace", lambda *_: "taken")
+    await target.cluster.kubectl("create namespace taken")
+    with pytest.raises(RealClusterError, match="already exists"):
+        await target.replay(target.scenario({"say": "hello"}))
+    assert "namespace/taken" in await target.names("namespaces")
+
+
+async def test_a_node_that_cannot_be_read_is_not_recorded_as_having_no_labels() -> None:
+    client = AsyncMock(get=AsyncMock(side_effect=ForbiddenError("no")))
+    with pytest.raises(ApiError):
+        await Journal(client, "run", "none").look("node-1")
+
+
+async def test_cleaning_up_everything_skips_a_replay_that_runs_on_this_machine(target) -> None:
+    await target.leave("running", cleanup.owner())
+    await target.leave("remote", "elsewhere/1")
+    await target.session().clean_leftovers(everything=True)
+    assert await target.names(f"namespaces -l {RUN_LABEL}") == ["namespace/running"]
+
+
+async def test_a_node_that_was_removed_does_not_block_the_cleanup(target) -> None:
+    await target.leave("old", "elsewhere/1", nodes={"removed": {}})
+    assert await target.session().clean_leftovers(everything=True) == []
+    assert "namespace/old" not in await target.names("namespaces")
+
+
+async def test_a_failed_automatic_cleanup_is_reported(target) -> None:
+    await target.leave("old", f"{socket.gethostname()}/2147483646", operations=[("runtime", "stop", "node-1")])
+    await target.session().clean_leftovers()
+    assert "cannot restart runtime/node-1" in target.messages[-1]
+
+
+async def test_a_replay_restores_the_nodes_of_a_killed_run_before_it_counts_them(target) -> None:
+    nodes = {node.name: {} for node in (await target.cluster.client.list(NODES)).items}
+    await target.cluster.kubectl(f"cordon {' '.join(nodes)}")
+    await target.leave("old", f"{socket.gethostname()}/2147483646", nodes=nodes)
+    given = target.cluster.sim, target.scenario({"say": "hello"}), target.access, session.Options(driver="none")
+    assert await replay.play(*given, None, dry_run=False, quiet=True) == 0
+
+
+def test_a_dry_run_never_cleans_up(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(replay, "until_interrupted", lambda _: 0)
+    clusters = [{"name": "c", "cluster": {"server": NEAR}}]
+    config = {"clusters": clusters, "contexts": [{"name": "kind-a", "context": {"cluster": "c"}}]}
+    (tmp_path / "config").write_text(json.dumps(config))
+    words = ["--clean-up", "--dry-run", "--context=kind-a", f"--kubeconfig={tmp_path / 'config'}"]
+    with pytest.raises(click.UsageError, match="--dry-run"):
+        replay.replay.main(words, standalone_mode=False)
+
+
+async def test_a_failed_request_is_an_error_of_the_cluster(target) -> None:
+    target.request = AsyncMock(side_effect=TransportError("EOF", definite=False))
+    with pytest.raises(RealClusterError, match="EOF"):
+        async with target.session() as opened:
+            await opened.clean_leftovers()
+
+
+async def test_a_recording_needs_permission_for_every_kind_that_it_watches(target) -> None:
+    await target.cluster.kubectl("create clusterrole r --verb=get,list,watch --resource=nodes,pods,events,namespaces")
+    await target.cluster.kubectl("create clusterrolebinding r --clusterrole=r --user=jane")
+    target.credential = ClientCertificate("jane")
+    sim = target.cluster.sim
+    with pytest.raises(RealClusterError, match=r"list deployments\.apps in default"):
+        async with asyncio.timeout(60):
+            await namespace_recording.attach(
+                sim, target.access, "default", print, sim.loop.create_future(), seconds=1, any_version=False
+            )

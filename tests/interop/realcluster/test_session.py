@@ -254,7 +254,8 @@ async def test_a_node_that_still_shows_as_ready_but_is_off_is_reported(cluster: 
 
 @pytest.mark.parametrize("commands", [None, ["false"]])
 @pytest.mark.parametrize(
-    ("what", "verb", "repair"), [("static-pods", "write", "remove"), ("runtime", "stop", "restart")]
+    ("what", "verb", "repair"),
+    [("static-pods", "write", "remove"), ("runtime", "stop", "restart"), ("scheduler", "stop", "restart")],
 )
 async def test_the_journal_is_kept_until_a_ready_node_is_restored(
     cluster, monkeypatch, commands, what, verb, repair
@@ -390,7 +391,7 @@ def test_missing_permissions_are_named_all_at_once(tmp_path: Path) -> None:
             async with here.session() as session:
                 with pytest.raises(RealClusterError, match=r'^user "jane" of context "kind-test" may not create names'):
                     await session.check(Plan([], {}, []))
-            with pytest.raises(RealClusterError, match="may not list nodes, watch nodes, list pods"):
+            with pytest.raises(RealClusterError, match=r"may not list nodes, watch nodes, .*list pods"):
                 await attach(
                     Simulation(1), here.access, "default", here.told.append, here.cluster.sim.loop.create_future(),
                     seconds=1, any_version=False,
@@ -414,15 +415,16 @@ def test_losing_the_cluster_aborts_the_run_and_prints_the_cleanup_commands(
             namespace = next(
                 item.name for item in (await here.cluster.client.list(NAMESPACES)).items if "kubesim-" in item.name
             )
+            label = f"{RUN_LABEL}={namespace.removeprefix('kubesim-')}"
             at = next(place for place, text in enumerate(here.told) if text.startswith("not everything could be"))
             assert here.told[at + 1 :] == [
                 f"  sh -c 'echo restart node-2 >> {here.log}'",
                 "  kubectl --context kind-test uncordon node-1",
                 "  kubectl --context kind-test uncordon node-2",
-                f"  kubectl --context kind-test delete namespaces {namespace}-setup",
-                "  kubectl --context kind-test delete priorityclasses high",
+                f"  kubectl --context kind-test delete namespaces -l {label}",
+                f"  kubectl --context kind-test delete priorityclasses.scheduling.k8s.io -l {label}",
                 f"  kubectl --context kind-test delete namespace {namespace}",
-                "or: kubesim replay --clean-up --context kind-test",
+                f"or: kubesim replay --clean-up --context kind-test --driver {here.options.driver}",
             ]
 
     play(main)

@@ -146,7 +146,7 @@ def read_templates(path: Path) -> Templates:
         for verb, command in commands.items():
             if verb not in VERBS[what]:
                 raise RealClusterError(f'{path}: {what} has no verb "{verb}"; valid verbs: {", ".join(VERBS[what])}')
-            lines = tuple(command) if isinstance(command, list) else (command,)
+            lines = tuple(command) if isinstance(command, list) and command else (command,)
             for line in lines:
                 check_template(line, f"{path}: {what}.{verb}")
             found[what, verb] = lines
@@ -161,7 +161,7 @@ def check_template(line: Any, where: str) -> None:
         words = split_command(line)
         for word in words:
             word.format(**dict.fromkeys(FIELDS, "x"))
-    except (KeyError, IndexError, ValueError) as error:
+    except (AttributeError, LookupError, TypeError, ValueError) as error:
         fields = ", ".join(f"{{{field}}}" for field in FIELDS)
         raise RealClusterError(
             f"{where}: {line!r} cannot be used ({error!r}); available placeholders: {fields}"

@@ -83,6 +83,11 @@ def kubeadm_templates(on_node: str, *, has_shell: bool = False) -> Templates:
     The scheduler and the controller manager are static Pods, which the kubelet stops when their manifest is moved away.
     With `has_shell`, a shell on the node splits the command into words again, as with SSH.
     """
+
+    def in_shell(script: str) -> str:
+        word = shlex.quote(script) if has_shell else script
+        return f'sh -c "{word}"'
+
     commands = {
         KUBELET: ("systemctl stop kubelet", "systemctl start kubelet"),
         RUNTIME: ("systemctl stop containerd", "systemctl start containerd"),
@@ -90,7 +95,7 @@ def kubeadm_templates(on_node: str, *, has_shell: bool = False) -> Templates:
     for component in COMPONENTS:
         running = f"{MANIFESTS}/kube-{component}.yaml"
         stopped = f"/etc/kubernetes/kube-{component}.yaml.stopped"
-        commands[component] = (f"mv {running} {stopped}", f"mv {stopped} {running}")
+        commands[component] = (f"mv {running} {stopped}", in_shell(f"test -e {running} || mv {stopped} {running}"))
     templates = {
         (what, verb): (f"{on_node} {command}",)
         for what, (stop, start) in commands.items()
@@ -101,8 +106,7 @@ def kubeadm_templates(on_node: str, *, has_shell: bool = False) -> Templates:
         "remove": f"rm -f {MANIFESTS}/kubesim-replay.{{namespace}}.*.json",
     }
     for verb, script in scripts.items():
-        word = shlex.quote(script) if has_shell else script
-        templates[STATIC_PODS, verb] = (f'{on_node} sh -c "{word}"',)
+        templates[STATIC_PODS, verb] = (f"{on_node} {in_shell(script)}",)
     return templates
 
 
