@@ -14,7 +14,7 @@ from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of
 from kubesim.presentation.figures.targets import find_target, is_target
 from kubesim.presentation.picture.entries import short
-from kubesim.presentation.picture.request_stages import Fields
+from kubesim.presentation.picture.request_stages import READS, Fields
 
 LANES_MAX = 2
 PODS_MAX = 3
@@ -70,6 +70,8 @@ def check_of(
         was_checked = None if notes is None else any(name in note.split() for note in notes)
     else:
         return replace(_pod_security(cluster, key, found, request), has_refused=bool(refusal))
+    if request.get("verb") in READS and notes is None:
+        was_checked = False
     lanes = _with_result(check.lanes, has_refused or was_checked)
     kept = sorted(lanes, key=lambda lane: not lane.is_taken)[:LANES_MAX]
     return replace(check, lanes=[lane for lane in lanes if lane in kept], has_refused=has_refused)

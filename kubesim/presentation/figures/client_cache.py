@@ -15,7 +15,8 @@ from kubesim.history.moment_order import Moment, Source
 from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of
-from kubesim.presentation.picture.entries import is_of_system
+from kubesim.presentation.picture.actors import SCHEDULER
+from kubesim.presentation.picture.entries import has_terminated, is_of_system
 from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.outages import OutageChange
 
@@ -43,7 +44,11 @@ class ClientCache:
     @property
     def is_running(self) -> bool:
         """Whether the client's process runs."""
-        return self._cluster.stopped.isdisjoint((self._client, "control-plane"))
+        return not self._cluster.is_down(self._client)
+
+    def selects(self, obj: Object) -> bool:
+        """Whether the client lists and watches an object."""
+        return self._client != SCHEDULER or not has_terminated(obj)
 
     def is_own(self, record: Record) -> bool:
         """Whether a record is about this client and this kind."""
@@ -83,7 +88,8 @@ class ClientCache:
         if not self.is_running and self.is_synced:
             self._clear()
         elif write.change.initial and self.is_synced and not is_of_system(key_of(write)):
-            self.objects[key_of(write)] = write.change.object
+            if self.selects(write.change.object):
+                self.objects[key_of(write)] = write.change.object
             self.revision = max(self.revision or 0, write.change.revision)
 
     def _receive(self, record: Record) -> None:
@@ -124,6 +130,10 @@ class KubectlCache(ClientCache):
     @override
     def is_running(self) -> bool:
         return True
+
+    @override
+    def selects(self, obj: Object) -> bool:
+        return self.namespace in ("", obj["metadata"].get("namespace"))
 
     @override
     def observe(self, moment: Moment) -> None:

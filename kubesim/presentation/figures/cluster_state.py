@@ -16,7 +16,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write
 from kubesim.history.recording.outages import is_cut
-from kubesim.presentation.picture.entries import PodState, by_number, is_of_system, owner_of
+from kubesim.presentation.picture.entries import PodState, by_number, has_terminated, is_of_system, owner_of
 from kubesim.presentation.picture.pods import DELETED_MAX, PodIdentities, state_of
 from kubesim.presentation.picture.revisions import REVISION_KINDS
 from kubesim.sim import DecisionRecord, Record
@@ -57,6 +57,7 @@ class ClusterState:
         self._identities = PodIdentities()
         self._owners: dict[str, str] = {}  # The controller of each existing Pod outside the system namespaces.
         self._decisions: dict[str, dict[str, DecisionRecord]] = {}  # By object and topic.
+        self._workloads: dict[str, None] = {}  # The existing ones, in the order of the last changes to their specs.
         self._deleted: deque[str] = deque()
 
     def observe(self, moment: Moment) -> None:
@@ -76,6 +77,11 @@ class ClusterState:
     def stopped(self) -> KeysView[str]:
         """The hosts and processes that do not run: `node-2`, `kubelet/node-1`. A host stands for its processes."""
         return self.outages.states.keys()
+
+    def is_down(self, process: str) -> bool:
+        """Whether a process or its host is stopped. A host that delays its shutdown still runs its processes."""
+        host = process.partition("/")[2] or "control-plane"
+        return process in self.stopped or self.outages.states.get(host) in ("stopped", "removed")
 
     def get(self, key: str) -> Object | None:
         """Returns an object, or None if it does not exist now."""
@@ -182,9 +188,16 @@ class ClusterState:
             self._identities.add(key, change.object)
         if change.kind in REVISION_KINDS and change.verb == ADDED:
             self._pod_views.clear()  # Its Pods may have been observed first.
-        if change.kind in WORKLOAD_KINDS and current is not None and not owner_of(current):
-            is_new_spec = change.old is None or change.old.object.get("spec") != current.get("spec")
-            self.latest_workload = key if is_new_spec else self.latest_workload
+        if change.kind in WORKLOAD_KINDS:
+            self._follow_workload(key, change.old.object if change.old else {}, current)
+
+    def _follow_workload(self, key: str, old: Object, current: Object | None) -> None:
+        if current is None or kind_of(owner_of(current)) in WORKLOAD_KINDS:
+            self._workloads.pop(key, None)
+        elif old.get("spec") != current.get("spec"):
+            self._workloads.pop(key, None)
+            self._workloads[key] = None
+        self.latest_workload = next(reversed(self._workloads), self.latest_workload)
 
     def _store_unwatched(self, fields: Object) -> None:
         kind = fields["of"]
@@ -204,6 +217,8 @@ class ClusterState:
                 known[key] = of_users[key] = obj
 
     def _remember_deleted(self, key: str) -> None:
+        if decisions := self._decisions.get(key):  # A new object with this name must not inherit a timer.
+            self._decisions[key] = {topic: each for topic, each in decisions.items() if each.until_ns is None}
         self._deleted.append(key)
         if len(self._deleted) > DELETED_MAX and self.get(oldest := self._deleted.popleft()) is None:
             self._decisions.pop(oldest, None)
@@ -223,6 +238,11 @@ def kubelet_uid_of(pod: Object) -> str:
     """Returns the UID in a kubelet's records. For a mirror Pod, it is that of the static Pod."""
     metadata = pod["metadata"]
     return str((metadata.get("annotations") or {}).get(MIRROR_POD) or metadata.get("uid", ""))
+
+
+def is_active(pod: Object) -> bool:
+    """Whether a Pod counts as a replica: it is neither terminating nor terminated."""
+    return not has_terminated(pod) and not pod["metadata"].get("deletionTimestamp")
 
 
 def node_of(pod: Object) -> str:

@@ -15,7 +15,15 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.presentation.figures.client_cache import CONTROLLER_MANAGER, ClientCache
-from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, PodView, View, key_of, kind_of
+from kubesim.presentation.figures.cluster_state import (
+    WORKLOAD_KINDS,
+    ClusterState,
+    PodView,
+    View,
+    is_active,
+    key_of,
+    kind_of,
+)
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.write_labels import label_of
@@ -242,9 +250,3 @@ def replicas_of(workload: Object | None) -> int | None:
 def owned_by(owner: str, objects: Mapping[str, Object]) -> dict[str, Object]:
     """Returns the objects that have this owner."""
     return {key: each for key, each in objects.items() if owner and owner_of(each) == owner}
-
-
-def is_active(pod: Object) -> bool:
-    """Whether a Pod counts as a replica: it is neither terminating nor terminated."""
-    has_terminated = (pod.get("status") or {}).get("phase") in ("Succeeded", "Failed")
-    return not has_terminated and not pod["metadata"].get("deletionTimestamp")

@@ -14,6 +14,7 @@ from kubesim.presentation.figures.node_views import POWERED_OFF
 from kubesim.presentation.figures.timers import Timer
 from kubesim.presentation.picture.actors import APISERVER, CLIENTS, CONTROLLER_MANAGER, ETCD, SCHEDULER
 from kubesim.presentation.picture.etcd import MEMBERS as ETCD_MEMBERS
+from kubesim.presentation.picture.raft_steps import quorum_of
 from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.outages import OutageChange
 
@@ -146,13 +147,17 @@ class ControlPlane:
         problem = ""
         if self._is_stopped(ETCD):
             problem = STOPPED
-        elif members and problems.count(STOPPED) * 2 >= len(members):
+        elif members and not self._has_quorum({each.name for each in members if each.problem != STOPPED}):
             problem = NO_QUORUM
         elif self._is_etcd_full or FULL in problems:
             problem = FULL
         words = problem or self._stopped_replicas(ETCD)
         is_cut = self._cluster.is_partitioned(ETCD, APISERVER)
         return Component(self._link(ETCD, is_working=problem in ("", FULL) and not is_cut), words, members)
+
+    def _has_quorum(self, running: set[str]) -> bool:
+        reached = (running.difference(each.get("cut", ())) for each in self._members if each["name"] in running)
+        return any(len(names) >= quorum_of(self._members) for names in reached)
 
     def _member(self, fields: Mapping[str, Any]) -> Server:
         name = fields["name"]

@@ -224,14 +224,9 @@ class ListAndWatchFigure(Figure):
     def _stale_pods(self) -> list[str]:
         """Returns the Pods that the cache lacks, has in another version, or still has after their deletion."""
         cached = self._cache.objects
-        selected = {key: pod for key, pod in self._stored_pods().items() if self._is_selected(pod)}
+        selected = {key: pod for key, pod in self._stored_pods().items() if self._cache.selects(pod)}
         keys = selected | cached if self._cache.is_synced and self._has_records else {}
         return [key for key in keys if selected.get(key) != cached.get(key)]
-
-    def _is_selected(self, pod: Object) -> bool:
-        if self._client == KUBECTL:
-            return self._kubectl.namespace in ("", pod["metadata"].get("namespace"))
-        return self._client != SCHEDULER or (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed")
 
     @override
     def state(self, focus: Focus) -> ListAndWatch:

@@ -11,11 +11,13 @@ from typing_extensions import override
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, is_active, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import (
+    FAILURE_TAINTS,
     POWERED_OFF,
     RUNNING,
+    SHUTTING_DOWN,
     NodeSelection,
     PodPlaces,
     describe_pods,
@@ -24,7 +26,8 @@ from kubesim.presentation.figures.node_views import (
     taint_of,
 )
 from kubesim.presentation.figures.write_labels import label_of
-from kubesim.presentation.picture.entries import is_of_system, owner_of, short, slice_of
+from kubesim.presentation.picture.actors import CONTROLLER_MANAGER
+from kubesim.presentation.picture.entries import counts, is_of_system, owner_of, short, slice_of
 from kubesim.presentation.picture.heartbeats import HEARTBEAT
 from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.outages import OutageChange
@@ -206,10 +209,11 @@ class NodeFailureFigure(Figure):
             self._controllers[ROUTES[source.origin.by]] = None
         if outage.noticed is None and status_of(self.cluster, outage.node) != "Ready":
             return replace(outage, noticed=moment.seconds)
-        if outage.tainted is None and taint_of(self.cluster, outage.node, "NoExecute"):
+        is_tainted = taint_of(self.cluster, outage.node, "NoExecute") in FAILURE_TAINTS
+        if outage.tainted is None and is_tainted:
             return replace(outage, tainted=moment.seconds)
         is_eviction = ROUTES.get(source.origin.by) == "eviction" and node_of(source.change.object) == outage.node
-        is_untainted = outage.tainted is not None and not taint_of(self.cluster, outage.node, "NoExecute")
+        is_untainted = outage.tainted is not None and not is_tainted
         has_ended = is_eviction or (is_untainted and outage.tolerated is None)
         return replace(outage, tolerated=moment.seconds) if has_ended else outage
 
@@ -257,7 +261,8 @@ class NodeFailureFigure(Figure):
         kind = kind_of(workload).replace("Deployment", "ReplicaSet") or "Pods"
         is_alone = len(pods) == len(cluster.all("Pod"))
         served = self._served()
-        candidates = [key for key, pod in pods.items() if key in served or not pod["metadata"].get("deletionTimestamp")]
+        candidates = [key for key, pod in pods.items() if key in served or is_active(pod)]
+        actual = sum(map(is_active, pods.values()))
         # A Pod has its place among the endpoints before it is ready, so that they appear in the order of their letters.
         endpoints = [
             replace(cluster.pod_view(key), state="ready", caption="Ready") if key and key in served else None
@@ -271,17 +276,19 @@ class NodeFailureFigure(Figure):
             endpoints,
             len(served.intersection(pods)) if cluster.all("EndpointSlice").keys() - {API_SLICE} else None,
             kind if is_alone else f"{kind} {short(workload)}",
-            self._desired(workload, len(pods)),
-            sum(not pod["metadata"].get("deletionTimestamp") for pod in pods.values()),
+            self._desired(workload, actual),
+            actual,
             self._unscheduled.assign("", by_node.get("", []), focus.objects),
             list(self._controllers),
             None if self._has_missed_failure and focus.is_live else outage,
-            not self.cluster.stopped.isdisjoint(("controller-manager", "control-plane")),
+            cluster.is_down(CONTROLLER_MANAGER),
             hides_grace=focus.is_asking and outage is None and focus.mark == "heartbeats",
         )
 
     def _desired(self, workload: str, default: int) -> int:
         """A Deployment is drawn as its ReplicaSets, which have its replicas only once its controller has acted."""
+        if kind_of(workload) == "DaemonSet":
+            return counts("DaemonSet", self.cluster.get(workload) or {})[1]
         sets = [each for each in self.cluster.all("ReplicaSet").values() if workload and owner_of(each) == workload]
         specs = (each.get("spec") or {} for each in sets or [self.cluster.get(workload) or {}])
         return sum(spec.get("replicas", default) for spec in specs)
@@ -297,11 +304,7 @@ class NodeFailureFigure(Figure):
         machine = machine_state(self.cluster, key)
         status = status_of(self.cluster, key)
         places = self._pods.assign(key, pods, focus.objects)
-        containers = places
-        if key in self._last_reported:
-            containers = [pod and self._last_reported[key].get(pod.key) for pod in places]
-        if machine == POWERED_OFF:
-            containers = [pod and replace(pod, state="stopped", caption="stopped") for pod in containers]
+        containers = self._containers(key, machine, places, pods)
         is_ready = [[bool(pod and pod.state == "ready") for pod in each] for each in (places, containers)]
         return NodeColumn(
             key,
@@ -318,7 +321,23 @@ class NodeFailureFigure(Figure):
             self._skipped.get(key),
         )
 
+    def _containers(
+        self, node: str, machine: str, places: list[PodView | None], pods: Sequence[PodView]
+    ) -> list[PodView | None]:
+        """A machine without contact keeps the containers that it had, even if their Pod is force-deleted."""
+        if machine == SHUTTING_DOWN:
+            return places
+        reported = self._last_reported.get(node, {pod.key: pod for pod in pods})
+        containers = [pod and reported.get(pod.key) for pod in places]
+        if machine == POWERED_OFF:
+            return [pod and replace(pod, state="stopped", caption="stopped") for pod in containers]
+        stored = {pod.key for pod in pods}
+        deleted = (pod for key, pod in reported.items() if key not in stored)
+        return [pod or next(deleted, None) for pod in containers]
+
     def _toleration_of(self, pods: Sequence[PodView]) -> Toleration | None:
+        if self.cluster.is_down(CONTROLLER_MANAGER):
+            return None
         decisions = (self.cluster.decision(pod.key, "taint-eviction") for pod in pods if pod.state != "terminating")
         running = [
             Toleration(each.values["seconds"], each.until_ns / 1e9)

@@ -14,6 +14,8 @@ from kubesim.presentation.picture.entries import short
 STATUS_WORDS = {"True": "Ready", "False": "NotReady"}
 RUNNING = "running"
 POWERED_OFF = "powered off"
+SHUTTING_DOWN = "shutting down"
+FAILURE_TAINTS = ("unreachable", "not-ready")
 
 
 def status_of(cluster: ClusterState, key: str) -> str:
@@ -25,16 +27,17 @@ def machine_state(cluster: ClusterState, key: str) -> str:
     """Returns what is true of a node's machine, whatever the API says."""
     name = short(key)
     if name in cluster.stopped:
-        return "shutting down" if cluster.outages.states[name] == "stopping" else POWERED_OFF
+        return SHUTTING_DOWN if cluster.outages.states[name] == "stopping" else POWERED_OFF
     if f"kubelet/{name}" in cluster.stopped:
         return "kubelet stopped"
     return "partitioned" if cluster.is_partitioned(f"kubelet/{name}", "apiserver") else RUNNING
 
 
 def taint_of(cluster: ClusterState, key: str, effect: str) -> str:
-    """Returns the short name of a node's first taint with an effect, such as `unreachable`; "" if it has none."""
+    """Returns the short name of a node's taint with an effect, preferably that of a failure; "" if it has none."""
     taints = ((cluster.get(key) or {}).get("spec") or {}).get("taints") or ()
-    return next((each["key"].rpartition("/")[2] for each in taints if each["effect"] == effect), "")
+    names: list[str] = [each["key"].rpartition("/")[2] for each in taints if each["effect"] == effect]
+    return max(names, key=lambda name: name in FAILURE_TAINTS, default="")
 
 
 class NodeSelection:

@@ -9,9 +9,12 @@ from typing import Any, Literal
 from kubesim.api.conditions import condition
 from kubesim.api.pod_references import claim_names
 from kubesim.api.quantity import milli
+from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
 from kubesim.presentation.figures.job_counts import count_terminated
+from kubesim.presentation.figures.request_path.policies import describe_peer, describe_port
+from kubesim.presentation.figures.scheduling_rules import MEMORY, format_amount
 from kubesim.presentation.picture.entries import short, slice_of
 
 PODS_MAX = 4  # In one fact. The number of further Pods takes the place of one.
@@ -61,8 +64,8 @@ class Subject:
         return {key: each for key, each in found if each["metadata"].get("namespace") == namespace}
 
     def pods_fact(self, label: str, keys: Iterable[str], tone_if_none: Tone = "text") -> Fact:
-        """Returns a fact that draws Pods. System Pods have no letter, so they are only counted."""
-        existing = [key for key in keys if self.cluster.get(key)]
+        """Returns a fact that draws Pods. System Pods and plain addresses have no letter, so they are only counted."""
+        existing = [key for key in keys if self.cluster.get(key) or kind_of(key) != "Pod"]
         if not existing:
             return Fact(label, "none", tone_if_none)
         room = PODS_MAX if len(existing) <= PODS_MAX else PODS_MAX - 1
@@ -110,11 +113,6 @@ def _labels(labels: Mapping[str, str] | None) -> str:
     return ", ".join(f"{name}={value}" for name, value in (labels or {}).items())
 
 
-def _selected(selector: Object | None, everything: str) -> str:
-    expressions = (f"{each['key']} {each['operator']}" for each in (selector or {}).get("matchExpressions") or ())
-    return ", ".join(filter(None, (_labels((selector or {}).get("matchLabels")), *expressions))) or everything
-
-
 def _meter(label: str, done: int, desired: int) -> Fact:
     share = min(1, done / desired) if desired else 0
     words = f"{done} of {desired}" if done <= desired else f"{desired} + {done - desired}"
@@ -135,7 +133,8 @@ def _workload(subject: Subject) -> Iterator[Fact]:
 
 def _job(subject: Subject) -> Iterator[Fact]:
     succeeded = count_terminated(subject.cluster, subject.key, subject.obj, "Succeeded")
-    yield _meter("completed", succeeded, subject.spec.get("completions", 1))
+    completions = subject.spec.get("completions")
+    yield Fact("completed", str(succeeded)) if completions is None else _meter("completed", succeeded, completions)
     if failed := count_terminated(subject.cluster, subject.key, subject.obj, "Failed"):
         yield Fact("failed Pods", str(failed), "failed")
         yield Fact("backoffLimit", str(subject.spec.get("backoffLimit", "")))
@@ -219,6 +218,9 @@ def _endpoints(cluster: ClusterState, service: str) -> list[str]:
 
 def _service(subject: Subject) -> Iterator[Fact]:
     spec = subject.spec
+    if spec.get("type") == "ExternalName":
+        yield Fact("external name", spec.get("externalName", ""))
+        return
     yield subject.pods_fact("endpoints", _endpoints(subject.cluster, subject.key), "failed")
     node_port = next((each["nodePort"] for each in spec.get("ports") or () if each.get("nodePort")), None)
     if spec.get("type") != "LoadBalancer":  # Its three addresses leave no room.
@@ -237,24 +239,33 @@ def _address(label: str, status: Object) -> Fact:
 
 
 def _ingress(subject: Subject) -> Iterator[Fact]:
-    services = set(map(short, subject.neighbours("Service")))
     for rule in subject.spec.get("rules") or ():
         for path in (rule.get("http") or {}).get("paths") or ():
-            name = (path["backend"].get("service") or {}).get("name", "")
-            route = f"{rule.get('host', '')}{path.get('path', '/')}"
-            yield Fact(route, f"→ {name}") if name in services else Fact(route, f"→ {name} (missing)", "failed")
+            yield _backend(subject, f"{rule.get('host', '')}{path.get('path', '/')}", path["backend"])
+    if default := subject.spec.get("defaultBackend"):
+        yield _backend(subject, "default", default)
     yield _address("address", subject.status)
 
 
-def _network_policy(subject: Subject) -> Iterator[Fact]:
-    def peer(each: Object) -> str:
-        return (each.get("ipBlock") or {}).get("cidr") or _selected(each.get("podSelector"), "all Pods")
+def _backend(ingress: Subject, route: str, backend: Object) -> Fact:
+    if resource := backend.get("resource"):
+        return Fact(route, f"→ {resource.get('kind')} {resource.get('name')}")
+    name = (backend.get("service") or {}).get("name", "")
+    exists = name in map(short, ingress.neighbours("Service"))
+    return Fact(route, f"→ {name}") if exists else Fact(route, f"→ {name} (missing)", "failed")
 
-    yield Fact("selects", _selected(subject.spec.get("podSelector"), "all Pods"))
+
+def _network_policy(subject: Subject) -> Iterator[Fact]:
+    def allowed(rule: Object, field: str) -> str:
+        peers = ", ".join(map(describe_peer, rule.get(field) or ())) or "anywhere"
+        ports = ", ".join(map(describe_port, rule.get("ports") or ()))
+        return f"{peers} on {ports}" if ports else peers
+
+    yield Fact("selects", str(label_selector(subject.spec.get("podSelector") or {})) or "all Pods")
     for direction, field in (("Ingress", "from"), ("Egress", "to")):
         if direction in (subject.spec.get("policyTypes") or ()):
             rules = subject.spec.get(direction.lower()) or ()
-            peers = ", ".join(", ".join(map(peer, rule.get(field) or ())) or "anywhere" for rule in rules)
+            peers = "; ".join(allowed(rule, field) for rule in rules)
             yield Fact(f"allows {field}", peers or "nothing", "text" if peers else "failed")
 
 
@@ -322,12 +333,17 @@ def _disruption_budget(subject: Subject) -> Iterator[Fact]:
 
 def _autoscaler(subject: Subject) -> Iterator[Fact]:
     def amount(metrics: list[Object] | None, field: str) -> str:
-        sources = (each for metric in metrics or () for each in metric.values() if isinstance(each, dict))
-        values = next((each.get(field) or {} for each in sources), {})
+        first = metrics[0] if metrics else {}  # The status of a metric that cannot be read has no source.
+        source: Object = next((each for each in first.values() if isinstance(each, dict)), {})
+        values = source.get(field) or {}
         if "averageUtilization" in values:
             return f"{values['averageUtilization']}%"
         quantity = values.get("averageValue", values.get("value"))
-        return "unknown" if quantity is None else f"{milli(quantity) / 1000:g}"
+        if quantity is None:
+            return "unknown"
+        if source.get("name") == MEMORY:
+            return format_amount(milli(quantity), MEMORY)
+        return f"{milli(quantity) / 1000:.12g}"
 
     yield Fact("current value", amount(subject.status.get("currentMetrics"), "current"))
     yield Fact("target", amount(subject.spec.get("metrics"), "target"))
@@ -336,7 +352,9 @@ def _autoscaler(subject: Subject) -> Iterator[Fact]:
 
 def _role(subject: Subject) -> Iterator[Fact]:
     for rule in subject.obj.get("rules") or ():
-        yield Fact(", ".join(rule.get("resources") or rule.get("nonResourceURLs") or ()), ", ".join(rule["verbs"]))
+        resources = ", ".join(rule.get("resources") or rule.get("nonResourceURLs") or ())
+        names = ", ".join(rule.get("resourceNames") or ())
+        yield Fact(f"{resources} named {names}" if names else resources, ", ".join(rule["verbs"]))
 
 
 def _role_binding(subject: Subject) -> Iterator[Fact]:

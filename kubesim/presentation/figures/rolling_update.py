@@ -15,8 +15,8 @@ from kubesim.controllers.deployment.plan import Limits, resolve_limits
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of
-from kubesim.presentation.figures.control_loop import is_active, replicas_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, is_active, key_of
+from kubesim.presentation.figures.control_loop import replicas_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.traffic_rows import TrafficRow, TrafficRows
 from kubesim.presentation.picture.entries import owner_of
@@ -76,9 +76,9 @@ class RollingUpdate(View, frozen=True):
 class Rollout:
     """The counts of one Deployment, which are updated with each write."""
 
-    def __init__(self) -> None:
+    def __init__(self, counts: Counter[tuple[str, bool]]) -> None:
         self.sets: dict[str, Object] = {}
-        self.counts: Counter[tuple[str, bool]] = Counter()  # Active Pods by their ReplicaSet and readiness.
+        self.counts = counts  # All rollouts share it, because a ReplicaSet and its Pods can outlive a Deployment.
         self.history: deque[list[Layer]] = deque(maxlen=HISTORY_MAX)
         self.has_begun = False  # Whether the Pod template has ever changed.
         self.available_lowest = 0  # Since the template changed.
@@ -87,6 +87,10 @@ class Rollout:
     def ordered_sets(self) -> list[str]:
         """Returns the keys of the ReplicaSets, with the newest revision last."""
         return sorted(self.sets, key=lambda key: revision_number(self.sets[key]))
+
+    def total(self) -> int:
+        """Counts the active Pods."""
+        return sum(self.counts[key, True] + self.counts[key, False] for key in self.sets)
 
     def available(self) -> int:
         """Counts the ready Pods. With minReadySeconds, only a ReplicaSet's status says how many are available."""
@@ -110,7 +114,7 @@ class RollingUpdateFigure(Figure):
         self._rollouts: dict[str, Rollout] = {}
         self._owners: dict[str, str] = {}  # The Deployment of each ReplicaSet.
         self._counted: dict[str, tuple[str, bool]] = {}  # Each active Pod's entry in `Rollout.counts`.
-        self._early_pods: dict[str, dict[str, Object]] = {}  # Initial Pods that precede their ReplicaSet.
+        self._counts: Counter[tuple[str, bool]] = Counter()  # Active Pods by their owner and readiness.
         self._traffic = TrafficRows()
         self._terminating = Places(TERMINATING_MAX)
         self._is_step = False  # Whether the last moment changed a stack or a ReplicaSet during a rollout.
@@ -123,21 +127,17 @@ class RollingUpdateFigure(Figure):
         if not isinstance(write, Write):
             return
         change = write.change
-        if change.kind == "Pod" and change.initial and owner_of(change.object) not in self._owners:
-            self._early_pods.setdefault(owner_of(change.object), {})[key_of(write)] = change.object
-        elif change.kind == "Pod":
+        if change.kind == "Pod":
             self._count_pod(key_of(write), change.object, exists=change.verb != DELETED)
         elif change.kind == "ReplicaSet" and (deployment := owner_of(change.object)):
             self._owners[key_of(write)] = deployment
-            self._store_set(self._rollouts.setdefault(deployment, Rollout()), write)
-            for key, pod in self._early_pods.pop(key_of(write), {}).items():
-                self._count_pod(key, pod, exists=True)
+            self._store_set(self._rollouts.setdefault(deployment, Rollout(self._counts)), write)
         elif change.kind == "Deployment" and change.old and (rollout := self._rollouts.get(key_of(write))):
             if change.verb == DELETED:
                 del self._rollouts[key_of(write)]
             elif change.old.object["spec"].get("template") != change.object["spec"].get("template"):
                 rollout.has_begun = True
-                rollout.available_lowest, rollout.total_highest = rollout.available(), rollout.counts.total()
+                rollout.available_lowest, rollout.total_highest = rollout.available(), rollout.total()
                 rollout.history.clear()
                 self._remember(rollout)
 
@@ -145,7 +145,7 @@ class RollingUpdateFigure(Figure):
         key, change = key_of(write), write.change
         before, after = replicas_of(rollout.sets.get(key)), replicas_of(change.object)
         self._is_step = rollout.has_begun and before != after
-        if (after or 0) < (before or 0) and rollout.counts.total() == sum(map(_desired, rollout.sets.values())):
+        if (after or 0) < (before or 0) and rollout.total() == sum(map(_desired, rollout.sets.values())):
             self._remember(rollout)
         if change.verb == DELETED:
             rollout.sets.pop(key, None)
@@ -156,20 +156,18 @@ class RollingUpdateFigure(Figure):
         owner = owner_of(pod)
         before = self._counted.pop(key, None)
         rollout = self._rollouts.get(self._owners.get(before[0] if before else owner, ""))
-        if rollout is None:
-            return
-        after = (owner, state_of(pod)[0] == "ready") if exists and is_active(pod) and owner in rollout.sets else None
-        if before and after and after[1] > before[1]:
+        after = (owner, state_of(pod)[0] == "ready") if exists and is_active(pod) else None
+        if rollout and before and after and after[1] > before[1]:
             self._remember(rollout)
         if before:
-            rollout.counts[before] -= 1
+            self._counts[before] -= 1
         if after:
-            rollout.counts[after] += 1
+            self._counts[after] += 1
             self._counted[key] = after
-        if before != after and rollout.has_begun:
+        if rollout and before != after and rollout.has_begun:
             self._is_step = True
             rollout.available_lowest = min(rollout.available_lowest, rollout.available())
-            rollout.total_highest = max(rollout.total_highest, rollout.counts.total())
+            rollout.total_highest = max(rollout.total_highest, rollout.total())
 
     def _remember(self, rollout: Rollout) -> None:
         """Adds the stack to the history, just before a Pod becomes ready or a ReplicaSet is scaled down."""
@@ -212,7 +210,7 @@ class RollingUpdateFigure(Figure):
     def state(self, focus: Focus) -> RollingUpdate:
         cluster = self.cluster
         deployment = self._deployment(focus)
-        rollout = self._rollouts.get(deployment) or Rollout()
+        rollout = self._rollouts.get(deployment) or Rollout(self._counts)
         spec = (cluster.get(deployment) or {}).get("spec") or {}
         limits = limits_of(spec)
         order = rollout.ordered_sets()

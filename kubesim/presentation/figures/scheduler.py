@@ -10,6 +10,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
@@ -22,6 +23,7 @@ from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.scheduling_rules import (
     CPU,
     FIT,
+    INDEPENDENT_OF_PODS,
     MEMORY,
     allocatable_of,
     classify,
@@ -204,6 +206,9 @@ class SchedulerFigure(Figure):
     def is_routine(self, moment: Moment) -> bool:
         return not self._has_scheduled
 
+    def _is_obsolete(self, node: str, result: Result, attempt: Attempt) -> bool:
+        return self._freed.get(node, 0) >= attempt.number and result.heading not in INDEPENDENT_OF_PODS
+
     def _attempt_of(self, key: str) -> Attempt:
         return self._attempts.get(key) or Attempt()
 
@@ -263,7 +268,7 @@ class SchedulerFigure(Figure):
         if any(each.heading and each.verdict not in revealed for each in results.values()):
             results = {key: each for key, each in results.items() if each.verdict in revealed}
         if not node_of(pod):
-            results = {key: each for key, each in results.items() if self._freed.get(key, 0) < attempt.number}
+            results = {key: each for key, each in results.items() if not self._is_obsolete(key, each, attempt)}
         sizes = [allocatable_of(self.cluster.get(key) or {}, resource) for key in shown] or [0]
         largest = max(sizes)
         by_node = self._pods_by_node(subject)
@@ -350,13 +355,24 @@ class SchedulerFigure(Figure):
             return f"only {format_amount(free, resource)} left"
         if result.verdict == "node-affinity" and (labels := required_labels(spec)[1]):
             return f"does not match {labels}"
-        for selector, _ in pod_terms(spec, "podAntiAffinity") if result.verdict == "anti-affinity" else ():
-            for key in pods:
-                if selector.matches(self._active[key]["metadata"].get("labels")) and self.cluster.letter_of(key):
-                    return f"Pod {self.cluster.letter_of(key)} is here"
+        if result.verdict == "anti-affinity" and (letter := self._conflicting_letter(subject, pods)):
+            return f"Pod {letter} is here"
         if taints := UNTOLERATED_TAINTS.fullmatch(result.words):
             return KEY_PREFIX.sub("", taints[1])
         return result.words.removeprefix("it has ").removeprefix("it is ")
+
+    def _conflicting_letter(self, subject: str, pods: Sequence[str]) -> str:
+        """Returns the letter of a Pod that the subject avoids in its own namespace, or ""."""
+        namespace = self._active[subject]["metadata"].get("namespace")
+        for term in pod_terms(self._active[subject]["spec"], "podAntiAffinity"):
+            if term.get("namespaces") or term.get("namespaceSelector"):
+                continue
+            selector = label_selector(term.get("labelSelector"))
+            for key in pods:
+                metadata = self._active[key]["metadata"]
+                if metadata.get("namespace") == namespace and selector.matches(metadata.get("labels")):
+                    return self.cluster.letter_of(key)
+        return ""
 
     def _footnote(self, attempt: Attempt, shown: int, *, has_scores: bool) -> str:
         fields = attempt.fields

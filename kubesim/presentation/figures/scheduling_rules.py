@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api.quantity import milli
-from kubesim.api.selectors import Selector, label_selector
+from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 
 CPU = "cpu"
@@ -24,6 +24,7 @@ REASONS = (
     ("topology spread", "filter", "Topology spread"),
     ("Too many pods", "filter", ""),
 )
+INDEPENDENT_OF_PODS = ("Node affinity", "Untolerated taint", "Cordoned")  # These stay true when a Pod leaves.
 
 
 def classify(rejection: Object) -> tuple[str, str]:
@@ -63,7 +64,10 @@ def required_labels(spec: Object) -> tuple[list[str], str]:
         tests = [*(term.get("matchExpressions") or ()), *(term.get("matchFields") or ())]
         keys += [each["key"] for each in tests]
         alternatives.append(", ".join(map(_format_test, tests)))
-    return keys, ", ".join(filter(None, [*map("=".join, selector.items()), " or ".join(alternatives)]))
+    affinity = " or ".join(alternatives)
+    if selector and len(alternatives) > 1:
+        affinity = f"({affinity})"
+    return keys, ", ".join(filter(None, [*map("=".join, selector.items()), affinity]))
 
 
 def _format_test(test: Object) -> str:
@@ -73,13 +77,9 @@ def _format_test(test: Object) -> str:
     return f"{test['key']} {test['operator']} {', '.join(values)}".strip()
 
 
-def pod_terms(spec: Object, field: str) -> list[tuple[Selector, str]]:
-    """Returns the selector and the domain, such as `node`, of each required term of `podAffinity` or its opposite."""
-    terms = ((spec.get("affinity") or {}).get(field) or {}).get(REQUIRED) or ()
-    return [
-        (label_selector(term.get("labelSelector")), term["topologyKey"].rpartition("/")[2].replace("hostname", "node"))
-        for term in terms
-    ]
+def pod_terms(spec: Object, field: str) -> Sequence[Object]:
+    """Returns the required terms of `podAffinity` or `podAntiAffinity`."""
+    return ((spec.get("affinity") or {}).get(field) or {}).get(REQUIRED) or ()
 
 
 def describe_needs(letter: str, request: int, resource: str, spec: Object) -> list[str]:
@@ -90,7 +90,9 @@ def describe_needs(letter: str, request: int, resource: str, spec: Object) -> li
     labels = required_labels(spec)[1]
     lines += [f"{'Node selector' if spec.get('nodeSelector') else 'Node affinity'}: {labels}"] if labels else []
     for field, words in (("podAntiAffinity", "Anti-affinity: no"), ("podAffinity", "Affinity: needs")):
-        lines += [f"{words} {each} Pod on the {domain}" for each, domain in pod_terms(spec, field)[:1]]
+        for term in pod_terms(spec, field)[:1]:
+            domain = term["topologyKey"].rpartition("/")[2].replace("hostname", "node")
+            lines.append(f"{words} {label_selector(term.get('labelSelector'))} Pod on the {domain}")
     lines += [f"Priority: {spec['priority']}"] if spec.get("priority") else []
     return lines
 

@@ -286,7 +286,8 @@ class ServiceFigure(Figure):
 
     def _backends(self, service: str, targets: dict[str, str]) -> dict[str, tuple[str, str]]:
         """Returns the address and node of each Pod that the Service selects, or that a rule names."""
-        labels = ((self.cluster.get(service) or {}).get("spec") or {}).get("selector")
+        spec = (self.cluster.get(service) or {}).get("spec") or {}
+        labels = None if spec.get("type") == "ExternalName" else spec.get("selector")
         selector = equality_selector(labels)
         found = {
             key: (ip_of(pod), node_of(pod))
@@ -361,7 +362,7 @@ class ServiceFigure(Figure):
 
     def _proxy_state(self, node: str) -> str:
         cluster = self.cluster
-        if cluster.stopped & {node, f"kube-proxy/{node}"}:
+        if cluster.is_down(f"kube-proxy/{node}"):
             return "stopped"
         is_cut = node in self._own or cluster.is_partitioned(f"kube-proxy/{node}", "apiserver")
         return "disconnected" if is_cut else "connected"
@@ -380,6 +381,7 @@ class ServiceFigure(Figure):
         service, node = self._chosen(focus)
         rules = self._rules(service, node)
         ready = self._ready_endpoints(service)
+        named = {ip: key if short(key) else ip for ip, key in ready.items()}  # An endpoint need not be a Pod.
         known = {each["ip"] for each in rules["endpoints"]}
         failed = sum(count for (_, failure), count in self._results.items() if failure)
         target = self._packet.get("endpoint_pod")
@@ -389,12 +391,12 @@ class ServiceFigure(Figure):
             "service": short(service),
             "address": ((self.cluster.get(service) or {}).get("spec") or {}).get("clusterIP"),
             "endpoints": len(ready),
-            "ready_pods": sorted(ready.values(), key=self.cluster.letter_of),
+            "ready_pods": sorted(named.values(), key=self.cluster.letter_of),
             "client_node": node,
             "client": client and client.key,
             "rules": rules["count"],
             "stale_pods": [key for key in is_stale if is_stale[key] or self._is_gone(key)],
-            "missing_pods": [key for ip, key in ready.items() if ip not in known and len(known) == rules["count"]],
+            "missing_pods": [key for ip, key in named.items() if ip not in known and len(known) == rules["count"]],
             "target": target and pod_key(service, target),
             "sent": self._results.total() or None,
             "failed": failed,
@@ -410,8 +412,9 @@ class ServiceFigure(Figure):
             for each in filter(None, state.rules)
         ]
         endpoints = pluralize(state.endpoint_count or 0, "ready endpoint")
+        address = "no cluster IP" if state.address in ("", "None") else f"the address {state.address}"
         sentences = [
-            f"Service {state.name} has the address {state.address} and {endpoints}",
+            f"Service {state.name} has {address} and {endpoints}",
             f"kube-proxy on {state.home.name} is {state.proxy}",
             f"Its rules lead to {'; '.join(rules)}" if rules else "No rule leads to a Pod",
         ]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubesim.presentation.figures.cluster_state import ClusterState, View
 from kubesim.presentation.picture.actors import component_of
+from kubesim.sim import DecisionRecord
 
 SECONDS_MIN = 0.5  # A shorter wait is over before it can be read.
 # What happens when a timer expires, by the rule that starts it.
@@ -48,7 +49,7 @@ class Timer(View, frozen=True):
 def timer_of(cluster: ClusterState, key: str) -> Timer | None:
     """Returns the timer of an object that expires first. A component that is down has no timers."""
     timers = [
-        Timer(LABELS[record.rule.id], record.time_ns / 1e9, record.until_ns / 1e9)
+        Timer(_label(record), record.time_ns / 1e9, record.until_ns / 1e9)
         for record in cluster.decisions(key)
         if record.rule.id in LABELS and record.until_ns is not None and not _is_down(cluster, record.by)
     ]
@@ -56,6 +57,11 @@ def timer_of(cluster: ClusterState, key: str) -> Timer | None:
     return min(running, key=lambda each: each.due, default=None)
 
 
+def _label(record: DecisionRecord) -> str:
+    if record.rule.id == "hpa.stabilized" and record.values["recommended"] > record.values["current"]:
+        return "scale-up"
+    return LABELS[record.rule.id]
+
+
 def _is_down(cluster: ClusterState, actor: str) -> bool:
-    host = actor.partition("/")[2] or "control-plane"
-    return not cluster.stopped.isdisjoint((actor, host, component_of(actor)))
+    return cluster.is_down(actor) or component_of(actor) in cluster.stopped

@@ -1,8 +1,10 @@
 """The figure of list and watch, and the stops of the lesson informer-cache."""
 
 from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.figures.client_cache import ClientCache
 from kubesim.presentation.figures.list_and_watch import PODS_MAX, ListAndWatchFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.figures.scripted import READY, Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 
 LESSON = "informer-cache"
@@ -98,3 +100,10 @@ def test_the_snapshot_panel_shows_the_write_that_a_watch_misses_until_the_bump()
     assert [pod.letter for pod in missed.snapshot.pods] == ["A", "B", "C"]
     assert missed.snapshot.revision < missed.snapshot.missed_write < missed.cache_revision
     assert (bumped.snapshot.missed_write, bumped.snapshot.bumped_to) == (0, missed.snapshot.revision + 10**9)
+
+
+def test_the_scheduler_has_not_cached_a_pod_that_terminated_before_the_figure_was_opened():
+    script = Script(lambda cluster: ClientCache(cluster, "scheduler", "Pod"))
+    script.write("Pod default/a", initial=True, status={"phase": "Succeeded"})
+    script.write("Pod default/b", initial=True, status=READY)
+    assert list(script.figure.objects) == ["Pod default/b"]

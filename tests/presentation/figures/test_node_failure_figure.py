@@ -3,7 +3,10 @@ import shutil
 import pytest
 
 from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.figures.node_failure import NodeFailureFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.sim.outages import OutageChange
+from tests.presentation.figures.scripted import READY, Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 
 TOLERATION = """\
@@ -115,3 +118,67 @@ def test_a_replica_set_keeps_its_replicas_until_the_deployment_controller_scales
 def test_only_a_question_before_the_failure_hides_the_grace_period(lesson, titles):
     stops, _ = lesson_stops(lesson, seed=1)
     assert [title for title in list(stops)[:4] if final_state(stops[title]).hides_grace] == titles
+
+
+ON_NODE = {"spec": {"nodeName": "n"}, "status": READY}
+
+
+@pytest.fixture
+def script():
+    """One node with the Pod of a StatefulSet."""
+    script = Script(NodeFailureFigure)
+    script.write("Node n", status=READY)
+    script.write("StatefulSet default/db", spec={"replicas": 1})
+    script.write("Pod default/db-0", owner="StatefulSet/db", **ON_NODE)
+    return script
+
+
+@pytest.mark.parametrize(
+    ("kind", "fields", "desired"),
+    [
+        ("ReplicaSet", {"spec": {"replicas": 1}}, 1),
+        ("ReplicaSet", {"spec": {"replicas": 3}, "owner": "Website/a"}, 3),
+        ("DaemonSet", {"status": {"desiredNumberScheduled": 3}}, 3),
+        ("Job", {}, 1),
+    ],
+)
+def test_a_terminated_pod_is_neither_a_desired_nor_an_actual_replica(script, kind, fields, desired):
+    script.write(f"{kind} default/a", **fields)
+    script.write("Pod default/a-1", owner=f"{kind}/a", status={"phase": "Failed"})
+    script.write("Pod default/a-2", owner=f"{kind}/a", **ON_NODE)
+    assert script.description().endswith(f"{kind} a: {desired} desired, 1 actual.")
+
+
+def test_the_previous_workload_is_shown_after_the_latest_is_deleted(script):
+    for verb in ("ADDED", "DELETED"):
+        script.write("Job default/a", verb)
+    assert script.description().endswith("StatefulSet: 1 desired, 1 actual.")
+
+
+@pytest.mark.parametrize(("stopped", "containers"), [("kubelet/n", "A--"), ("n", "---")])
+def test_a_force_deleted_pod_keeps_running_without_its_kubelet(script, stopped, containers):
+    script.observe(OutageChange(states={stopped: "stopped"}))
+    script.write("Pod default/db-0", "DELETED")
+    (node,) = script.state().nodes
+    assert (letters(node.pods), letters(node.containers)) == ("---", containers)
+
+
+def test_a_node_that_is_shutting_down_still_reports_its_pods(script):
+    script.observe(OutageChange(states={"n": "stopping"}))
+    script.write("Pod default/db-0", "MODIFIED", spec={"nodeName": "n"}, status={"phase": "Succeeded"})
+    assert not script.state().nodes[0].is_stale
+
+
+def test_a_taint_of_the_user_does_not_stand_for_that_of_the_failure(script):
+    taints = [{"key": key, "effect": "NoExecute"} for key in ("dedicated", "node.kubernetes.io/unreachable")]
+    script.observe(OutageChange(states={"n": "stopped"}))
+    for count, expected in ((1, ("dedicated", None)), (2, ("unreachable", 0))):
+        script.write("Node n", "MODIFIED", spec={"taints": taints[:count]}, status=READY)
+        assert (script.state().nodes[0].taint, script.state().outage.tainted) == expected
+
+
+def test_a_stopped_controller_manager_announces_no_eviction(script):
+    script.decide("taint-eviction-controller", "Pod default/db-0", "taint-eviction.countdown", seconds=60)
+    assert "evicted in 60 s" in script.description()
+    script.observe(OutageChange(states={"controller-manager": "stopped"}))
+    assert "evicted" not in script.description()

@@ -120,7 +120,12 @@ def test_a_webhook_is_drawn_with_its_pods_and_the_namespaces_that_it_selects():
 
 @pytest.mark.parametrize(
     ("command", "is_skipped"),
-    [("create configmap b", False), ("create configmap exempt", True), ("label configmap a x=y", True)],
+    [
+        ("create configmap b", False),
+        ("create configmap exempt", True),
+        ("label configmap a x=y", True),
+        ("get configmap a", True),
+    ],
 )
 def test_a_request_that_a_policy_skips_has_a_lane_without_a_barrier(tmp_path, command, is_skipped):
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["configmaps"]}

@@ -98,3 +98,10 @@ def test_the_requests_panel_counts_the_failures_of_each_destination():
     rows = final_state(stops["No failed request"]).traffic
     assert {row.to: row.failed > 0 for row in rows} == {"graceful": False, "recreated": True, "rolling": True}
     assert [sum(row.samples) for row in rows] == [row.failed for row in rows]
+
+
+def test_a_deployment_that_is_created_again_counts_its_pods(stops):
+    create = "create deployment web --image=nginx:1.27"
+    commands = [create, "delete deployment web", create, "delete deployment web --cascade=orphan", create]
+    found = stops(*((each, {"figure": "rolling-update"}) for each in commands))
+    assert [counts_of(final_state(stop).layers)[0] for stop in found] == [1, 0, 1, 0, 1]

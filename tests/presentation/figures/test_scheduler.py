@@ -6,9 +6,12 @@ import shutil
 import pytest
 import yaml
 
+from kubesim.history.recording import ATTEMPT
 from kubesim.lessons.scenario import find_scenario
-from kubesim.presentation.figures.scheduling_rules import format_range
+from kubesim.presentation.figures.scheduler import SchedulerFigure
+from kubesim.presentation.figures.scheduling_rules import REQUIRED, format_range, required_labels
 from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.figures.scripted import Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 
 LESSON = "choosing-a-node"
@@ -175,3 +178,35 @@ def test_bin_packing_fills_the_fullest_node_first():
     stops, _ = lesson_stops("bin-packing-or-spreading", seed=1)
     nodes = final_state(stops["Bin packing"]).nodes
     assert ["".join(each.pod.letter for each in node.packed) for node in nodes] == ["ABCDE", "F", "G"]
+
+
+def rejected(reason, spec):
+    """A Pod does not fit the only node, which has Pod A in another namespace and Pod B in the same."""
+    script = Script(SchedulerFigure)
+    script.write("Node n")
+    for key in ("Pod other/a", "Pod default/b"):
+        script.write(key, spec={"nodeName": "n"})
+    script.write("Pod default/c", spec=spec)
+    entry = {"reasons": [reason], "plugin": "", "words": "recorded", "nodes": ["n"]}
+    script.record(ATTEMPT, pod="default/c", table={"rejected": [entry]})
+    return script
+
+
+@pytest.mark.parametrize(("reason", "heading"), [("Insufficient cpu", ""), ("were unschedulable", "Cordoned")])
+def test_a_rejection_that_does_not_depend_on_pods_stays_when_one_leaves(reason, heading):
+    script = rejected(reason, {})
+    script.write("Pod default/b", "DELETED", spec={"nodeName": "n"})
+    assert script.state().nodes[0].heading == heading
+
+
+@pytest.mark.parametrize(("scope", "detail"), [({}, "Pod B is here"), ({"namespaces": ["third"]}, "recorded")])
+def test_anti_affinity_blames_no_pod_outside_its_namespaces(scope, detail):
+    term = {"labelSelector": {}, "topologyKey": "zone", **scope}
+    script = rejected("anti-affinity", {"affinity": {"podAntiAffinity": {REQUIRED: [term]}}})
+    assert script.state().nodes[0].detail == detail
+
+
+def test_a_node_selector_applies_to_all_terms_of_a_node_affinity():
+    terms = [{"matchExpressions": [{"key": "zone", "operator": "In", "values": [zone]}]} for zone in "ab"]
+    spec = {"nodeSelector": {"disk": "ssd"}, "affinity": {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": terms}}}}
+    assert required_labels(spec)[1] == "disk=ssd, (zone=a or zone=b)"

@@ -4,9 +4,15 @@ import json
 import shutil
 from itertools import pairwise
 
+import pytest
+
 from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.figures.figure import Focus
+from kubesim.presentation.figures.service import ServiceFigure
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.proxy.reporter import CLIENT_PACKETS_MAX
+from kubesim.sim.outages import OutageChange
+from tests.presentation.figures.scripted import Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 
 LESSON = "path-of-a-packet"
@@ -114,3 +120,35 @@ def test_a_rule_that_leads_to_a_removed_pod_is_stale_until_the_next_sync():
     stops = {stop.words.title: stop for stop in stops_of(json.loads(recording))[0]}
     late, synced = (final_state(stops[title]) for title in ("Late rules", "A preStop hook"))
     assert (late.is_stale, synced.is_stale) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("spec", "words", "backends"),
+    [
+        ({"clusterIP": "10.96.0.2"}, "has the address 10.96.0.2 and", 1),
+        ({"clusterIP": "None"}, "has no cluster IP and", 1),
+        ({"type": "ExternalName"}, "has no cluster IP and", 0),
+    ],
+)
+def test_only_some_services_have_an_address_and_select_pods(spec, words, backends):
+    script = Script(ServiceFigure)
+    script.write("Pod default/a", labels={"app": "a"}, spec={"nodeName": "n"})
+    script.write("Service default/a", spec={"selector": {"app": "a"}, **spec})
+    assert words in script.description()
+    assert len(backends_of(script.state())) == backends
+
+
+def test_a_sentence_names_an_endpoint_without_a_pod_by_its_address():
+    script = Script(ServiceFigure)
+    script.write("Service default/a")
+    endpoints = [{"addresses": ["10.0.0.1"]}]
+    script.write("EndpointSlice default/a", labels={"kubernetes.io/service-name": "a"}, endpoints=endpoints)
+    assert script.figure.values(Focus())["ready_pods"] == ["10.0.0.1"]
+
+
+@pytest.mark.parametrize(("host", "proxy"), [("stopping", "connected"), ("stopped", "stopped")])
+def test_kube_proxy_runs_until_its_node_has_shut_down(host, proxy):
+    script = Script(ServiceFigure)
+    script.write("Node n")
+    script.observe(OutageChange(states={"n": host}))
+    assert script.state().proxy == proxy

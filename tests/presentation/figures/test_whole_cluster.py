@@ -7,36 +7,18 @@ import pytest
 
 from kubesim.addons.catalogue import SYSTEM_NAMESPACES
 from kubesim.lessons.scenario import library
-from kubesim.presentation.figures.control_plane import Link, Server
+from kubesim.presentation.figures import object_facts
+from kubesim.presentation.figures.control_plane import ControlPlane, Link, Server
+from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.targets import find_target
+from kubesim.presentation.figures.timers import timer_of
 from kubesim.presentation.figures.whole_cluster.user_objects import ADD_ON_NAMESPACES
 from kubesim.presentation.picture.pods import NAMED_COLOURS
-from kubesim.presentation.stops.storyboard import stops_of
-from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
+from kubesim.sim.outages import OutageChange
+from tests.presentation.figures.scripted import Script
+from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops
 
 CREATE = "create deployment web --image=nginx"
-
-
-@pytest.fixture
-def stops(tmp_path):
-    """Runs a step every 5 s. Each is commands or a fault, with the fields of its stop."""
-
-    def run(*steps, **cluster):
-        timed = [
-            {
-                "at": f"{5 * number}s",
-                "fault" if isinstance(action, dict) else "kubectl": action,
-                "stops": [{"after": "3s", "title": "x", "say": "x"} | stop],
-            }
-            for number, (action, stop) in enumerate(steps)
-        ]
-        spec = {"title": "x", "until": f"{5 * len(steps)}s", "cluster": {"nodes": 1} | cluster, "steps": timed}
-        head = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "x"}}
-        path = tmp_path / "scenario.yaml"
-        path.write_text(json.dumps(head | {"spec": spec}), encoding="utf-8")
-        return stops_of(rows_of(path))[0]
-
-    return run
 
 
 def state_at(lesson, title):
@@ -205,6 +187,79 @@ def test_a_signal_is_shown_on_the_node_and_several_changed_facts_are_not_highlig
         ("run a --image=busybox -- sleep 1000", {"show": ["pod/a"]}), ("delete pod a --wait=false", {"mark": "pod/a"})
     )
     assert (final_state(stop).nodes[0].problem, final_state(stop).objects[0].main_fact) == ("A: SIGTERM", None)
+
+
+def egress(**rule):
+    return {"spec": {"policyTypes": ["Egress"], "egress": [rule]}}
+
+
+def autoscaler(target, *current):
+    return {"spec": {"metrics": [{"resource": {"target": target}}]}, "status": {"currentMetrics": list(current)}}
+
+
+TEAM = {"matchLabels": {"team": "a"}}
+TIERS = {"matchExpressions": [{"key": "tier", "operator": "In", "values": ["a", "b"]}]}
+LOAD = {"resource": {"current": {"averageUtilization": 7}}}
+MEMORY = {"resource": {"name": "memory", "current": {"averageValue": "3145728500m"}}}
+BUCKET = {"backend": {"resource": {"kind": "Bucket", "name": "b"}}}
+
+
+@pytest.mark.parametrize(
+    ("kind", "fields", "fact"),
+    [
+        ("NetworkPolicy", egress(to=[{"podSelector": TEAM}]), "allows to: team=a"),
+        ("NetworkPolicy", egress(to=[{"podSelector": TIERS}]), "allows to: tier in (a,b)"),
+        ("NetworkPolicy", egress(to=[{"namespaceSelector": TEAM}]), "allows to: in team=a"),
+        ("NetworkPolicy", egress(to=[{"namespaceSelector": {}, "podSelector": TEAM}]), "team=a in any namespace"),
+        ("NetworkPolicy", egress(to=[{"ipBlock": {"cidr": "::/0", "except": ["::/8"]}}]), "::/0 except ::/8"),
+        ("NetworkPolicy", egress(ports=[{"port": 53, "protocol": "UDP"}]), "allows to: anywhere on 53/UDP"),
+        ("Service", {"spec": {"type": "ExternalName", "externalName": "a.io"}}, "external name: a.io"),
+        ("Service", {}, "endpoints: 1"),
+        ("Ingress", {"spec": {"defaultBackend": {"service": {"name": "b"}}}}, "default: → b (missing)"),
+        ("Ingress", {"spec": {"rules": [{"http": {"paths": [BUCKET]}}]}}, "/: → Bucket b"),
+        ("HorizontalPodAutoscaler", autoscaler({}, LOAD), "current value: 7%"),
+        ("HorizontalPodAutoscaler", autoscaler({}, {"type": ""}, LOAD), "current value: unknown"),
+        ("HorizontalPodAutoscaler", autoscaler({}, MEMORY), "current value: 3 MiB"),
+        ("HorizontalPodAutoscaler", autoscaler({"value": "2M"}), "target: 2000000"),
+        ("Job", {"spec": {"parallelism": 3}, "status": {"succeeded": 3}}, "completed: 3"),
+        ("Role", {"rules": [{"resources": ["pods"], "resourceNames": ["b"], "verbs": ["get"]}]}, "pods named b: get"),
+    ],
+)
+def test_a_card_describes_each_form_of_an_object(kind, fields, fact):
+    script = Script()
+    endpoints = [{"addresses": ["10.0.0.1"]}]
+    script.write("EndpointSlice default/a", labels={"kubernetes.io/service-name": "a"}, endpoints=endpoints)
+    facts = object_facts.facts_of(script.cluster, f"{kind} default/a", {"metadata": {}, **fields})
+    assert any(f"{each.label}: {each.value}".endswith(fact) for each in facts), facts
+
+
+@pytest.mark.parametrize(("cuts", "problem"), [(("bc", "a", "a"), ""), (("bc", "ac", "ab"), "no quorum")])
+def test_partitions_can_leave_etcd_without_a_quorum(cuts, problem):
+    script = Script(ControlPlane)
+    members = [{"name": name, "role": "follower", "cut": list(cut)} for name, cut in zip("abc", cuts, strict=True)]
+    script.record("etcd_members", members=members)
+    assert script.figure.components(Focus())["etcd"].problem == problem
+
+
+@pytest.mark.parametrize(("recommended", "label"), [(1, "scale-down"), (3, "scale-up")])
+def test_a_stabilization_window_has_its_direction_and_ends_with_its_object(recommended, label):
+    script = Script()
+    key = "HorizontalPodAutoscaler default/a"
+    script.write(key)
+    script.decide("controller-manager", key, "hpa.stabilized", current=2, recommended=recommended)
+    assert timer_of(script.cluster, key).label == label
+    for verb in ("DELETED", "ADDED"):
+        script.write(key, verb)
+        assert timer_of(script.cluster, key) is None
+
+
+@pytest.mark.parametrize("state", ["stopping", "stopped"])
+def test_the_timers_of_a_kubelet_run_until_its_node_has_shut_down(state):
+    script = Script()
+    script.write("Node n")
+    script.decide("kubelet/n", "Node n", "kubelet.node.shutting-down")
+    script.observe(OutageChange(states={"n": state}))
+    assert bool(timer_of(script.cluster, "Node n")) == (state == "stopping")
 
 
 def test_a_pod_card_names_a_missing_key(stops):

@@ -65,19 +65,22 @@ def _allowed(
             yield Tag("anywhere")
         for peer in rule.get(side) or ():
             matches = (is_peer(peer, _end(cluster, each), _end(cluster, own), namespace_labels) for each in others)
-            yield Tag(_describe_peer(peer), any(matches) if others else None)
-        if ports := [_describe_port(each) for each in rule.get("ports") or ()]:
+            yield Tag(describe_peer(peer), any(matches) if others else None)
+        if ports := [describe_port(each) for each in rule.get("ports") or ()]:
             yield Tag(f"on port {', '.join(dict.fromkeys(ports))}")
 
 
-def _describe_port(port: Object) -> str:
+def describe_port(port: Object) -> str:
+    """`80`, `53/UDP`."""
     numbers = f"{port['port']}-{port['endPort']}" if port.get("endPort") else port.get("port", "any")
     return f"{numbers}/{port.get('protocol', 'TCP')}".removesuffix("/TCP")
 
 
-def _describe_peer(peer: Object) -> str:
+def describe_peer(peer: Object) -> str:
+    """`app=web in any namespace`."""
     if block := peer.get("ipBlock"):
-        return str(block["cidr"])
+        excepted = ", ".join(block.get("except") or ())
+        return f"{block['cidr']} except {excepted}" if excepted else str(block["cidr"])
     pods = str(label_selector(peer.get("podSelector") or {}))
     if peer.get("namespaceSelector") is None:
         return pods or "its namespace"

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, key_of, kind_of
+from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, is_active, key_of, kind_of
 from kubesim.presentation.figures.figure import Focus, Places
 from kubesim.presentation.figures.object_facts import REPLICATED_KINDS, facts_of, pod_label_facts, port_facts
 from kubesim.presentation.figures.request_path.request_log import namespace_of
@@ -151,7 +151,7 @@ class ObjectCards:
         count = ready if owned or kind_of(key) in REPLICATED_KINDS else None
         if max(desired, ready) > SLOTS_MAX or is_of_system(key):
             return Replicas(desired, count)
-        active = [pod for pod in owned if _is_active(cluster.get(pod) or {})][:SLOTS_MAX]
+        active = [pod for pod in owned if is_active(cluster.get(pod) or {})][:SLOTS_MAX]
         slots = self._assign_slots(key, active, max(desired, len(active)))
         return Replicas(desired, count, [cluster.pod_view(pod) if pod else None for pod in slots])
 
@@ -179,11 +179,6 @@ def lines_of(card: ObjectCard) -> int:
     lines = sum(POD_LINES if fact.pods or fact.gate or fact.maximum else 1 for fact in card.facts)
     lines += POD_LINES if card.replicas else 0
     return lines + 1 if card.timer or card.is_missing else lines
-
-
-def _is_active(pod: Object) -> bool:
-    has_ended = (pod.get("status") or {}).get("phase") in ("Succeeded", "Failed")
-    return not (has_ended or pod["metadata"].get("deletionTimestamp"))
 
 
 def _count_by_kind(keys: Sequence[str]) -> str:
