@@ -25,13 +25,14 @@ NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 OPERATOR = re.compile(r":?[-?+]")
 
 Variables = Mapping[str, str]
+Unset = Callable[[str], object]
 
 
 class InterpolationError(ValueError):
     """A variable reference is malformed, or a required variable is missing."""
 
 
-def interpolate(text: str, variables: Variables, unset: Callable[[str], object] = lambda _: None) -> str:
+def interpolate(text: str, variables: Variables, unset: Unset = lambda _: None) -> str:
     """Replaces the variables in a text. `unset` is called for each that has neither a value nor a default."""
     parts = []
     at = 0
@@ -56,7 +57,7 @@ def interpolate(text: str, variables: Variables, unset: Callable[[str], object] 
     return "".join([*parts, text[at:]])
 
 
-def _plain(name: str, variables: Variables, unset: Callable[[str], object]) -> str:
+def _plain(name: str, variables: Variables, unset: Unset) -> str:
     if name not in variables:
         unset(name)
     return variables.get(name, "")
@@ -77,7 +78,7 @@ def _closing(text: str, opening: int) -> int:
     raise InterpolationError(f'"${{" in "{text}" has no closing "}}"')
 
 
-def _braced(inside: str, variables: Variables, unset: Callable[[str], object]) -> str:
+def _braced(inside: str, variables: Variables, unset: Unset) -> str:
     """The value of `${inside}`."""
     found = NAME.match(inside)
     if found is None:
@@ -112,37 +113,41 @@ def _braced(inside: str, variables: Variables, unset: Callable[[str], object]) -
 # Upstream: compose-spec/compose-go, dotenv/parser.go.
 
 LINE = re.compile(
-    r"""[ \t]*(?:export[ \t]+)?(?P<name>[A-Za-z_][\w.-]*)[ \t]*
-    (?:[=:][ \t]*(?:'(?P<literal>[^']*)'|"(?P<quoted>(?:[^"\\]|\\.)*)"|(?P<bare>[^\n]*)))?
+    r"""[ \t]*(?:export[ \t]+)?(?P<name>[\w.-]+)[ \t]*
+    (?:[=:][ \t]*(?:'(?P<literal>(?:\\'|[^'])*)'|"(?P<quoted>(?:[^"\\]|\\.)*)"|(?P<bare>[^\n]*)))?
     [ \t]*(?:\#[^\n]*)?(?:\n|$)""",
     re.VERBOSE | re.DOTALL,
 )
 SKIPPED = re.compile(r"[ \t]*(?:#[^\n]*)?(?:\n|$)")
-COMMENT = re.compile(r"(?:^| )#.*")
+COMMENT = re.compile(r" #.*")
 ESCAPE = re.compile(r"\\(.)", re.DOTALL)
-ESCAPES = {"n": "\n", "r": "\r", "t": "\t", "$": "$$"}
+ESCAPES = {"n": "\n", "r": "\r", "t": "\t", "$": "$$", '"': '"', "\\": "\\"}
 
 
-def read_env_file(path: Path, known: Variables) -> dict[str, str]:
-    """The variables of a file; `known` are those that its values may use besides its own."""
+def read_env_file(
+    path: Path, known: Variables, earlier: Variables | None = None, unset: Unset = lambda _: None
+) -> dict[str, str]:
+    """The variables of a file; see `parse_env`."""
     try:
-        return parse_env(read_text(path), str(path), known)
+        return parse_env(read_text(path), str(path), known, earlier, unset)
     except ManifestError as error:
         raise ComposeError(str(error)) from None
 
 
-def read_raw_env_file(path: Path, _: Variables) -> dict[str, str]:
+def read_raw_env_file(path: Path, known: Variables) -> dict[str, str]:
     """The variables of a file with `format: raw`: quotes and dollar signs are part of the value."""
     try:
         lines = read_text(path).splitlines()
     except ManifestError as error:
         raise ComposeError(str(error)) from None
-    pairs = [line.partition("=") for line in lines if line.strip() and not line.startswith("#")]
-    return {name.strip(): value for name, equals, value in pairs if equals}
+    pairs = [line.lstrip().partition("=") for line in lines if not line.lstrip().startswith("#")]
+    return {name.strip(): value if equals else known[name] for name, equals, value in pairs if equals or name in known}
 
 
-def parse_env(text: str, source: str, known: Variables) -> dict[str, str]:
-    """The variables of a text. A name without a value is taken from `known`, if it is there."""
+def parse_env(
+    text: str, source: str, known: Variables, earlier: Variables | None = None, unset: Unset = lambda _: None
+) -> dict[str, str]:
+    """The variables of a text. References are looked up in `known`, then in the text, then in `earlier` files."""
     text = text.replace("\r\n", "\n")
     found: dict[str, str] = {}
     at = 0
@@ -157,7 +162,7 @@ def parse_env(text: str, source: str, known: Variables) -> dict[str, str]:
         at = line.end()
         name = line["name"]
         try:
-            value = _value(line, {**known, **found})
+            value = _value(line, {**(earlier or {}), **found, **known}, unset)
         except InterpolationError as error:
             raise ComposeError(f"{where}: {name}: {error}") from None
         if value is not None:
@@ -165,13 +170,13 @@ def parse_env(text: str, source: str, known: Variables) -> dict[str, str]:
     return found
 
 
-def _value(line: re.Match[str], variables: Variables) -> str | None:
+def _value(line: re.Match[str], variables: Variables, unset: Unset) -> str | None:
     if (literal := line["literal"]) is not None:
-        return str(literal)
+        return str(literal).replace("\\'", "'")
     if (quoted := line["quoted"]) is not None:
-        return interpolate(ESCAPE.sub(lambda found: ESCAPES.get(found[1], found[1]), quoted), variables)
+        return interpolate(ESCAPE.sub(lambda found: ESCAPES.get(found[1], found[0]), quoted), variables, unset)
     if (bare := line["bare"]) is not None:
         if bare[:1] in ("'", '"'):
             raise InterpolationError("the quote is not closed")
-        return interpolate(COMMENT.sub("", bare).strip(), variables)
+        return interpolate(COMMENT.sub("", bare).strip(), variables, unset)
     return variables.get(line["name"])

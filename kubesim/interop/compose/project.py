@@ -26,6 +26,7 @@ from kubesim.lessons.scenario.problems import problems_of
 FieldPath = tuple[str | int, ...]
 RESET = "!reset"
 OVERRIDE = "!override"
+REMOTE_CONTEXT = re.compile(r".*://|git@|github\.com/")
 
 
 class Loader(StrictLoader):
@@ -69,7 +70,7 @@ def _documents(path: Path) -> list[Manifest]:
         for node, content in zip(nodes, contents, strict=True)
         if isinstance(content, dict) and isinstance(node, yaml.MappingNode)
     ]
-    if not documents or len(documents) < len(nodes):
+    if len(documents) < len(nodes):
         raise ComposeError(f"{path}: a Compose file must be a mapping with a services key")
     return documents
 
@@ -132,11 +133,11 @@ def resolve_paths(data: dict[str, Any], folder: Path) -> None:
             service["label_file"] = [absolute(path) for path in service["label_file"]]
         for mount in service.get("volumes", ()):
             mount["target"] = posixpath.normpath(mount["target"])
-            if mount["type"] == "bind":
+            if mount["type"] == "bind" and mount.get("source"):
                 mount["source"] = absolute(mount["source"])
-        build = service.get("build")
-        if build and "://" not in build.get("context", ""):
-            build["context"] = absolute(build.get("context", "."))
+        build = service.get("build") or {}
+        if "context" in build and not REMOTE_CONTEXT.match(build["context"]):
+            build["context"] = absolute(build["context"])
     for kind in ("configs", "secrets"):
         for shared in data.get(kind, {}).values():
             if shared.get("file"):
@@ -182,8 +183,10 @@ def load_project(
     variables["COMPOSE_PROJECT_NAME"] = re.sub("[^a-z0-9_-]", "", name.lower()).lstrip("_-")
     reader = ProjectReader(variables)
     data = reader.read(files, folder)
+    if not reader.files:
+        raise ComposeError(f"{files[0]}: a Compose file must be a mapping with a services key")
     project = Project.model_validate(data)
-    chosen = {*profiles, *variables.get("COMPOSE_PROFILES", "").split(",")} - {""}
+    chosen = set(profiles or variables.get("COMPOSE_PROFILES", "").replace(",", " ").split())
     services = {
         name: service
         for name, service in project.services.items()
@@ -212,7 +215,7 @@ def _variables(files: Sequence[Path], environment: Mapping[str, str]) -> dict[st
     """The variables available to the files. The environment overrides `.env`."""
     found: dict[str, str] = {}
     for path in files:
-        found |= read_env_file(path, {**found, **environment})
+        found |= read_env_file(path, environment, found)
     return {**found, **environment}
 
 
@@ -234,6 +237,9 @@ class ProjectReader:
             data = merged(data, self._extended(file, folder), file.tags)
             for each in file.data.get("include", ()):
                 data = merged(self._included(each, folder, (*reading, path.resolve())), data, {})
+        for service in data.get("services", {}).values():
+            if service.get("build") is not None:  # Only after merging: a default must not override an earlier file.
+                service["build"].setdefault("context", str(folder))
         return data
 
     def _file(self, document: Manifest, folder: Path) -> ComposeFile:
@@ -249,7 +255,13 @@ class ProjectReader:
         reader = ProjectReader(_variables(files, self.variables))
         reader.files = self.files
         reader.unset = self.unset
-        return reader.read(paths, own, reading)
+        data = reader.read(paths, own, reading)
+        data.pop("name", None)
+        for service in data.get("services", {}).values():
+            for name, value in service.get("environment", {}).items():
+                if value is None:
+                    service["environment"][name] = reader.variables.get(name)
+        return data
 
     def _extended(self, file: ComposeFile, folder: Path) -> dict[str, Any]:
         services = {name: self._service(file, folder, name, ()) for name in file.data.get("services", {})}
@@ -271,7 +283,9 @@ class ProjectReader:
             path = folder / base["file"]
             if not path.is_file():
                 raise ComposeError(f"{where}: there is no file {path}")
-            source = self._file(_documents(path)[0], path.parent)
+            if not (documents := _documents(path)):
+                raise ComposeError(f"{where}: {path} is empty")
+            source = self._file(documents[0], path.parent)
             own = path.parent
         if base["service"] not in source.data.get("services", {}):
             raise ComposeError(f'{where}: there is no service "{base["service"]}" in {source.path}')
@@ -316,6 +330,8 @@ def _of_service(project: Project, services: Mapping[str, Service], name: str) ->
         profiles = project.services[other].profiles if other in project.services else []
         hint = f"; --compose-profile {profiles[0]} enables it" if profiles else ""
         yield (*path, "depends_on"), f'there is no service "{other}"{hint}'
+    if any(mount.type == "bind" and not mount.source for mount in service.volumes):
+        yield (*path, "volumes"), "a bind mount needs a source"
     volumes = {mount.source for mount in service.volumes if mount.type == "volume" and mount.source}
     for field, used, known in (
         ("volumes", volumes, project.volumes),
@@ -394,8 +410,10 @@ PORT_FIELDS = ("host_ip", "target", "published", "protocol")
 
 def merged(base: Any, later: Any, tags: Mapping[FieldPath, str], path: FieldPath = ()) -> Any:
     """Merges two files. `tags` are the YAML tags of the later one."""
-    if tags.get(path) == OVERRIDE or base is None or later is None or type(base) is not type(later):
-        return base if later is None else later
+    if later is None and isinstance(base, dict):
+        return base
+    if tags.get(path) == OVERRIDE or type(base) is not type(later):
+        return later
     if isinstance(later, dict):
         kept = {name: value for name, value in base.items() if tags.get((*path, name)) != RESET}
         new = {

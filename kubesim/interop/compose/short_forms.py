@@ -3,6 +3,9 @@
 `"8080:80"` is a port with `published` and `target`, `"data:/var/lib"` is a volume with `source` and `target`, and
 `["A=1"]` is a mapping. Files are merged in long form, so that one file can use a list and the next a mapping.
 
+Unlike in Compose, a duration needs a digit before its decimal point, and a command line is split by the rules of
+`shlex`: it does not end at an unquoted `&&`, and backslashes in double quotes are kept.
+
 Upstream: compose-spec/compose-go, transform/ and format/volume.go.
 """
 
@@ -14,7 +17,7 @@ from collections.abc import Mapping
 from typing import Any
 
 PORT = re.compile(
-    r"""(?:(?P<ip>\[[0-9a-fA-F:.]+\]|\d+\.\d+\.\d+\.\d+):)?
+    r"""(?:(?P<ip>\[[0-9a-fA-F:.]+\]|\d+\.\d+\.\d+\.\d+|::1?|):)?
     (?:(?P<published>\d+(?:-\d+)?)?:)?(?P<target>\d+(?:-\d+)?)(?:/(?P<protocol>tcp|udp|sctp))?""",
     re.VERBOSE,
 )
@@ -28,6 +31,8 @@ def mapping(value: Any) -> Any:
     """`["A=1", "B"]` as `{"A": "1", "B": None}`."""
     if not isinstance(value, list):
         return value
+    if any(isinstance(item, dict) for item in value):
+        raise ValueError('in a list, write NAME=value, and put it in quotes if it contains ": "')
     pairs = [str(item).partition("=") for item in value]
     return {name: text if equals else None for name, equals, text in pairs}
 
@@ -37,10 +42,17 @@ def hosts(value: Any) -> Any:
     found: dict[str, list[str]] = {}
     if isinstance(value, list):
         for item in value:
-            name, address = re.split("[=:]", str(item), maxsplit=1) if re.search("[=:]", str(item)) else (item, "")
+            if not isinstance(item, str) or not re.search("[=:]", item):
+                raise ValueError(f'"{item}" is not a valid entry; write HOST=ADDRESS')
+            name, address = re.split("[=:]", item, maxsplit=1)
             found.setdefault(name, []).append(address)
         return found
     return {name: items(each) for name, each in value.items()} if isinstance(value, dict) else value
+
+
+def optional_mapping(value: Any) -> Any:
+    """Expands a key without a value to an empty mapping."""
+    return {} if value is None else value
 
 
 def items(value: Any) -> Any:
@@ -96,7 +108,7 @@ def ports(value: Any) -> Any:
 
 
 def _ports(text: str) -> list[dict[str, Any]]:
-    found = PORT.fullmatch(text)
+    found = PORT.fullmatch(text.lower())
     if found is None:
         raise ValueError(f'"{text}" is not a valid port; write "8080:80" to publish container port 80 on port 8080')
     targets = _range(found["target"])
@@ -118,6 +130,8 @@ def _range(text: str) -> list[int]:
     first, _, last = text.partition("-")
     if first and (highest := max(int(first), int(last or first))) > 65535:
         raise ValueError(f"{highest} is not a valid port; the maximum is 65535")
+    if last and int(last) < int(first):
+        raise ValueError(f"{text} is not a valid range of ports")
     return list(range(int(first), int(last or first) + 1)) if first else []
 
 

@@ -2,6 +2,8 @@
 
 import pytest
 
+from kubesim.interop.compose import ComposeError, convert
+
 
 def web(**fields):
     """A project with one service, as text; JSON is YAML, too."""
@@ -269,3 +271,151 @@ def test_a_service_that_only_reads_a_data_directory_shares_the_volume_of_the_wri
     for name in ("web", "api"):
         [volume] = objects[f"Deployment/{name}"]["spec"]["template"]["spec"]["volumes"]
         assert volume["persistentVolumeClaim"] == {"claimName": "shared-photos"}
+
+
+@pytest.mark.parametrize(("target", "is_claim"), [("/app/uploads", True), ("/app/src", False)])
+def test_a_data_directory_in_the_build_context_is_not_code(converted, tmp_path, target, is_claim):
+    (tmp_path / "files").mkdir()
+    (tmp_path / "files/a.png").write_bytes(b"\xff")
+    objects, _ = converted(web(build=".", volumes=[f"./files:{target}"]))
+    assert ("volumes" in pod(objects)) == is_claim
+
+
+@pytest.mark.parametrize(
+    ("fields", "kind"),
+    [
+        ({"volumes": ["./a:/a/data", "./b:/b/data"]}, "PersistentVolumeClaim"),
+        ({"volumes": ["./a:/data", "web_data:/b"], "volumes_": {"web_data": None}}, "PersistentVolumeClaim"),
+        ({"environment": ["TOKEN=a"], "secrets": ["web"], "secrets_": {"web": {"environment": "A"}}}, "Secret"),
+        ({"configs": ["a.b", "a_b"], "configs_": {"a.b": {"content": "1"}, "a_b": {"content": "2"}}}, "ConfigMap"),
+    ],
+)
+def test_different_objects_get_different_names(converted, fields, kind):
+    objects, _ = converted(web(**fields))
+    assert len([each for each in objects.values() if each["kind"] == kind]) == 2
+
+
+def test_an_init_container_keeps_its_volumes_hooks_and_secret(load):
+    project = load("""
+services:
+  web: &web
+    {image: a, tmpfs: /data, pre_start: [command: a], depends_on: {init: {condition: service_completed_successfully}}}
+  api: *web
+  init: {image: a, volumes: ["data:/data"], pre_start: [command: b], environment: [TOKEN=a]}
+volumes: {data: }
+""")
+    objects = convert(project).objects
+    spec = next(each for each in objects if each["kind"] == "Deployment")["spec"]["template"]["spec"]
+    secrets = [each for each in objects if each["kind"] == "Secret"]
+    assert (len(spec["volumes"]), len(spec["initContainers"]), len(secrets)) == (2, 3, 1)
+
+
+def test_generated_names_are_valid(converted, tmp_path):
+    (tmp_path / "проект").mkdir()
+    (tmp_path / "проект/.env").write_text("A=1")
+    (tmp_path / ("a" * 62)).write_text("a")
+    objects, _ = converted(web(env_file="проект/.env", volumes=[f"./{'a' * 62}:/a"]))
+    assert ("ConfigMap/project-env" in objects, len(pod(objects)["volumes"][0]["name"])) == (True, 63)
+
+
+def test_a_path_is_mounted_only_once(converted):
+    objects, _ = converted(web(shm_size="1g", volumes=["/dev/shm:/dev/shm"]))
+    assert len(container(objects)["volumeMounts"]) == 1
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("pg://my_db:x@my_db/my_db", "pg://my_db:x@my-db/my_db"),
+        ("/var/lib/my_db", "/var/lib/my_db"),
+        ("Server=my_db;Database=my_db", "Server=my-db;Database=my_db"),
+        ("http://shop_db:1,my_db:2", "http://shop-db:1,my-db:2"),
+    ],
+)
+def test_only_the_host_of_an_address_is_renamed(converted, tmp_path, before, after):
+    (tmp_path / "a.env").write_text(f"A={before}")
+    other = "services: {my_db: {image: a, container_name: shop_db}}"
+    for fields in ({"environment": {"A": before}}, {"env_file": "a.env"}):
+        assert repr(after) in str(converted(web(**fields), other)[0])
+
+
+@pytest.mark.parametrize(("command", "kind"), [(None, "Deployment"), ("psql", "Job")])
+def test_a_server_image_is_a_job_only_with_another_command(converted, command, kind):
+    assert f"{kind}/web" in converted(web(image="postgres", restart="on-failure", command=command))[0]
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"platform": "linux/x86_64"},
+        {"platform": "amd64"},
+        {"deploy": {"placement": {"constraints": ["node.platform.arch == x86_64"]}}},
+    ],
+)
+def test_an_architecture_gets_the_name_that_node_labels_have(converted, fields):
+    assert pod(converted(web(**fields))[0])["nodeSelector"]["kubernetes.io/arch"] == "amd64"
+
+
+def test_a_pod_in_the_host_network_resolves_services(converted):
+    assert pod(converted(web(network_mode="host"))[0])["dnsPolicy"] == "ClusterFirstWithHostNet"
+
+
+def test_settings_that_the_api_server_would_reject_are_omitted(converted):
+    objects, _ = converted(web(privileged=True, security_opt=["no-new-privileges"], mem_limit=-1))
+    assert (container(objects)["securityContext"], container(objects).get("resources")) == ({"privileged": True}, None)
+
+
+@pytest.mark.parametrize(("options", "action"), [("-s", "exec"), ("-sf", "httpGet"), ("--fail", "httpGet")])
+def test_curl_without_fail_accepts_any_status(converted, options, action):
+    objects, _ = converted(web(healthcheck={"test": f"curl {options} localhost"}))
+    assert action in container(objects)["readinessProbe"]
+
+
+def test_an_invalid_port_in_a_dockerfile_is_ignored(converted):
+    objects, _ = converted(web(build={"dockerfile_inline": "FROM a\nEXPOSE 0 80 80800"}))
+    assert objects["Service/web"]["spec"]["ports"] == [{"port": 80}]
+
+
+def test_a_port_on_the_loopback_address_stays_closed_to_other_networks(converted):
+    other = "services: {b: {image: a, networks: [b]}}\nnetworks: {b: }"
+    assert "NetworkPolicy/web-published" not in converted(web(ports=["127.0.0.1:80:80"]), other)[0]
+
+
+@pytest.mark.parametrize("variable", ["DB=Server=db;Password=x", "MYSQL_PWD=x"])
+def test_other_forms_of_passwords_go_into_a_secret(converted, variable):
+    assert "Secret/web" in converted(web(environment=[variable]))[0]
+
+
+def test_a_secret_that_cannot_be_read_is_an_error(load, tmp_path):
+    (tmp_path / "a").touch()
+    project = load(web(secrets=["a"], secrets_={"a": {"file": "a"}}))
+    (tmp_path / "a").unlink()
+    with pytest.raises(ComposeError, match="cannot be read"):
+        convert(project)
+
+
+@pytest.mark.parametrize(
+    ("text", "note"),
+    [
+        (web(volumes=["../shared:/a"]), "an empty volume replaces shared, because it is outside the project"),
+        (web(volumes=["/library:/a"]), "an empty volume replaces library"),
+        (web(volumes=["/:/host:ro"]), "/ is a path on the node"),
+        (web(volumes=[".env.local:/a"]), "contains .env.local"),
+        (web(secrets=["a"], secrets_={"a": {"environment": "A"}}), "the variable A is not set"),
+        ("services: {my_db: {image: a}}", 'the name "my_db" is now "my-db"'),
+        ("services: {kubernetes: {image: a}}", 'is now "service-kubernetes"'),
+        ("services: {mq: {image: rabbitmq, ports: [15672]}, a: {image: a}}", "cannot reach port 5672"),
+        (
+            "services: {a: {image: a, depends_on: {b: {condition: service_healthy}}}, b: {image: a, networks: [b]}}\n"
+            "networks: {b: }",
+            "it shares no network with b",
+        ),
+    ],
+)
+def test_a_change_in_behavior_is_reported(converted, tmp_path, text, note):
+    (tmp_path / ".env.local").write_text("A=1")
+    assert note in str(converted(text)[1])
+
+
+def test_temporary_directories_with_the_same_name_are_separate(converted):
+    assert len(pod(converted(web(tmpfs=["/tmp", "/var/tmp"]))[0])["volumes"]) == 2

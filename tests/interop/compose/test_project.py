@@ -142,3 +142,57 @@ def test_the_compose_file_and_its_override_file_are_found_in_a_directory(tmp_pat
         (tmp_path / name).write_text(f"services: {{web: {{{text}}}}}")
     web = load_project(default_files(tmp_path), {}).services["web"]
     assert (web.image, web.hostname) == ("nginx", "mine")
+
+
+def test_an_override_keeps_the_build_context(load, tmp_path):
+    services = load("services: {a: {build: app}, b: {build: {}}}", "services: {a: {build: {target: dev}}}").services
+    assert [each.build.context for each in services.values()] == [str(tmp_path / "app"), str(tmp_path)]
+
+
+def test_a_git_address_is_not_a_directory(load):
+    assert load("services: {a: {build: 'git@example.com:a'}}").services["a"].build.context == "git@example.com:a"
+
+
+def test_null_overrides_a_command_and_a_variable(load):
+    first = "services: {a: {image: a, command: a, environment: {A: 1}}}"
+    service = load(first, "services: {a: {command: null, environment: [A]}}").services["a"]
+    assert (service.command, service.environment) == (None, {"A": None})
+
+
+@pytest.mark.parametrize("override", ["# Nothing.", "services: {a: }", "services: {a: {deploy: }}"])
+def test_an_override_can_be_empty(load, override):
+    assert load("services: {a: {image: a}}", override).services["a"].image == "a"
+
+
+@pytest.mark.parametrize("port", ["'53:53/UDP'", "'::1:53:53/udp'", "':53:53/udp'", "{target: 53, protocol: UDP}"])
+def test_a_port_has_several_forms(load, port):
+    [found] = load(f"services: {{a: {{image: a, ports: [{port}]}}}}").services["a"].ports
+    assert (found.target, found.protocol) == (53, "udp")
+
+
+@pytest.mark.parametrize(
+    ("field", "message"),
+    [
+        ("environment: [A: b]", "write NAME=value"),
+        ("ports: ['90-80']", "is not a valid range"),
+        ("volumes: [{type: bind, target: /a}]", "a bind mount needs a source"),
+        ("extra_hosts: [db]", "write HOST=ADDRESS"),
+    ],
+)
+def test_a_value_that_compose_rejects_is_an_error(load, field, message):
+    with pytest.raises(ComposeError, match=message):
+        load(f"services: {{a: {{image: a, {field}}}}}")
+
+
+def test_an_included_file_passes_on_its_variables_but_not_its_name(load, tmp_path):
+    (tmp_path / "db").mkdir()
+    (tmp_path / "db/.env").write_text("A=1")
+    (tmp_path / "db/compose.yaml").write_text("name: other\nservices: {db: {image: a, environment: [A]}}")
+    project = load("include: [db/compose.yaml]")
+    assert (project.name, project.services["db"].environment) == (tmp_path.name, {"A": "1"})
+
+
+def test_the_profile_option_overrides_the_variable(load):
+    text = "services: {a: {image: a, profiles: [a]}, b: {image: a, profiles: [b]}}"
+    assert list(load(text, COMPOSE_PROFILES="a, b").services) == ["a", "b"]
+    assert list(load(text, profiles=["b"], COMPOSE_PROFILES="a").services) == ["b"]

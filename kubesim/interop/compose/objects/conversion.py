@@ -21,6 +21,7 @@ from kubesim.interop.compose.objects.pod import pod_spec
 from kubesim.interop.compose.objects.port_forwards import LOOPBACK, port_forwards
 from kubesim.interop.compose.project import ComposeProject
 from kubesim.interop.compose.schema import Service
+from kubesim.interop.compose.schema.service import Port
 
 FLOW_LENGTH_MAX = 90  # A list of strings up to this length is written on one line.
 
@@ -73,7 +74,7 @@ def convert(project: ComposeProject) -> Conversion:
     context = Context(project)
     objects: list[Object] = []
     for variable in project.unset:
-        context.say("", f"the variable {variable} is not set; using an empty string")
+        context.report_unset(variable)
     for name, network in project.project.networks.items():
         if network is not None and network.internal:
             context.say("", f"the network {name} is no longer internal; that requires an egress NetworkPolicy")
@@ -144,16 +145,19 @@ def _kind(context: Context, name: str) -> str:
     service = context.services[name]
     if name in context.run_first:
         return INIT_CONTAINER
-    if _runs_once(service):
+    if _runs_once(context, name):
         return "Job"
     return "DaemonSet" if service.deploy.mode == "global" else "Deployment"
 
 
-def _runs_once(service: Service) -> bool:
+def _runs_once(context: Context, name: str) -> bool:
     """Whether a service is a task that runs to completion rather than a server."""
+    service = context.services[name]
     if service.deploy.mode in ("replicated-job", "global-job"):
         return True
-    return _restart(service)[0] in (*NEVER, "on-failure") and not service.ports and not service.expose
+    if _restart(service)[0] not in (*NEVER, "on-failure") or service.ports or service.expose:
+        return False
+    return bool(service.command or service.entrypoint) or not context.ports_of_image(name)
 
 
 def _restart(service: Service) -> tuple[str, int | None]:
@@ -198,7 +202,7 @@ def services_of(context: Context, name: str) -> list[Object]:
     ports = context.ports(name)
     if ports:
         spec["ports"] = _ports(ports)
-        if any(port.published and port.host_ip not in LOOPBACK for port in service.ports):
+        if _public_ports(service):
             spec["type"] = "NodePort"
     else:
         spec["clusterIP"] = "None"
@@ -208,11 +212,18 @@ def services_of(context: Context, name: str) -> list[Object]:
         )
     if service.deploy.endpoint_mode == "dnsrr":
         spec = {"selector": spec["selector"], "clusterIP": "None", "ports": _ports(ports)} if ports else spec
+    for port in context.ports_of_image(name):
+        if len(context.services) > 1 and not service.expose and (port.target, port.protocol.upper()) not in ports:
+            context.say(name, f"other services cannot reach port {port.target} of its image, unless it is in `expose`")
     inner = {key: value for key, value in spec.items() if key != "type"}
     return [
         manifest("v1", "Service", own, spec=spec),
         *[manifest("v1", "Service", alias, spec=inner) for alias in _aliases(context, name)],
     ]
+
+
+def _public_ports(service: Service) -> list[Port]:
+    return [port for port in service.ports if port.published and port.host_ip not in LOOPBACK]
 
 
 def _ports(ports: dict[tuple[int, str], str]) -> list[Object]:
@@ -229,14 +240,10 @@ def _ports(ports: dict[tuple[int, str], str]) -> list[Object]:
 
 
 def _aliases(context: Context, name: str) -> list[str]:
-    """The other names that Docker resolves to a service: network aliases, links, `container_name` and `hostname`."""
-    service = context.services[name]
-    found = [alias for network in service.networks.values() if network is not None for alias in network.aliases]
-    for other in context.services.values():
-        found += [link.partition(":")[2] for link in other.links if link.startswith(f"{name}:")]
+    """The names of the additional Services. Reports every name that changes."""
     owners = {own: other for other, own in context.names.items()}
-    for original in filter(None, (*found, service.container_name, service.hostname)):
-        alias = dns_name(original)
+    for original in (name, *context.other_hostnames(name)):
+        alias = context.names.get(original) or dns_name(original)
         if not alias[:1].isalpha():
             context.say(name, f'the DNS name "{original}" is lost: a Service name must start with a letter')
             continue
@@ -274,7 +281,11 @@ def network_policies(context: Context) -> list[Object]:
         spec = {"podSelector": members, "ingress": [{"from": [{"podSelector": members}]}]}
         found.append(manifest("networking.k8s.io/v1", "NetworkPolicy", f"network-{network}", spec=spec))
     for name, service in context.services.items():
-        ports = [{"port": port.target, "protocol": port.protocol.upper()} for port in service.ports if port.published]
+        for other, dependency in service.depends_on.items():
+            waits = dependency.condition == "service_healthy" and other in context.services
+            if waits and set(_networks(context, name)).isdisjoint(_networks(context, other)):
+                context.say(name, f"it shares no network with {other}, so its init container may wait for ever")
+        ports = [{"port": port.target, "protocol": port.protocol.upper()} for port in _public_ports(service)]
         if ports:
             own = context.names[name]
             spec = {"podSelector": {"matchLabels": {"app": own}}, "ingress": [{"ports": ports}]}

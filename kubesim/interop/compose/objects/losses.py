@@ -136,7 +136,7 @@ def children(value: object) -> list[Part]:
 def lost_container_values(service: Service) -> Iterator[str]:
     """Notes on the container's keys of which only some values are converted."""
     for option in service.security_opt:
-        if option not in NO_NEW_PRIVILEGES:
+        if option not in NO_NEW_PRIVILEGES or service.privileged:
             yield f'security_opt "{option}" is lost'
     if service.pull_policy and service.pull_policy not in PULL_POLICIES:
         yield f'pull_policy "{service.pull_policy}" is lost'

@@ -13,6 +13,7 @@ from kubesim.interop.compose.schema import Service
 CONSTRAINT = re.compile(r"\s*([\w./-]+)\s*(==|!=)\s*(\S+)\s*")
 HOSTNAME = "kubernetes.io/hostname"
 CONTROL_PLANE = "node-role.kubernetes.io/control-plane"
+ARCHITECTURES = {"x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64"}
 
 
 def resources_of(service: Service) -> Object:
@@ -30,7 +31,7 @@ def resources_of(service: Service) -> Object:
 def _amounts(cpus: float | None, memory: int | None) -> Object:
     return {
         **({"cpu": format_quantity(round(cpus * 1000))} if cpus else {}),
-        **({"memory": format_quantity(memory * 1000, BINARY_SI)} if memory else {}),
+        **({"memory": format_quantity(memory * 1000, BINARY_SI)} if memory and memory > 0 else {}),
     }
 
 
@@ -70,8 +71,11 @@ def placement_of(context: Context, name: str) -> dict[str, Any]:
     required = {"nodeSelectorTerms": [{"matchExpressions": expressions}]}
     affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": required}} if expressions else {}
     if platform := context.services[name].platform:
+        if platform in (*ARCHITECTURES, *ARCHITECTURES.values()):
+            platform = f"linux/{platform}"
         system, _, processor = platform.partition("/")
         architecture, _, variant = processor.partition("/")
+        architecture = ARCHITECTURES.get(architecture, architecture)
         selector |= non_empty({"kubernetes.io/os": system, "kubernetes.io/arch": architecture})
         if variant:
             context.say(name, f'the platform variant "{variant}" is lost: nodes have no label for it')
@@ -91,7 +95,7 @@ def _label(field: str, value: str) -> tuple[str, str, bool] | None:
     if field == "node.role":
         return CONTROL_PLANE, "", value == "manager"
     if field in ("node.platform.os", "node.platform.arch"):
-        return f"kubernetes.io/{field.rpartition('.')[2]}", value, True
+        return f"kubernetes.io/{field.rpartition('.')[2]}", ARCHITECTURES.get(value, value), True
     return (field.removeprefix("node.labels."), value, True) if field.startswith("node.labels.") else None
 
 

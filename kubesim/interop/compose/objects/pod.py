@@ -13,11 +13,22 @@ import msgspec
 from kubesim.api.files import read_file
 from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.stored import Object
+from kubesim.interop.compose.errors import ComposeError
 from kubesim.interop.compose.interpolation import read_env_file, read_raw_env_file
-from kubesim.interop.compose.objects.context import Context, add_once, dns_name, literal, manifest, non_empty
+from kubesim.interop.compose.objects.context import (
+    PORT_MAX,
+    Context,
+    add_once,
+    dns_name,
+    literal,
+    manifest,
+    non_empty,
+    numbered,
+)
 from kubesim.interop.compose.objects.losses import NO_NEW_PRIVILEGES, PULL_POLICIES
 from kubesim.interop.compose.objects.placement import placement_of, resources_of
 from kubesim.interop.compose.objects.project_files import (
+    DATA_DIRECTORY,
     UnsuitableFilesError,
     needs_server_side_apply,
     read_project_files,
@@ -35,19 +46,19 @@ SYSTEM_USERS = {"root": 0, "nobody": 65534}
 def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
     """The Pod spec. The ConfigMaps, Secrets and PVCs that it refers to are added to `objects`."""
     service = context.services[name]
-    first = _init_containers(context, name, objects)
-    mounts = mounts_of(context, name, objects)
-    volumes = {volume["name"]: volume for _, others in first for volume in others.volumes.values()}
+    init_containers: dict[str, Object] = {}
+    mounts = _prepare(context, name, init_containers, {}, objects)
     return non_empty(
         {
-            "initContainers": list({each["name"]: each for each, _ in first}.values()),
+            "initContainers": list(init_containers.values()),
             "containers": [_container(context, name, mounts, objects)],
-            "volumes": list((volumes | mounts.volumes).values()),
+            "volumes": list(mounts.volumes.values()),
             **placement_of(context, name),
             "hostname": dns_name(service.hostname),
             # The pause container becomes process 1 and reaps zombies, as the init process of Docker does.
             "shareProcessNamespace": service.init and service.pid != "host",
             "hostNetwork": service.network_mode == "host",
+            "dnsPolicy": "ClusterFirstWithHostNet" if service.network_mode == "host" else "",
             "hostPID": service.pid == "host",
             "hostIPC": service.ipc == "host",
             "hostAliases": _host_aliases(context, name),
@@ -102,21 +113,25 @@ def _container(context: Context, name: str, mounts: Mounts, objects: list[Object
     )
 
 
-def _init_containers(context: Context, name: str, objects: list[Object]) -> list[tuple[Object, Mounts]]:
-    """The init containers of a service, in order, and the volumes that they need."""
+def _prepare(
+    context: Context, name: str, init_containers: dict[str, Object], volumes: dict[str, Object], objects: list[Object]
+) -> Mounts:
+    """Adds the init containers and volumes that a service needs to those of a Pod, and returns the service's mounts."""
     service = context.services[name]
-    found = []
     for other, dependency in service.depends_on.items():
-        if other not in context.services:
+        if other not in context.services or context.names[other] in init_containers:
             continue
         if dependency.condition == "service_healthy":
-            found.append((_waiting(context, other), Mounts({}, [])))
+            waiting = _waiting(context, other)
+            init_containers[waiting["name"]] = waiting
         elif dependency.condition == "service_completed_successfully":
-            found += _init_containers(context, other, objects)
-            mounts = mounts_of(context, other, objects)
-            found.append((_container(context, other, mounts, objects, is_init=True), mounts))
-    own = mounts_of(context, name, objects) if service.pre_start else Mounts({}, [])
-    return found + [(_hook_container(context, name, each, own), own) for each in range(len(service.pre_start))]
+            mounts = _prepare(context, other, init_containers, volumes, objects)
+            init_containers[context.names[other]] = _container(context, other, mounts, objects, is_init=True)
+    mounts = mounts_of(context, name, volumes, objects)
+    for number, hook in enumerate(service.pre_start, 1):
+        unused = next(each for each in numbered(f"pre-start-{number}") if each not in init_containers)
+        init_containers[unused] = {"name": unused, **_hook_container(context, name, hook, mounts)}
+    return mounts
 
 
 def _waiting(context: Context, name: str) -> Object:
@@ -125,16 +140,14 @@ def _waiting(context: Context, name: str) -> Object:
     ports = [port for port, protocol in context.ports(name) if protocol == "TCP"]
     line = WAIT_FOR_PORT.format(name=own, port=ports[0]) if ports else ""
     line = line or WAIT_FOR_NAME.format(name=own, folder=ACCOUNT_FOLDER)
-    return {"name": f"wait-for-{own}", "image": WAITING_IMAGE, "command": ["sh", "-c", line]}
+    return {"name": dns_name(f"wait-for-{own}"), "image": WAITING_IMAGE, "command": ["sh", "-c", line]}
 
 
-def _hook_container(context: Context, name: str, number: int, mounts: Mounts) -> Object:
+def _hook_container(context: Context, name: str, hook: Hook, mounts: Mounts) -> Object:
     """The container for a `pre_start` command, with the volumes of its service."""
-    hook = context.services[name].pre_start[number]
     environment = [{"name": key, "value": value or ""} for key, value in hook.environment.items()]
     return non_empty(
         {
-            "name": f"pre-start-{number + 1}",
             "image": hook.image or context.image(name),
             "command": [literal(word, hook.environment) for word in hook.command],
             "workingDir": hook.working_dir,
@@ -169,7 +182,7 @@ def _security(context: Context, name: str) -> Object:
         "add": [each.removeprefix("CAP_") for each in service.cap_add],
         "drop": [each.removeprefix("CAP_") for each in service.cap_drop],
     }
-    confined = any(option in NO_NEW_PRIVILEGES for option in service.security_opt)
+    confined = not service.privileged and any(option in NO_NEW_PRIVILEGES for option in service.security_opt)
     return {
         **{key: value for key, value in identity.items() if value is not None},
         **non_empty(
@@ -197,10 +210,14 @@ def _host_aliases(context: Context, name: str) -> list[Object]:
 
 # Environment variables: plain values in the Pod, passwords in a Secret, files in a ConfigMap.
 
-SECRET_NAME = re.compile(r"PASSW|PASSPHRASE|SECRET|TOKEN|CREDENTIAL|(API|PRIVATE|ACCESS|ENCRYPTION)_?KEY|_PASS$", re.I)
-LOGIN = re.compile(r"://[^/@:\s]*:[^/@\s]+@")
+SECRET_NAME = re.compile(
+    r"PASSW|PASSPHRASE|SECRET|TOKEN|CREDENTIAL|(API|PRIVATE|ACCESS|ENCRYPTION)_?KEY|_(PASS|PWD)$", re.I
+)
+LOGIN = re.compile(r"://[^/@:\s]*:[^/@\s]+@|\b(password|pwd)=", re.I)
 ENV_SUFFIX = re.compile(r"\.?env\b")
 ADDRESS_NAME = re.compile(r"HOST|URL|URI|ADDR|SERVER|ENDPOINT|BROKER|NODES?$", re.I)
+BEFORE_HOST = r"(?<!/)//|[@,]|@tcp\(|(?i:host|server)="
+AFTER_HOST = r"(?=[:/,?;)\s]|$)(?!:[^/@,\s]*@)"  # In `NAME:password@`, NAME is a user.
 
 
 def environment_of(context: Context, name: str, objects: list[Object]) -> dict[str, Any]:
@@ -215,9 +232,9 @@ def _variables(context: Context, name: str, objects: list[Object]) -> list[Objec
     }
     values = {key: _with_new_names(context, name, key, value) for key, value in given.items() if value is not None}
     secrets = {key: value for key, value in values.items() if _is_secret(key, value)}
-    secret = context.names[name]
+    secret = context.unique_name("secrets", context.names[name], ("environment", name))
     if secrets:
-        objects.append(manifest("v1", "Secret", secret, stringData=secrets))
+        add_once(objects, manifest("v1", "Secret", secret, stringData=secrets))
     return [
         {"name": key, "valueFrom": {"secretKeyRef": {"name": secret, "key": key}}}
         if key in secrets
@@ -241,20 +258,28 @@ def _is_secret(key: str, value: str) -> bool:
 def _files(context: Context, name: str, objects: list[Object]) -> list[Object]:
     """A ConfigMap for each file, and a Secret for the passwords in it. Services that share the file share them."""
     found = []
+    given = {key: value for key, value in context.services[name].environment.items() if value is not None}
+    known = {**given, **context.found.variables}
+    earlier: dict[str, str] = {}
     for file in context.services[name].env_file:
         path = Path(file.path)
         if not file.required and not path.is_file():
             continue
-        read = read_raw_env_file if file.format == "raw" else read_env_file
-        values = read(path, context.found.variables)
+        if file.format == "raw":
+            values = read_raw_env_file(path, known)
+        else:
+            values = read_env_file(path, known, earlier, context.report_unset)
+        earlier |= values
+        values = {key: _with_new_names(context, name, key, value) for key, value in values.items()}
         secrets = {key: value for key, value in values.items() if _is_secret(key, value)}
         plain = {key: value for key, value in values.items() if key not in secrets}
-        config = context.file_name(path, f"{dns_name(ENV_SUFFIX.sub('', path.name)) or dns_name(path.parent.name)}-env")
-        for kind, field, data, reference in (
-            ("ConfigMap", "data", plain, "configMapRef"),
-            ("Secret", "stringData", secrets, "secretRef"),
+        stem = dns_name(ENV_SUFFIX.sub("", path.name)) or dns_name(path.parent.name) or "project"
+        for section, kind, field, data, reference in (
+            ("configs", "ConfigMap", "data", plain, "configMapRef"),
+            ("secrets", "Secret", "stringData", secrets, "secretRef"),
         ):
             if data:
+                config = context.unique_name(section, context.file_name(path, f"{stem}-env"), data)
                 found.append({reference: {"name": config}})
                 add_once(objects, manifest("v1", kind, config, **{field: data}))
     return found
@@ -262,13 +287,9 @@ def _files(context: Context, name: str, objects: list[Object]) -> list[Object]:
 
 def _with_new_names(context: Context, service: str, key: str, value: str) -> str:
     """Updates addresses in a value for services that were renamed because their names are invalid in Kubernetes."""
-    for old, new in context.names.items():
-        if old == new or old not in value:
-            continue
-        address = rf"(?<=[/@,]){re.escape(old)}(?=[:/,?]|$)"
-        if ADDRESS_NAME.search(key):
-            address += rf"|^{re.escape(old)}(?=[:/,]|$)"
-        value, count = re.subn(address, new, value)
+    before = rf"{BEFORE_HOST}|^" if ADDRESS_NAME.search(key) else BEFORE_HOST
+    for old, new in context.renamed_hosts.items():
+        value, count = re.subn(f"({before}){re.escape(old)}{AFTER_HOST}", rf"\g<1>{new}", value)
         if count:
             context.say(service, f'{key}: the host "{old}" is now called "{new}"')
     return value
@@ -285,7 +306,7 @@ REQUEST = re.compile(
     r"""(?P<path>[/?](?:[-\w/.~%?=:,+@]|&(?=\w+=))*)?["']?(?:\s+-[-\w=/.]+)*(?:\s*\|\|\s*exit\s+1)?\s*"""
 )
 HTTP_PORT = 80
-PORT_MAX = 65535
+FAILS_ON_STATUS = re.compile(r"^wget|\s(-[A-Za-z]*f|--fail)")  # Without -f, curl also succeeds with a 401 or a 404.
 
 
 def readiness_probe(service: Service) -> Object | None:
@@ -309,7 +330,7 @@ def _action(check: Healthcheck, service: Service) -> Object:
     how, *words = check.test
     line = words[0] if how == "CMD-SHELL" and words else " ".join(words)
     found = REQUEST.fullmatch(line)
-    if found and (port := int(found["port"] or HTTP_PORT)) <= PORT_MAX:
+    if found and FAILS_ON_STATUS.search(line) and (port := int(found["port"] or HTTP_PORT)) <= PORT_MAX:
         path = (found["path"] or "").removeprefix("/")
         return {"httpGet": {"path": f"/{path}", "port": port}}
     command = ["sh", "-c", line] if how == "CMD-SHELL" else words if how == "CMD" else check.test
@@ -323,7 +344,7 @@ def _action(check: Healthcheck, service: Service) -> Object:
 # stays in the image.
 
 CLAIM_SIZE = "1Gi"
-PRIVATE_FILE = re.compile(r"\.(env|key|pem)$|secret|password", re.I)
+PRIVATE_FILE = re.compile(r"\.(env|key|pem)$|\.env\.|secret|password", re.I)
 MACHINE_FOLDERS = ("/dev", "/etc", "/lib", "/proc", "/run", "/sys", "/usr", "/var/lib/docker", "/var/log", "/var/run")
 
 
@@ -334,17 +355,20 @@ class Mounts(msgspec.Struct, frozen=True):
     mounts: list[Object]
 
     def add(self, name: str, volume: Object, target: str, **options: Any) -> None:
-        """Mounts a volume. If a different volume has the same name, a number is appended to the name."""
-        if self.volumes.get(name, {"name": name, **volume}) != {"name": name, **volume}:
-            name = f"{name}-{len(self.volumes) + 1}"
-        self.volumes[name] = {"name": name, **volume}
-        self.mounts.append({"name": name, "mountPath": target, **non_empty(options)})
+        """Mounts a volume in place of any earlier mount at `target`. A name that another volume has gets a number."""
+        for unique in numbered(name):
+            named = {"name": unique, **volume}
+            if unique not in self.volumes or (self.volumes[unique] == named and "emptyDir" not in volume):
+                break
+        self.volumes[unique] = named
+        self.mounts[:] = [each for each in self.mounts if each["mountPath"] != target]
+        self.mounts.append({"name": unique, "mountPath": target, **non_empty(options)})
 
 
-def mounts_of(context: Context, name: str, objects: list[Object]) -> Mounts:
-    """The volumes of a service; the claims and files that they refer to are added to `objects`."""
+def mounts_of(context: Context, name: str, volumes: dict[str, Object], objects: list[Object]) -> Mounts:
+    """The mounts of a service. Adds their volumes to the Pod's `volumes`, and their PVCs and files to `objects`."""
     service = context.services[name]
-    found = Mounts({}, [])
+    found = Mounts(volumes, [])
     skipped = set[str]()
     for mount in service.volumes:
         if any(mount.target.startswith(f"{folder}/") for folder in skipped) and not mount.source:
@@ -392,7 +416,7 @@ def _bytes(size: int) -> str:
 
 def _claim_of_volume(context: Context, service: str, name: str, objects: list[Object]) -> str:
     volume = context.found.project.volumes.get(name)
-    claim = dns_name(volume.name if volume is not None and volume.name else name)
+    claim = context.declared_name("volumes", name)
     if volume is not None and volume.external:
         context.say(service, f'the PersistentVolumeClaim "{claim}" must already exist: the volume is external')
         return claim
@@ -414,17 +438,17 @@ def _claim(context: Context, name: str, objects: list[Object]) -> None:
 def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
     """Converts a bind mount from the user's machine."""
     path = Path(mount.source)
-    build = context.services[service].build
-    if build is not None and (path == Path(build.context) or path.is_relative_to(build.context)) and path.is_dir():
+    if _is_code(context.services[service], mount):
         context.say(service, f"{mount.target}: {path.name}/ is not mounted; the code is expected to be in the image")
         return False
     is_own = path.resolve().is_relative_to(context.found.folder.resolve())
-    if not is_own and (path.suffix or mount.source.startswith(MACHINE_FOLDERS)):
+    is_system = mount.source == "/" or any(map(path.is_relative_to, MACHINE_FOLDERS))
+    if not is_own and (path.suffix or is_system):
         kept = {"readOnly": mount.read_only}
         found.add(_volume_name(mount.target), {"hostPath": {"path": mount.source}}, mount.target, **kept)
         context.say(service, f"{mount.target}: {mount.source} is a path on the node, not on your machine")
         return True
-    problem = ""
+    problem = "" if is_own else "it is outside the project"
     try:
         if is_own and _mount_project_files(context, service, mount, found, objects):
             return True
@@ -439,6 +463,14 @@ def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: 
     return True
 
 
+def _is_code(service: Service, mount: Mount) -> bool:
+    """Whether a bind mount is the build context, or a directory in it to which the program does not write data."""
+    path = Path(mount.source)
+    if service.build is None or not path.is_relative_to(service.build.context) or not path.is_dir():
+        return False
+    return path == Path(service.build.context) or mount.read_only or not DATA_DIRECTORY.fullmatch(mount.target)
+
+
 def _mount_project_files(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
     """Mounts a file or a directory as a ConfigMap; False if there are no files. Raises UnsuitableFilesError."""
     path = Path(mount.source)
@@ -448,6 +480,7 @@ def _mount_project_files(context: Context, service: str, mount: Mount, found: Mo
     if not files.items:
         return False
     name = context.file_name(path, f"{context.names[service]}-{dns_name(path.name) or 'files'}")
+    name = context.unique_name("configs", name, path)
     config_map = manifest("v1", "ConfigMap", name, data=files.data, binaryData=files.binary_data)
     add_once(objects, config_map)
     source = {"name": name, "items": files.items} if files.needs_items else {"name": name}
@@ -466,8 +499,8 @@ def _claim_of_folder(context: Context, service: str, mount: Mount) -> tuple[str,
     path = Path(mount.source)
     users = [name for name, each in context.services.items() if any(Path(one.source) == path for one in each.volumes)]
     if len(users) == 1:
-        return f"{context.names[service]}-{_volume_name(mount.target)}", service
-    claim = context.file_name(path, f"shared-{dns_name(path.name) or 'files'}")
+        return context.unique_name("volumes", f"{context.names[service]}-{_volume_name(mount.target)}", path), service
+    claim = context.unique_name("volumes", context.file_name(path, f"shared-{dns_name(path.name) or 'files'}"), path)
     shared = f'{", ".join(users)} share {context.shown(mount.source)} as the PersistentVolumeClaim "{claim}"'
     context.say("", f"{shared}; to run on different nodes they need ReadWriteMany instead of ReadWriteOnce")
     return claim, users[0]
@@ -480,7 +513,7 @@ def _volume_name(target: str) -> str:
 def _mount_file(context: Context, kind: str, file: FileMount, found: Mounts, objects: list[Object]) -> None:
     """Mounts a config or a secret as a single file."""
     shared = getattr(context.found.project, kind)[file.source]
-    name = dns_name(shared.name or file.source)
+    name = context.declared_name(kind, file.source)
     target = file.target or file.source
     if not target.startswith("/"):
         target = f"/run/secrets/{target}" if kind == "secrets" else f"/{target}"
@@ -500,7 +533,14 @@ def _mount_file(context: Context, kind: str, file: FileMount, found: Mounts, obj
 def _content(context: Context, file: str, variable: str, text: str | None) -> bytes:
     if text is not None:
         return text.encode()
-    return context.found.variables.get(variable, "").encode() if variable else read_file(Path(file))
+    if variable:
+        if variable not in context.found.variables:
+            context.report_unset(variable)
+        return context.found.variables.get(variable, "").encode()
+    try:
+        return read_file(Path(file))
+    except OSError as error:
+        raise ComposeError(f"{file} cannot be read ({error.strerror})") from None
 
 
 def _file_object(kind: str, name: str, key: str, content: bytes) -> Object:

@@ -67,7 +67,7 @@ class Project(Part):
     version: str = ""
     name: str = ""
     include: Annotated[list[Include], BeforeValidator(partial(short.fields, "path"))] = Field(default_factory=list)
-    services: dict[str, Service] = Field(default_factory=dict)
+    services: dict[str, Annotated[Service, BeforeValidator(short.optional_mapping)]] = Field(default_factory=dict)
     networks: dict[str, Network | None] = Field(default_factory=dict)
     volumes: dict[str, Volume | None] = Field(default_factory=dict)
     configs: dict[str, File] = Field(default_factory=dict)

@@ -156,7 +156,7 @@ class Port(Part):
     target: int = Field(ge=1, le=65535)
     published: str = ""
     host_ip: str = ""
-    protocol: Literal["tcp", "udp", "sctp"] = "tcp"
+    protocol: Annotated[Literal["tcp", "udp", "sctp"], BeforeValidator(lambda value: str(value).lower())] = "tcp"
     app_protocol: str = ""
     mode: str = "ingress"
     name: str = ""
@@ -239,7 +239,7 @@ class Service(Part):
     container_name: str = ""
     cpus: float | None = None
     depends_on: Annotated[dict[str, Dependency], BeforeValidator(short.dependencies)] = Field(default_factory=dict)
-    deploy: Deploy = Deploy()
+    deploy: Annotated[Deploy, BeforeValidator(short.optional_mapping)] = Deploy()
     dns: Texts = Field(default_factory=list)
     dns_opt: Texts = Field(default_factory=list)
     dns_search: Texts = Field(default_factory=list)
