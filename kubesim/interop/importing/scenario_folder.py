@@ -29,12 +29,11 @@ NOT_A_NAME = re.compile(r"[^a-z0-9]+")
 
 def write_scenario(world: World, folder: Path) -> Path:
     """Writes the directory and returns its scenario file. Raises ImportingError if a scenario is already there."""
-    path = folder / "scenario.yaml"
-    if path.exists() or (folder / MANIFESTS).exists():
+    if any((folder / name).exists() for name in ("scenario.yaml", MANIFESTS, STATIC, SNAPSHOT_FILE)):
         raise ImportingError(f"{folder} already contains a scenario; choose another directory")
     manifests = {f"{MANIFESTS}/{file}": objects for file, objects in world.stages.items()}
     manifests |= {file: [pod] for file, pod in static_files(world).items()}
-    files = files_of(scenario_of(world, folder.name), manifests, sort_keys=True)
+    files = files_of(scenario_of(world, folder.resolve().name), manifests, sort_keys=True)
     if world.snapshot:
         files[SNAPSHOT_FILE] = json_codec.dumps(world.snapshot, sort_keys=True).decode()
     try:
@@ -44,17 +43,17 @@ def write_scenario(world: World, folder: Path) -> Path:
 
 
 def scenario_of(world: World, name: str) -> dict[str, Any]:
-    """The scenario file: the nodes, then the objects stage by stage, then the cordons."""
+    """The scenario file: the nodes, their cordons, and then the objects stage by stage."""
     steps: list[dict[str, Any]] = []
     first = [f"create -f {MANIFESTS}/{file}" for file in world.stages if file in FIRST_STAGES]
     if first:
         steps.append({"at": f"{FIRST_SECONDS}s", "kubectl": first})
+    if world.cordoned:  # Before the scheduler can place a pending Pod there.
+        steps.append({"at": f"{STAGE_SECONDS - 1}s", "kubectl": [f"cordon {node}" for node in world.cordoned]})
     seconds = STAGE_SECONDS
     for file in [file for file in world.stages if file not in FIRST_STAGES]:
         steps.append({"at": f"{seconds}s", "kubectl": [f"create -f {MANIFESTS}/{file}"]})
         seconds += 1
-    if world.cordoned:
-        steps.append({"at": f"{seconds}s", "kubectl": [f"cordon {node}" for node in world.cordoned]})
     if not steps:
         steps.append({"at": "0s", "say": "Nothing runs on these nodes."})
     counts = f"{len(world.nodes)} nodes, {sum(map(len, world.stages.values()))} objects"
@@ -71,16 +70,16 @@ def scenario_of(world: World, name: str) -> dict[str, Any]:
 
 def static_files(world: World) -> dict[str, Object]:
     """File → the static Pod whose manifest it holds."""
-    return {
-        f"{STATIC}/{node}-{pod['metadata']['name']}.yaml": pod
-        for node, pods in world.static_pods.items()
-        for pod in pods
-    }
+    return {static_file(node, pod): pod for node, pods in world.static_pods.items() for pod in pods}
+
+
+def static_file(node: str, pod: Object) -> str:
+    """The path of a static Pod's manifest. Names from a file have not been validated, and may contain slashes."""
+    name = re.sub(r"[^\w.-]", "-", f"{node}-{pod['metadata']['name']}")
+    return f"{STATIC}/{name}.yaml"
 
 
 def with_static_pods(node: dict[str, Any], world: World) -> dict[str, Any]:
     """Adds the manifest files of its static Pods to a node of the scenario file."""
-    files = [
-        f"{STATIC}/{node['name']}-{pod['metadata']['name']}.yaml" for pod in world.static_pods.get(node["name"], ())
-    ]
+    files = [static_file(node["name"], pod) for pod in world.static_pods.get(node["name"], ())]
     return {**node, "kubelet": {"staticPods": files}} if files else node

@@ -31,7 +31,7 @@ from kubesim.history.recording import RecordingWriter, decode_lines
 from kubesim.history.recording.scope import SCOPE, Scope, covers
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.interop.importing.objects import resource_of
-from kubesim.interop.importing.world import key_of, snapshot_of, without_bookkeeping
+from kubesim.interop.importing.world import SNAPSHOT_KINDS, key_of, snapshot_of, without_bookkeeping
 from kubesim.sim import DecisionRecord, run
 from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH, parse_timestamp_ns, wall_now
 
@@ -122,16 +122,25 @@ async def _decide(objects: list[tuple[Resource, Object]], newest_ns: int, about:
     finally:
         await cluster.stop()
     first = {record.slot: record for record in reversed(records)}  # Later ones wait for writes that never arrive.
+    scope = about.get(SCOPE) or _assumed_scope({row.kind for row, _ in objects})
     for record in records:
-        if first[record.slot] is record and _has_inputs(record, about.get(SCOPE)):
+        if first[record.slot] is record and _has_inputs(record, scope):
             writer.decision(record, record.time_ns, origin_ns=record.time_ns)
     return list(decode_lines(out.getvalue().splitlines()))
 
 
-def _has_inputs(record: DecisionRecord, scope: Scope | None) -> bool:
+def _assumed_scope(kinds: set[str]) -> Scope:
+    """The scope of a file. Workloads always have revisions, so if there is none, their kind was not exported."""
+    missing = {"ReplicaSet", "ControllerRevision"} - kinds
+    if "Deployment" not in kinds:
+        missing.discard("ReplicaSet")
+    return dict.fromkeys(SNAPSHOT_KINDS - missing)
+
+
+def _has_inputs(record: DecisionRecord, scope: Scope) -> bool:
     """Whether the component saw the objects that it decides on. The scheduler needs the Pods of all namespaces."""
-    if record.by not in DECIDERS or scope is None:
-        return record.by in DECIDERS
+    if record.by not in DECIDERS:
+        return False
     namespace = "" if record.by == "scheduler" else record.subject.partition(" ")[2].rpartition("/")[0]
     return all(covers(scope, kind, namespace) for kind in DECIDERS[record.by])
 

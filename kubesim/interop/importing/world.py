@@ -5,6 +5,7 @@ Secrets become placeholders with the keys that Pods refer to and empty values.
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
@@ -20,7 +21,7 @@ from kubesim.api.stored import Object
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.interop.importing.objects import KINDS, MADE_ANEW, STAGES, SYSTEM_NAMESPACES, resource_of
 
-MADE_BY_CONTROLLERS = {("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default"), ("Service", "kubernetes")}
+MADE_BY_CONTROLLERS = {("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default")}
 SNAPSHOT_KINDS = (KINDS | {"Node", "Event", "EndpointSlice"}) - {"Secret", "ConfigMap"}
 Key = tuple[str, str, str]
 
@@ -41,24 +42,31 @@ class World(msgspec.Struct, frozen=True):
 
 def assemble(objects: Sequence[Object]) -> World:
     """Builds the `World` for these objects. Raises ImportingError if they include no Node."""
+    left_out: Counter[str] = Counter()
+    by_key: dict[Key, Object] = {}
     for obj in objects:
-        check_structure(obj)
-    by_key: dict[Key, Object] = {key_of(obj): obj for obj in objects}
+        if (kind := qualified_kind(obj)) in KINDS or kind in SNAPSHOT_KINDS:
+            check_structure(obj)
+            by_key[key_of(obj)] = obj
+        elif obj["kind"] not in MADE_ANEW:
+            left_out[f"{kind} (this kind is not imported)"] += 1
     nodes = [by_key[key] for key in sorted(by_key) if key[0] == "Node"]
     if not nodes:
         raise ImportingError("there is no Node among these objects; add `kubectl get nodes -o yaml`")
-    left_out: Counter[str] = Counter()
     static_pods = static_pods_of(by_key[key] for key in sorted(by_key))
     taken = [obj for key, obj in sorted(by_key.items()) if key[0] != "Node" and is_imported(obj, by_key, left_out)]
-    made = [manifest_of(obj) for obj in taken if obj["kind"] != "Secret"]
+    made = [single_stack(manifest_of(obj)) for obj in taken if obj["kind"] != "Secret"]
     made += missing_replica_sets(taken)
     made += missing_service_accounts(made)
     made += missing_priority_classes(taken, made)
+    made += missing_runtime_classes(made)
     made += secret_placeholders(made)
     made += missing_namespaces(made)
+    # Pods that have a node come first, so that a pending Pod cannot take their resources.
+    made.sort(key=lambda obj: (not (obj.get("spec") or {}).get("nodeName"), key_of(obj)))
     stages: dict[str, list[Object]] = {}
     for file, kinds in STAGES.items():
-        found = [obj for kind in kinds for obj in sorted(made, key=key_of) if obj["kind"] == kind]
+        found = [obj for kind in kinds for obj in made if obj["kind"] == kind]
         if found:
             stages[file] = found
     notes = [f"left out: {number} {what}" for what, number in sorted(left_out.items())]
@@ -69,13 +77,29 @@ def assemble(objects: Sequence[Object]) -> World:
     ]
     cordoned = [node["metadata"]["name"] for node in nodes if (node.get("spec") or {}).get("unschedulable")]
     snapshot = snapshot_of([by_key[key] for key in sorted(by_key)])
-    return World(tuple(map(scenario_node, nodes)), tuple(cordoned), stages, tuple(notes), static_pods, snapshot)
+    world = World(tuple(map(scenario_node, nodes)), tuple(cordoned), stages, tuple(notes), static_pods, snapshot)
+    return without_reserved_node(world) if ("Node", "", RESERVED_NODE) in by_key else world
+
+
+def qualified_kind(obj: Object) -> str:
+    """The kind, with its API group if a built-in kind of another group has the same name: `Node.longhorn.io`."""
+    kind: str = obj["kind"]
+    group = obj["apiVersion"].rpartition("/")[0]
+    row = resource_of(kind)
+    return kind if row is None or row.group == group else f"{kind}.{group}"
+
+
+def single_stack(obj: Object) -> Object:
+    """Removes the IP families of a Service, because the simulated cluster only has IPv4."""
+    return {**obj, "spec": without(obj["spec"], ("ipFamilies", "ipFamilyPolicy"))} if obj["kind"] == "Service" else obj
 
 
 def snapshot_of(objects: list[Object]) -> tuple[Object, ...]:
     """The objects that controllers read, as they were. It is empty for manifests, which have no UIDs and no status."""
     kept = [obj for obj in objects if obj["kind"] in SNAPSHOT_KINDS and is_storage_version(obj)]
     if not all(obj["metadata"].get("uid") for obj in kept if obj["kind"] in ("Node", "Pod")):
+        return ()
+    if not all(obj["metadata"].get("creationTimestamp") or obj.get("status") for obj in kept if obj["kind"] == "Node"):
         return ()
     # Admission rejects new Pods without these, and an import may have left them out.
     required = missing_service_accounts(kept, with_default=True) + missing_priority_classes(kept, kept)
@@ -126,13 +150,12 @@ def is_imported(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) 
     """Whether an object is imported. Skipped objects are counted, unless the control plane recreates them."""
     kind, namespace, name = key_of(obj)
     metadata = obj["metadata"]
-    if kind in MADE_ANEW or (kind, name) in MADE_BY_CONTROLLERS or name.startswith("system-") or is_mirror(obj):
+    if kind in MADE_ANEW or (kind, name) in MADE_BY_CONTROLLERS or is_mirror(obj):
+        return False
+    if key_of(obj) == ("Service", "default", "kubernetes") or (kind == "PriorityClass" and name.startswith("system-")):
         return False
     if kind == "Namespace":
         return name not in SYSTEM_NAMESPACES
-    if kind not in KINDS:
-        left_out[f"{kind} (this kind is not imported)"] += 1
-        return False
     if kind == "ConfigMap" and namespace in SYSTEM_NAMESPACES - {"default"}:
         return any(uses_config_map(other, name) for other in by_key.values() if key_of(other)[1] == namespace)
     if metadata.get("deletionTimestamp"):
@@ -150,7 +173,8 @@ def is_imported(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) 
 
 def uses_config_map(obj: Object, config_map: str) -> bool:
     """Whether the Pods of an object use that ConfigMap."""
-    return obj["kind"] in ("Pod", "DaemonSet", "Deployment") and f"'{config_map}'" in str(obj.get("spec"))
+    references = (reference for spec in pod_specs(obj) for reference in pod_references(spec))
+    return any((each.kind, each.name) == ("ConfigMap", config_map) for each in references)
 
 
 def pod_skip_reason(pod: Object) -> str:
@@ -239,6 +263,24 @@ def missing_priority_classes(taken: Sequence[Object], made: Sequence[Object]) ->
     ]
 
 
+def missing_runtime_classes(made: Sequence[Object]) -> list[Object]:
+    """RuntimeClasses that Pods use but the input lacks, rebuilt from the Pods' overhead."""
+    specs = [obj["spec"] for obj in made if obj["kind"] == "Pod"]
+    overheads = {spec["runtimeClassName"]: spec.get("overhead") for spec in specs if spec.get("runtimeClassName")}
+    there = {obj["metadata"]["name"] for obj in made if obj["kind"] == "RuntimeClass"}
+    return [
+        {
+            "apiVersion": "node.k8s.io/v1",
+            "kind": "RuntimeClass",
+            "metadata": {"name": name},
+            "handler": "runc",
+            **({"overhead": {"podFixed": overhead}} if overhead else {}),
+        }
+        for name, overhead in overheads.items()
+        if name not in there
+    ]
+
+
 def secret_placeholders(made: Sequence[Object]) -> list[Object]:
     """A Secret for each one that is referenced, with the referenced keys and empty values."""
     return [
@@ -292,7 +334,12 @@ OF_EVERY_KUBELET = {
     "kubernetes.io/arch": "amd64", "beta.kubernetes.io/arch": "amd64",
 }  # fmt: skip
 RUNTIMES = ("containerd", "docker", "cri-o")
-SET_BY_CONTROLLERS = "node.kubernetes.io/"  # Taints that reflect a node's current state.
+# Taints that reflect a node's current state.
+STATE_TAINT = re.compile(
+    r"node\.kubernetes\.io/(not-ready|unreachable|unschedulable|out-of-service|network-unavailable|\w+-pressure)"
+)
+RESERVED_NODE = "control-plane"  # The host of the simulated control plane has this name.
+RENAMED_NODE = "control-plane-node"
 IMAGES_MAX = 50  # A kubelet lists no more by default.
 
 
@@ -326,6 +373,35 @@ def scenario_node(node: Object) -> dict[str, Any]:
     return found
 
 
+def without_reserved_node(world: World) -> World:
+    """Renames the node RESERVED_NODE. It keeps its hostname label, so selectors still match it."""
+
+    def renamed(name: str) -> str:
+        return RENAMED_NODE if name == RESERVED_NODE else name
+
+    def rebound(value: Any) -> Any:
+        if isinstance(value, list):
+            return [rebound(each) for each in value]
+        if not isinstance(value, dict):
+            return value
+        if value.get("key") == "metadata.name" and "operator" in value:  # The node affinity of a DaemonSet's Pod.
+            return {**value, "values": list(map(renamed, value.get("values") or ()))}
+        return {key: renamed(each) if key == "nodeName" else rebound(each) for key, each in value.items()}
+
+    def renamed_node(node: dict[str, Any]) -> dict[str, Any]:
+        labels = {"kubernetes.io/hostname": RESERVED_NODE, **node.get("labels", {})}
+        return {**node, "name": RENAMED_NODE, "labels": labels} if node["name"] == RESERVED_NODE else node
+
+    return msgspec.structs.replace(
+        world,
+        nodes=tuple(map(renamed_node, world.nodes)),
+        cordoned=tuple(map(renamed, world.cordoned)),
+        stages=rebound(world.stages),
+        static_pods={renamed(node): pods for node, pods in world.static_pods.items()},
+        notes=(*world.notes, f"the node {RESERVED_NODE} is imported as {RENAMED_NODE}, because its name is reserved"),
+    )
+
+
 def taint_of(taint: dict[str, Any]) -> dict[str, str]:
     """A taint without `timeAdded`."""
     return {key: taint[key] for key in ("key", "value", "effect") if taint.get(key)}
@@ -333,7 +409,7 @@ def taint_of(taint: dict[str, Any]) -> dict[str, str]:
 
 def is_user_taint(taint: dict[str, Any]) -> bool:
     """Whether a taint was set by a user and not by a controller."""
-    return not str(taint.get("key", "")).startswith(SET_BY_CONTROLLERS)
+    return not STATE_TAINT.fullmatch(str(taint.get("key", "")))
 
 
 def image_name(image: dict[str, Any]) -> str:

@@ -459,7 +459,7 @@ def targets(scenario: Scenario) -> list[str]:
 def _check_name(loaded: Loaded) -> None:
     folder = loaded.path.resolve().parent.name
     name = loaded.scenario.metadata.name
-    if re.match(r"\d+-", folder) and name not in ("", folder, folder.partition("-")[2]):
+    if re.fullmatch(r"\d+(-[a-z0-9]+)+", folder) and name not in ("", folder, folder.partition("-")[2]):
         where = loaded.locate("metadata", "name")
         raise ScenarioError(f'{where}: metadata.name: "{name}" does not match the directory name, {folder}')
 

@@ -12,6 +12,7 @@ from kubesim.api.resources import DEPLOYMENTS, NODES, PERSISTENT_VOLUME_CLAIMS, 
 from kubesim.cluster import SimCluster
 from kubesim.interop.importing import ImportingError, assemble, fetch, read_objects, write_scenario
 from kubesim.interop.importing.objects import KINDS, listed_resources
+from kubesim.interop.importing.snapshot import record_snapshot
 from kubesim.kubelet import KubeletConfiguration, NodeConfig
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.nodes import cluster_of
@@ -350,3 +351,100 @@ async def test_local_volumes_and_host_paths_exist_on_imported_nodes(tmp_path: Pa
         await cluster.run_for(30)
         [pod] = cluster.all(PODS)
         assert pod.object["status"]["phase"] == "Running"
+
+
+def exported(kind: str, name: str, namespace: str = "", version: str = "v1", **spec: Any) -> dict[str, Any]:
+    metadata = {"name": name, "namespace": namespace, "uid": name, "creationTimestamp": "2026-01-01T00:00:00Z"}
+    return {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec}
+
+
+def imported_names(*objects: dict[str, Any]) -> list[str]:
+    world = assemble([exported("Node", "node-1"), *objects])
+    return [obj["metadata"]["name"] for stage in world.stages.values() for obj in stage]
+
+
+async def imported_places(folder: Path, *objects: dict[str, Any]) -> dict[str, str | None]:
+    loaded = load_scenario(write_scenario(assemble(objects), folder))
+    async with cluster_of(loaded.scenario, 1, loaded.folder) as cluster:
+        assert (await ScenarioRun(loaded, lambda _: None, cluster=cluster).play()).ok
+        return {pod.name: pod.object["spec"].get("nodeName") for pod in cluster.all(PODS)}
+
+
+LARGE = [{"name": "c", "image": "nginx", "resources": {"requests": {"cpu": "1500m"}}}]
+
+
+def test_only_built_in_objects_are_skipped_because_of_their_names() -> None:
+    assert imported_names(
+        exported("PriorityClass", "system-node-critical", version="scheduling.k8s.io/v1"),
+        exported("Service", "kubernetes", "default"),
+        exported("Service", "kubernetes", "shop"),
+        exported("Pod", "system-upgrade"),
+    ) == ["shop", "kubernetes", "system-upgrade"]
+
+
+def test_a_custom_resource_with_a_built_in_kind_is_left_out() -> None:
+    world = assemble([exported("Node", "a"), exported("Node", "a", "storage", "longhorn.io/v1beta2")])
+    assert (len(world.nodes), world.notes) == (1, ("left out: 1 Node.longhorn.io (this kind is not imported)",))
+
+
+def test_the_config_map_of_a_system_job_is_imported() -> None:
+    template = {"spec": {"volumes": [{"name": "v", "configMap": {"name": "used"}}]}}
+    config_maps = [exported("ConfigMap", name, "kube-system") for name in ("used", "unused")]
+    job = exported("Job", "job", "kube-system", "batch/v1", template=template)
+    assert imported_names(job, *config_maps) == ["used", "job"]
+
+
+def test_only_the_taints_of_controllers_are_dropped() -> None:
+    taints = [{"key": f"node.kubernetes.io/{name}", "effect": "NoSchedule"} for name in ("gpu", "not-ready")]
+    assert assemble([exported("Node", "a", taints=taints)]).nodes[0]["taints"] == taints[:1]
+
+
+async def test_a_pending_pod_takes_neither_a_cordoned_node_nor_the_place_of_a_running_pod(tmp_path: Path) -> None:
+    nodes = [{**exported("Node", "a"), "status": {"capacity": {"cpu": "2"}}}, exported("Node", "b", unschedulable=True)]
+    pods = [exported("Pod", "p", containers=LARGE), exported("Pod", "r", containers=LARGE, nodeName="a")]
+    assert imported_names(*pods) == ["r", "p"]
+    assert await imported_places(tmp_path, *nodes, *pods) == {"p": None, "r": "a"}
+
+
+async def test_a_dual_stack_service_and_a_pod_without_its_runtime_class_are_imported(tmp_path: Path) -> None:
+    pod = exported("Pod", "p", containers=LARGE, runtimeClassName="kata", overhead={"cpu": "10m"})
+    service = exported("Service", "s", ports=[{"port": 80}], ipFamilies=["IPv6"], ipFamilyPolicy="RequireDualStack")
+    assert await imported_places(tmp_path, exported("Node", "a"), pod, service) == {"p": "a"}
+
+
+def test_a_node_without_a_creation_time_or_a_status_has_no_snapshot() -> None:
+    assert not assemble([{**exported("Node", "a"), "metadata": {"name": "a", "uid": "a"}}]).snapshot
+
+
+async def test_a_node_with_the_name_of_the_control_plane_host_is_renamed(tmp_path: Path) -> None:
+    node = exported("Node", "control-plane")
+    node["metadata"]["labels"] = labels = {"kubernetes.io/hostname": "control-plane"}
+    terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["control-plane"]}]}]
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}}
+    pinned = exported("Pod", "p", containers=LARGE, affinity=affinity, nodeSelector=labels)
+    bound = exported("Pod", "q", containers=[{"name": "c", "image": "nginx"}], nodeName="control-plane")
+    assert await imported_places(tmp_path, node, pinned, bound) == dict.fromkeys("pq", "control-plane-node")
+
+
+def test_the_directory_can_have_any_name(tmp_path: Path) -> None:
+    load_scenario(write_scenario(assemble([exported("Node", "a")]), tmp_path / "2026-01-15_Prod"))
+
+
+def test_an_import_does_not_overwrite_a_file(tmp_path: Path) -> None:
+    (tmp_path / "snapshot.json").write_text("{}")
+    with pytest.raises(ImportingError, match="already contains"):
+        write_scenario(assemble([exported("Node", "a")]), tmp_path)
+
+
+def test_a_static_pod_is_written_inside_the_directory(tmp_path: Path) -> None:
+    pod = exported("Pod", "p", nodeName="../../a")
+    pod["metadata"]["annotations"] = {"kubernetes.io/config.mirror": "1"}
+    write_scenario(assemble([exported("Node", "a"), pod]), tmp_path / "copy")
+    assert [path.name for path in tmp_path.iterdir()] == ["copy"]
+
+
+def test_a_controller_does_not_decide_on_a_kind_that_was_not_exported(tmp_path: Path) -> None:
+    template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": LARGE}}
+    web = exported("Deployment", "web", "default", "apps/v1", selector={"matchLabels": {"a": "b"}}, template=template)
+    write_scenario(assemble([exported("Node", "a"), {**web, "status": {"replicas": 1}}]), tmp_path)
+    assert "deployment-controller" not in str(record_snapshot(tmp_path / "snapshot.json"))
