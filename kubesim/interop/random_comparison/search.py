@@ -18,7 +18,8 @@ from kubesim.interop.random_comparison.case import Case, smaller_cases
 from kubesim.interop.random_comparison.prediction import Difference, Prediction, StepResult, differences
 from kubesim.interop.random_comparison.running import simulate
 from kubesim.interop.random_comparison.scenario_files import write_case, write_difference
-from kubesim.lessons.scenario import Loaded, load_scenario
+from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 
 SIMULATED_RUNS = 6
 SIMULATED_RUNS_TO_CONFIRM = 30  # A value that kubesim produces in any of these runs is not a difference.
@@ -116,7 +117,11 @@ class Search:
     @contextmanager
     def _loaded(self, case: Case) -> Iterator[Loaded]:
         with tempfile.TemporaryDirectory(prefix="kubesim-random-") as folder:
-            yield load_scenario(write_case(case, self._nodes, Path(folder)))
+            try:
+                loaded = load_scenario(write_case(case, self._nodes, Path(folder)))
+            except ScenarioError as error:
+                raise RealClusterError(f"the nodes of this cluster cannot be simulated: {error}") from None
+            yield loaded
 
 
 def _compared(case: Case, predictions: Sequence[Prediction], real: Sequence[StepResult]) -> Comparison:

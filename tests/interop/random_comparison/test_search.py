@@ -19,6 +19,7 @@ from kubesim.interop.random_comparison.scenario_files import write_case, write_d
 from kubesim.interop.random_comparison.search import Search, Verdict
 from kubesim.interop.random_comparison.state import Fact, Measure, checks_of
 from kubesim.interop.random_comparison.strategies import generate_case
+from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.nodes import cluster_of
@@ -173,3 +174,8 @@ def test_generated_steps_issue_no_warnings(tmp_path, recwarn):
     case = Case((Workload(DEPLOYMENT),), tuple(Command(line, DEPLOYMENT) for line in lines))
     simulate(load_scenario(write_case(case, NODES, tmp_path)), 1)
     assert not recwarn
+
+
+def test_a_node_that_cannot_be_simulated_is_an_error_of_the_real_cluster():
+    with pytest.raises(RealClusterError, match="is reserved"):
+        Search([{"name": "control-plane"}], None, print).compare(Case((Workload(JOB),)))
