@@ -61,6 +61,7 @@ def begin_lesson(profile: Profile, catalog: Catalog, step: str, files: Path) -> 
 
 def replace_cluster(profile: Profile, exercise: Exercise | Task | None, settings: Settings) -> list[str]:
     """Starts the new cluster and writes its kubeconfig. Returns the errors of a task's setup scripts."""
+    profile.check_folder()
     if profile.exists() and profile.pid() is None:
         last = profile.settings()
         profile.save(msgspec.structs.replace(last, port=chosen_port(None, last.port)))

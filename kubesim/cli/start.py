@@ -298,6 +298,7 @@ def start(
       kubesim start --extra-config=controller-manager.node-monitor-grace-period=20s
     """
     profile = Profile(home, profile_name)
+    profile.check_folder()
     if profile.is_ending():
         daemon.wait_until_gone(profile)
     if changes["scheduler_config"]:

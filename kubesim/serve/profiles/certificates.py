@@ -160,7 +160,8 @@ def load(certificate: Path, key: Path) -> Pair | None:
         loaded = serialization.load_pem_private_key(key.read_bytes(), None)
         if not isinstance(loaded, ec.EllipticCurvePrivateKey):
             return None
-        return Pair(x509.load_pem_x509_certificate(certificate.read_bytes()), loaded)
+        pair = Pair(x509.load_pem_x509_certificate(certificate.read_bytes()), loaded)
+        return pair if pair.certificate.public_key() == loaded.public_key() else None  # `store` can be interrupted.
     except (OSError, ValueError):
         return None
 

@@ -116,7 +116,7 @@ def reset_exercise_cluster(profile: Profile) -> bool:
     profile.mark_ending(pid)  # The background process clears this mark once it is serving.
     send_signal(pid, Signal.SIGHUP)
     for _ in range(int(STOP_SECONDS_MAX / POLL_SECONDS)):
-        if not profile.is_ending():
+        if profile.pid() is None or not profile.is_ending():
             return profile.pid() is not None
         Event().wait(POLL_SECONDS)
     return False

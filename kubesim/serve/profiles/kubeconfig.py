@@ -4,7 +4,7 @@ The file is edited as a tree of YAML nodes and only the changed parts are rewrit
 file mode are preserved. As in minikube, each entry has an extension with its profile's directory; an entry without it
 is never changed. The context's extension also records the previous current context. `remove` reports that context but
 never selects it, because it may be a production cluster. Like kubectl, this module locks the file with PATH.lock. The
-file is replaced atomically.
+file is replaced atomically, and always in UTF-8. Left out: a file with several YAML documents, or with an empty one.
 
 Upstream: k8s.io/client-go/tools/clientcmd/{config,loader}.go.
 """
@@ -24,6 +24,7 @@ import yaml
 
 from kubesim.api.files import read_file
 from kubesim.api.go_yaml import TAG, check_aliases
+from kubesim.api.yaml_nodes import decode
 from kubesim.api.yaml_writer import GO_BOOLEAN_OR_NUMBER, dump
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import write_atomically
@@ -89,7 +90,7 @@ def check(path: Path, name: str) -> None:
     folder = path.resolve().parent
     while not folder.exists():
         folder = folder.parent
-    if not folder.is_dir() or not os.access(folder, os.W_OK) or path.is_dir():
+    if not folder.is_dir() or not os.access(folder, os.W_OK) or (path.exists() and not path.is_file()):
         raise ServiceError(f"the kubeconfig {path} cannot be written; choose another with --kubeconfig")
 
 
@@ -237,7 +238,7 @@ def unquoted_names(root: yaml.Node | None) -> list[yaml.ScalarNode]:
 def read(path: Path) -> yaml.MappingNode:
     """The file as a tree; an empty one if there is no file yet."""
     try:
-        root = compose(repaired(read_file(path).decode("utf-8-sig")))
+        root = compose(repaired(decode(read_file(path))))
         if root is not None:
             check_aliases(root)
     except FileNotFoundError:
@@ -246,7 +247,7 @@ def read(path: Path) -> yaml.MappingNode:
         raise ServiceError(
             f"the kubeconfig {path} cannot be read ({error.strerror}); choose another with --kubeconfig"
         ) from None
-    except (yaml.YAMLError, UnicodeDecodeError, RecursionError) as error:
+    except (yaml.YAMLError, RecursionError) as error:
         where = getattr(error, "problem_mark", None)
         place = f", line {where.line + 1}" if where is not None else ""
         raise ServiceError(
@@ -263,9 +264,10 @@ def write(path: Path, root: yaml.MappingNode) -> None:
     """Replaces the file. If it is a symbolic link, its target is replaced."""
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        text, mode = (path.read_bytes().decode(), path.stat().st_mode & 0o777) if path.exists() else ("", 0o600)
-        start = BYTE_ORDER_MARK if text.startswith(BYTE_ORDER_MARK) else ""
-        changed = start + apply_edits(repaired(text.removeprefix(start)), root)
+        content = path.read_bytes() if path.exists() else b""
+        mode = path.stat().st_mode & 0o777 if path.exists() else 0o600
+        start = BYTE_ORDER_MARK if content.startswith(BYTE_ORDER_MARK.encode()) else ""
+        changed = start + apply_edits(repaired(decode(content)), root)
         write_atomically(path.resolve(), changed.encode(), mode)
     except OSError as error:
         raise ServiceError(f"the kubeconfig {path} cannot be written ({error.strerror})") from None

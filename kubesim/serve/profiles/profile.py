@@ -38,6 +38,8 @@ SPEED_MIN = 0.001
 SPEED_MAX = 100_000.0
 NEW_ADDONS = ("default-storageclass", "storage-provisioner")  # Enabled in a new cluster, as in minikube and kind.
 STEP_SECONDS_MAX = 366 * 24 * 3600
+# Any of these identifies a profile's directory, also one that was only partly created or deleted.
+OWN_FILES = ("profile.json", "exercise.json", "pid", "pid.lock", "pages.pid", "service.log", "etcd/*.snap")
 STARTING = b"starting"
 ENDING = b"ending"
 LOCK_TRIES = 10  # Another command that checks the lock holds it for a few microseconds.
@@ -182,6 +184,11 @@ class Profile:
             file.unlink(missing_ok=True)
         first = msgspec.json.decode(self.exercise_file.read_bytes(), type=Settings)
         self.save(msgspec.structs.replace(first, port=self.settings().port))
+
+    def check_folder(self) -> None:
+        """Raises ServiceError if the directory has only the user's files, which `remove` would delete."""
+        if any(self.folder.glob("*")) and not any(any(self.folder.glob(pattern)) for pattern in OWN_FILES):
+            raise ServiceError(f"{self.folder} is not empty and is not a profile; choose another with -p or --data-dir")
 
     def make_folder(self) -> None:
         """Creates the directory, accessible only to its owner because it contains keys."""

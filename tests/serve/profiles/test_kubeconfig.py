@@ -291,3 +291,16 @@ def test_a_file_that_is_rewritten_keeps_the_types_that_kubectl_reads(tmp_path: P
     path.write_text("x: &x work\nz: [y, 1e3, 2001-01-01, '09', 12:30]\ncurrent-context: *x\n")
     kubeconfig.merge(path, access("n"))
     assert "z: [y, 1e3, 2001-01-01, '09', '12:30']\ncurrent-context: 'n'\n" in path.read_text()
+
+
+def test_a_file_that_powershell_has_written_as_utf_16_is_converted(tmp_path: Path) -> None:
+    path = tmp_path / "config"
+    path.write_text(THEIRS, encoding="utf-16")
+    kubeconfig.merge(path, access())
+    assert [user["name"] for user in yaml.safe_load(path.read_text())["users"]] == ["work", "lesson"]
+
+
+def test_a_device_is_not_accepted_as_a_kubeconfig(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(os, "access", lambda *_: True)  # As for root.
+    with pytest.raises(ServiceError, match="cannot be written"):
+        kubeconfig.check(Path(os.devnull), "lesson")

@@ -70,3 +70,13 @@ def test_the_error_for_an_unknown_profile_lists_the_existing_ones(home: Path) ->
     with pytest.raises(ServiceError, match='there is no profile "lesson"; available: other'):
         existing_profile(home, "lesson")
     assert [profile.name for profile in all_profiles(home)] == ["other"]
+
+
+def test_a_directory_with_other_files_does_not_become_a_profile(profile: Profile) -> None:
+    profile.check_folder()
+    profile.etcd_folder.mkdir(parents=True)
+    (profile.etcd_folder / "notes.txt").touch()
+    with pytest.raises(ServiceError, match="is not empty"):
+        profile.check_folder()
+    (profile.etcd_folder / "0.snap").touch()
+    profile.check_folder()
