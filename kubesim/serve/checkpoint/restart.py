@@ -6,6 +6,7 @@ import asyncio
 from contextlib import suppress
 
 from kubesim.addons import Addons
+from kubesim.api.errors import ApiError
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.flags.delays import extra_delays
 from kubesim.flags.extra_config import DEFAULTS
@@ -53,6 +54,7 @@ class Restart:
         self._cluster = cluster
         self._described = described
         self._saved = saved
+        self.notes: list[str] = []  # Messages for the user.
         self._late_faults = [fault for fault in saved.faults if may_prevent_boot(cluster, fault)]
 
     async def boot(self) -> None:
@@ -71,7 +73,10 @@ class Restart:
         for fault in stops:  # Their targets are already off; `why` and the figures read the trace.
             await inject_again(cluster, fault)
         for name in self._new_addons():
-            await addons.create_missing_objects(name)
+            try:
+                await addons.create_missing_objects(name)
+            except ApiError as error:  # The user can only remove a webhook or a quota once the cluster is served.
+                self.notes.append(f"The addon {name} is incomplete ({error}); fix that, and enable it again.")
         await asyncio.sleep(max(0, _take_over_seconds(cluster) - cluster.sim.clock.now()))
 
     async def finish(self) -> None:

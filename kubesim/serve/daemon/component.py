@@ -27,6 +27,7 @@ from kubesim.sim.trace import Record
 HOST = "this-process"
 ADDRESS = "192.168.49.1"
 END_SECONDS_MAX = 5.0
+DECISIONS_MAX = 1000
 SILENT = ("fault",)  # Trace events that are not logged.
 
 Look = Callable[[Client], Awaitable[None]]  # Checks the cluster before anything runs; may raise.
@@ -54,6 +55,7 @@ class ComponentProcess:
             sim.loop.add_signal_handler(number, end, ending, number)
         sim.loop.set_exception_handler(Supervisor(sim, self._log).note)
         sim.trace.subscribe(lambda record: self._record(sim, record))
+        limit_decisions(sim)
         transport = HttpTransport(self._access)
         try:
             version = await get_server_version(transport)
@@ -92,6 +94,16 @@ class ComponentProcess:
         sim.trace.records.clear()  # Nothing reads them later, and this process may run for months.
         if record.event not in SILENT:
             self._log.write(record.event, **short_fields(record))
+
+
+def limit_decisions(sim: Simulation) -> None:
+    """Discards old decisions from now on, because `kubesim why` cannot read those of this process."""
+
+    def forget(_: object) -> None:
+        if sim.decisions.count % DECISIONS_MAX == 0:
+            sim.decisions.forget_before(sim.clock.now_ns(), lambda _: False)
+
+    sim.decisions.subscribe(forget)
 
 
 def end(ending: asyncio.Future[int], number: int) -> None:

@@ -3,7 +3,8 @@
 Durations are in virtual time, in which computation takes no time.
 
 Upstream: pkg/scheduler/metrics, k8s.io/component-base/metrics/prometheus/workqueue. Left out: metrics of plugins,
-extension points, individual controllers and client requests.
+extension points, individual controllers and client requests. All attempts are counted under the default profile, and
+gated Pods as unschedulable.
 """
 
 from __future__ import annotations

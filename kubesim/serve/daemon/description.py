@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.etcd.balancer import Balancer
@@ -47,9 +48,18 @@ class Description:
             return self.exercise.given_files()
         if self.scenario is None:
             return {}
+        from yaml import YAMLError
+
+        from kubesim.api.yaml_nodes import decode
+
         folder = self.scenario.folder
-        paths = [path for path in sorted(folder.rglob("*.y*ml")) if path != self.scenario.path and path.is_file()]
-        return {path.relative_to(folder).as_posix(): self.scenario.expand(path.read_text("utf-8")) for path in paths}
+        files = {}
+        for path in sorted(folder.rglob("*.y*ml")):
+            if path != self.scenario.path and path.is_file() and is_inside(path, folder):
+                with suppress(OSError, YAMLError):  # The lesson does not use this file, or it would not have loaded.
+                    text = decode(path.read_bytes()).replace("\r\n", "\n")
+                    files[path.relative_to(folder).as_posix()] = self.scenario.expand(text)
+        return files
 
     def cluster(self, seed: int, **chosen: Any) -> SimCluster:
         """Creates the cluster without booting it. `chosen` is passed on to SimCluster."""
@@ -131,6 +141,8 @@ def loaded_scenario(settings: Settings, consent: Consent = TRUSTED) -> Loaded | 
     from kubesim.lessons.scenario.overrides import flag_overrides
 
     overrides = [*settings.scenario_overrides, *flag_overrides(settings.extra_config)]
+    if settings.scheduler_annotations:
+        overrides.append("cluster.schedulerAnnotations=true")
     try:
         return load_scenario(find_scenario(settings.scenario), overrides, consent=consent)
     except ScenarioError as error:

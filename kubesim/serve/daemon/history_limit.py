@@ -89,6 +89,10 @@ class History:
         decisions = self._trace.decisions.count
         if (store.revision, records, decisions) == (self._seen, self._records, self._decisions):
             return
+        for record in self._trace.records[self._records :]:
+            if record.event == "etcd_restored":  # Later revisions are used again.
+                self._seen = min(self._seen, record.fields["revision"])
+                self._steps = deque(step._replace(revision=min(step.revision, self._seen)) for step in self._steps)
         first = max(self._seen, store.compacted_revision) + 1  # A client of etcd may compact, too.
         size = sum(map(size_of, store.history(ALL_KEYS, ALL_KEYS, first))) + RECORD_BYTES * (records - self._records)
         size += DECISION_BYTES * (decisions - self._decisions)
@@ -141,7 +145,8 @@ class History:
         if last is None:
             return
         with suppress(EtcdError):  # No quorum or no space; the next compaction also covers these steps.
-            await self._cluster.etcd.compact(last.revision)
+            if last.revision > self._cluster.etcd.store.compacted_revision:
+                await self._cluster.etcd.compact(last.revision)
             self._forget_trace(last)
             for replica in replicas_of(self._cluster):  # Raft's log holds the same values.
                 from kubesim.etcd.replica import ENTRIES_KEPT

@@ -18,7 +18,7 @@ from __future__ import annotations
 import asyncio
 import re
 import ssl
-from collections.abc import Coroutine
+from collections.abc import Callable
 from contextvars import Context
 from datetime import datetime, timedelta
 from functools import partial
@@ -85,38 +85,27 @@ class HttpsServer:
         self._authenticator = Authenticator()
         self._metrics = ComponentMetrics(cluster)
         self._faults = RequestFaults(cluster)
-        self._http_server: HttpServer | None = None
+        self._api_port = ApiPort(cluster, context, self._new_http_server)
         self._always = LoopbackServer(cluster.sim.loop, self._guarded(self._answer))
-        self._port = 0
         self.control_port = 0
-        self._moving: asyncio.Task[None] | None = None
 
     async def start(self, port: int) -> int:
         """Listens and returns the port (0 picks a free one). Raises OSError on failure."""
-        server = self._cluster.apiserver
-        assert server is not None, "the cluster has booted"
-        http_server = self._new_http_server(server)
-        self._port = await http_server.start(port, self._context)
-        self._http_server = http_server
+        port = await self._api_port.start(port)
         self.control_port = await self._always.start(context=self._context)
-        self._cluster.on_apiserver.append(self._move)
-        self._cluster.on_no_apiserver.append(self._hang_up)
-        return self._port
+        self._cluster.on_no_apiserver.append(self._api_port.close)
+        return port
 
     def close_port_without_apiserver(self) -> None:
         """Closes the API's port if every API server was stopped before `start`, for example by a lesson."""
         if not any(process.is_running for process in self._cluster.apiserver_processes):
-            self._hang_up()
+            self._api_port.close()
 
     async def stop(self) -> None:
         """Stops listening and closes all connections."""
-        if self._move in self._cluster.on_apiserver:
-            self._cluster.on_apiserver.remove(self._move)
-            self._cluster.on_no_apiserver.remove(self._hang_up)
-        if self._moving is not None:
-            await self._moving
-        if self._http_server is not None:
-            await self._http_server.stop()
+        if self._api_port.close in self._cluster.on_no_apiserver:
+            self._cluster.on_no_apiserver.remove(self._api_port.close)
+        await self._api_port.stop()
         await self._always.stop()
 
     def _new_http_server(self, server: ApiServer) -> HttpServer:
@@ -129,28 +118,6 @@ class HttpsServer:
             audit=self._audit,
             collectors=(self._metrics,),
         )
-
-    def _move(self, server: ApiServer) -> None:
-        """Switches the port to another API server."""
-        self._begin(self._serve(server, self._moving))
-
-    def _hang_up(self) -> None:
-        """Closes the port while no API server is running."""
-        self._begin(self._serve(None, self._moving))
-
-    def _begin(self, work: Coroutine[None, None, None]) -> None:
-        """Starts the HTTP server outside of the apiserver's process, which it outlives."""
-        self._moving = self._cluster.sim.loop.create_task(work, name="https-server", context=Context())
-
-    async def _serve(self, server: ApiServer | None, before: asyncio.Task[None] | None) -> None:
-        if before is not None:
-            await before
-        if self._http_server is not None:
-            await self._http_server.stop()
-            self._http_server = None
-        if server is not None:
-            self._http_server = self._new_http_server(server)
-            await self._http_server.start(self._port, self._context)
 
     def _revise(self, request: web.BaseRequest, answer: HttpResponse) -> HttpResponse:
         return with_ages(request, answer, seconds_ahead(self._cluster.sim.clock))
@@ -211,6 +178,59 @@ class HttpsServer:
         return as_json(200, answer)
 
 
+class ApiPort:
+    """A port that serves the cluster's current API server, also after a restart or a failover."""
+
+    def __init__(self, cluster: SimCluster, context: ssl.SSLContext, create: Callable[[ApiServer], HttpServer]) -> None:
+        self._cluster = cluster
+        self._context = context
+        self._create = create
+        self._port = 0
+        self._http_server: HttpServer | None = None
+        self._moving: asyncio.Task[None] | None = None
+
+    async def start(self, port: int) -> int:
+        """Listens and returns the port (0 picks a free one). Raises OSError on failure."""
+        assert self._cluster.apiserver is not None, "the cluster has booted"
+        self._port = port
+        await self._listen(self._cluster.apiserver)
+        self._cluster.on_apiserver.append(self._move)
+        return self._port
+
+    def close(self) -> None:
+        """Refuses connections until an API server starts."""
+        self._move(None)
+
+    async def stop(self) -> None:
+        """Stops listening and closes all connections."""
+        if self._move in self._cluster.on_apiserver:
+            self._cluster.on_apiserver.remove(self._move)
+        await self._serve(None, self._moving)
+
+    def _move(self, server: ApiServer | None) -> None:
+        """Starts the HTTP server outside of the apiserver's process, which it outlives."""
+        work = self._serve(server, self._moving)
+        self._moving = self._cluster.sim.loop.create_task(work, name="https-server", context=Context())
+
+    async def _serve(self, server: ApiServer | None, before: asyncio.Task[None] | None) -> None:
+        if before is not None:
+            await before
+        if self._http_server is not None:
+            await self._http_server.stop()
+            self._http_server = None
+        if server is not None:
+            try:
+                await self._listen(server)
+            except OSError as error:  # Another program has taken the port while it was closed.
+                message = f"the API server cannot listen on port {self._port}"
+                self._cluster.sim.loop.call_exception_handler({"message": message, "exception": error})
+
+    async def _listen(self, server: ApiServer) -> None:
+        http_server = self._create(server)
+        self._port = await http_server.start(self._port, self._context)
+        self._http_server = http_server
+
+
 def as_json(code: int, answer: object) -> web.Response:
     """A JSON response."""
     return web.Response(status=code, body=json_codec.dumps(answer), content_type="application/json")
@@ -240,6 +260,9 @@ def shift_timestamps(dates: re.Pattern[bytes], body: bytes, seconds: int) -> byt
     earlier = timedelta(seconds=seconds)
 
     def move(found: re.Match[bytes]) -> bytes:
-        return (datetime.fromisoformat(found[0].decode()) - earlier).isoformat().encode()
+        try:
+            return (datetime.fromisoformat(found[0].decode()) - earlier).isoformat().encode()
+        except (ValueError, OverflowError):  # Any string may look like a date, and Go's zero time is in the year 1.
+            return found[0]
 
     return dates.sub(move, body)

@@ -23,6 +23,7 @@ from kubesim.sim.clock import wall_now
 
 HOST = "127.0.0.1"  # The API server listens only here, so real kubelets also run on this host.
 FIRST_NODE = "laptop"
+NAME_LENGTH_MAX = 52  # The common name of a certificate, with "system:node:", has at most 64 characters.
 KUBELET_PORT = 10250
 CONFIGURATION = "kubelet.yaml"
 
@@ -36,8 +37,10 @@ def write_files(profile: Profile, node: str, port: int | None = None) -> str:
     """Writes the credentials and the configuration that the node lacks; returns how to use them."""
     settings = profile.settings()
     files = certificates.files_of(profile.folder)
-    if not NAME.fullmatch(node):
-        raise ServiceError(f'"{node}" is not a valid node name: use at most 63 lowercase letters, digits and "-"')
+    if not NAME.fullmatch(node) or len(node) > NAME_LENGTH_MAX:
+        raise ServiceError(
+            f'"{node}" is not a valid node name: use at most {NAME_LENGTH_MAX} lowercase letters, digits and "-"'
+        )
     if node in settings.nodes:
         raise ServiceError(f"{node} is a simulated node of this cluster; choose another name")
     authority = certificates.load(files.authority, files.authority_key)

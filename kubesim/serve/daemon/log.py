@@ -22,9 +22,10 @@ ROUTINE = re.compile("Operation cannot be fulfilled on |is not as new as written
 
 
 class Log:
-    """Writes lines to `out`, which may have other writers."""
+    """Writes lines to `out`, which may have other writers. Only a file that belongs to kubesim may be truncated."""
 
-    def __init__(self, out: TextIO) -> None:
+    def __init__(self, out: TextIO, *, truncates: bool = False) -> None:
+        self._truncates = truncates
         self._out = out
         self._written = length_of(out)
 
@@ -45,7 +46,7 @@ class Log:
         story = str(fields.pop("traceback", ""))
         told = " ".join(f"{key}={format_value(value)}" for key, value in fields.items() if key != "event")
         line = f"{date} {event} {told}".rstrip() + "\n" + story
-        if self._written + len(line) > BYTES_MAX:
+        if self._truncates and self._written + len(line) > BYTES_MAX:
             self._truncate()
         self._written += len(line)
         with suppress(OSError):  # A full disk must not crash the code that is logging it.
@@ -71,6 +72,6 @@ def length_of(out: TextIO) -> int:
 
 
 def format_value(value: object) -> str:
-    """Formats a field's value, in quotes if it is empty or contains spaces."""
+    """Formats a field's value, in quotes if it is empty or contains spaces or control characters."""
     text = str(value)
-    return json.dumps(text, ensure_ascii=False) if " " in text or not text else text
+    return json.dumps(text, ensure_ascii=False) if " " in text or not text or not text.isprintable() else text

@@ -18,6 +18,7 @@ from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS
 from kubesim.client.observer import Change
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.tls import files_of
 from kubesim.sim.wall_timers import WallTimers
 
 ANSWER_SECONDS_MAX = 30.0
@@ -68,6 +69,8 @@ async def check_ready(host: str, port: int, authority: Path, seconds: float = AN
 async def first_line(host: str, port: int, authority: Path) -> bytes:
     """The status line of the response from /readyz."""
     context = ssl.create_default_context(cafile=str(authority))
+    files = files_of(authority.parent)
+    context.load_cert_chain(files.admin, files.admin_key)  # RBAC may deny anonymous requests.
     reader, writer = await asyncio.open_connection(
         host, port, ssl=context, ssl_handshake_timeout=NO_TIMEOUT_SECONDS, ssl_shutdown_timeout=NO_TIMEOUT_SECONDS
     )

@@ -83,17 +83,22 @@ Tell = Callable[[dict[str, Any]], None]
 class Service:
     """One run of a profile's cluster. `tell` receives {"progress": text} and, once it is serving, {"ready": …}."""
 
-    def __init__(self, profile: Profile, settings: Settings, tell: Tell, out: TextIO) -> None:
+    def __init__(
+        self, profile: Profile, settings: Settings, tell: Tell, out: TextIO, *, owns_log: bool = False
+    ) -> None:
         consent = TRUSTED  # The command has asked, but a course's steps can be edited and opened later.
         if settings.course:
             from kubesim.serve.courses.step_files import checked_settings, cluster_consent
 
             settings = checked_settings(settings)
             consent = cluster_consent(settings)
+            profile.save(settings)
         self._profile = profile
         self._settings = settings
         self._tell = tell
-        self._log = Log(out)
+        self._log = Log(out, truncates=owns_log)
+        self._changed_settings: dict[str, Any] = {}
+        self._has_served = False
         self._ending: asyncio.Future[int] | None = None  # The signal that ends the run.
         self._booting: asyncio.Task[None] | None = None
         self._described = Description(settings, profile, consent)
@@ -114,6 +119,14 @@ class Service:
             loop.add_signal_handler(number, self._end, number)
         state = await self._state()
         cluster = self._make_cluster(state)
+        try:
+            return await self._run_cluster(cluster, state, self._ending)
+        finally:
+            if not self._has_served:
+                await self._abort_start(cluster, state)
+
+    async def _run_cluster(self, cluster: SimCluster, state: AnyState, ending: asyncio.Future[int]) -> int:
+        loop = cluster.sim.loop
         restart = None if state.is_new else self._prepare_restart(cluster)
         webhooks = self._limit_host_calls(cluster)
         loop.set_exception_handler(Supervisor(cluster.sim, self._log).note)
@@ -121,9 +134,7 @@ class Service:
         try:
             await self._booting
         except asyncio.CancelledError:
-            await cluster.stop()
-            await state.end(cluster)
-            return self._ending.result()
+            return ending.result()
         webhooks.restore(is_new=state.is_new)
         save_nodes_on_change(cluster, self._described.nodes, self._keep)
         loop.pace(self._settings.speed)
@@ -135,6 +146,7 @@ class Service:
         notes = [*state.found, *self._described.flag_notes(cluster)]
         if restart is not None:
             await restart.finish()
+            notes += restart.notes
             notes += restart_notes(cluster, self._profile, self._described, self._saved)
         checkpoints = CheckpointWriter(self._profile, partial(self._take_checkpoint, cluster), self._log.write)
         await checkpoints.save()
@@ -147,7 +159,7 @@ class Service:
             tasks.spawn(checkpoints.run(), "checkpoints")
             if state.is_new:
                 tasks.spawn(self._play_scenario(control, lesson), "scenario")
-            ended_by = await self._ending
+            ended_by = await ending
         self._log.write("service_ends", signal=Signal(ended_by).name)
         loop.pace(1.0)  # `kubesim stop` waits in real seconds.
         if bus is not None:
@@ -159,6 +171,16 @@ class Service:
         await checkpoints.save(is_final=True)
         await self._stop_cluster(cluster, state, is_replaced=ended_by == Signal.SIGHUP)
         return ended_by
+
+    async def _abort_start(self, cluster: SimCluster, state: AnyState) -> None:
+        """Stops the cluster. A new one is discarded, because a restart would skip the rest of its setup."""
+        if self._booting is None:
+            return
+        await cluster.stop()
+        await state.end(cluster)
+        if isinstance(state, State) and state.is_new:
+            state.discard()
+            self._profile.save(self._described.settings)
 
     async def _stop_cluster(self, cluster: SimCluster, state: AnyState, *, is_replaced: bool) -> None:
         await cluster.stop()
@@ -368,6 +390,7 @@ class Service:
         return server
 
     def _report_ready(self, cluster: SimCluster, notes: list[str]) -> None:
+        self._has_served = True
         port = self._settings.port
         self._log.write("service_is_ready", url=f"https://{HOST}:{port}")
         if self._profile.is_starting() or self._profile.is_ending():
@@ -397,7 +420,11 @@ class Service:
 
     def _keep(self, **changes: Any) -> None:
         """Updates the profile's settings for this run and later ones."""
-        self._settings = msgspec.structs.replace(self._settings, **changes)
+        self._changed_settings |= changes
+        if self._profile.exists():  # A command may have stored another kubeconfig, or a course's permissions.
+            with suppress(ServiceError):
+                self._settings = self._profile.settings()
+        self._settings = msgspec.structs.replace(self._settings, **self._changed_settings)
         try:
             self._profile.save(self._settings)
         except OSError as error:
@@ -468,12 +495,13 @@ def main(arguments: list[str]) -> int:
         if not sys.stdin.readline():
             return 1  # The parent process has aborted the start.
         try:
-            service = Service(profile, profile.settings(), tell, sys.stderr)
+            service = Service(profile, profile.settings(), tell, sys.stderr, owns_log=True)
             while run(service.run) == Signal.SIGHUP:
                 profile.begin_exercise()
-                service = Service(profile, profile.settings(), tell, sys.stderr)
+                service = Service(profile, profile.settings(), tell, sys.stderr, owns_log=True)
                 gc.collect()  # The previous cluster has reference cycles, and `run` freezes all existing objects.
         except ServiceError as error:
+            Log(sys.stderr).write("service_failed", error=str(error))  # After a SIGHUP, no command reads the reports.
             tell({"error": str(error)})
             return 2
     return 0

@@ -4,6 +4,8 @@ The key is stored as sa.key in the profile's directory, so tokens survive a rest
 token is requested, because generating an RSA key would delay every start by a tenth of a second. For the same reason,
 `cryptography` is imported lazily.
 
+Left out: key usages other than `digital signature`, and the extended ones that are not in `PURPOSES`.
+
 Upstream: --service-account-signing-key-file, --cluster-signing-{cert,key}-file; pkg/controller/certificates/authority.
 """
 
@@ -92,7 +94,7 @@ class RsaSigner:
 
         try:
             key = serialization.load_pem_private_key(self._file.read_bytes(), None)
-        except (OSError, ValueError):
+        except (OSError, ValueError, TypeError):  # TypeError: it is encrypted.
             return None
         return key if isinstance(key, rsa.RSAPrivateKey) else None
 
@@ -165,5 +167,5 @@ def key_pair_trust(key_file: Path, authority: str) -> Trust:
     """The signing keys of a controller manager with a ServiceAccount key. It cannot sign certificates."""
     signer = RsaSigner(key_file)
     if signer.load() is None:
-        raise ServiceError(f"{key_file} does not contain a PEM-encoded RSA private key")
+        raise ServiceError(f"{key_file} does not contain a PEM-encoded RSA private key without a passphrase")
     return Trust(signer, authority)

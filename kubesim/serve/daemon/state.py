@@ -13,7 +13,7 @@ from kubesim.cluster import SimCluster
 from kubesim.etcd import EtcdError, Member
 from kubesim.etcd.balancer import Etcd
 from kubesim.etcd.snapshot import Snapshot, SnapshotError, load, restore
-from kubesim.etcd.storage import ForeignDataError, Storage
+from kubesim.etcd.storage import LOG, SNAPSHOT, ForeignDataError, Storage, list_files
 from kubesim.etcd.wal import DamagedError
 from kubesim.serve.daemon.log import Log
 from kubesim.serve.errors import ServiceError
@@ -72,6 +72,12 @@ class State:
         else:
             self._profile.state_file.unlink(missing_ok=True)
         await cluster.etcd.end()
+
+    def discard(self) -> None:
+        """Deletes the stored objects, after `end`."""
+        folder = self._profile.etcd_folder
+        for path in list_files(folder, SNAPSHOT) + list_files(folder, LOG):
+            path.unlink()
 
 
 def recovery_notes(storage: Storage) -> list[str]:

@@ -9,11 +9,12 @@ from __future__ import annotations
 import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 
 from kubesim.apiserver.http import HttpServer
 from kubesim.cluster import SimCluster
-from kubesim.serve.daemon.https_server import HOST
+from kubesim.serve.daemon.https_server import HOST, ApiPort
 from kubesim.serve.daemon.request_faults import RequestFaults
 from kubesim.serve.profiles import certificates
 from kubesim.serve.profiles.kubeconfig import Access, contents
@@ -25,16 +26,16 @@ NAME = "kubesim"
 async def served(cluster: SimCluster, folder: Path, kubeconfig: Path, namespace: str) -> AsyncIterator[None]:
     """Serves a running cluster and writes a kubeconfig whose namespace is `namespace`."""
     files = certificates.ensure(folder)
-    server = cluster.apiserver
-    assert server is not None, "the cluster has booted"
-    http_server = HttpServer(server, host=HOST, wrap=RequestFaults(cluster).wrap)
-    port = await http_server.start(0, certificates.server_context(folder))
+    create = partial(HttpServer, host=HOST, wrap=RequestFaults(cluster).wrap)
+    # The port stays open without an API server, so that a client can still send the fault `restart`.
+    api_port = ApiPort(cluster, certificates.server_context(folder), create)
+    port = await api_port.start(0)
     try:
         parts = [path.read_bytes() for path in (files.authority, files.admin, files.admin_key)]
         write(kubeconfig, Access(NAME, str(folder), f"https://{HOST}:{port}", *parts), namespace)
         yield
     finally:
-        await http_server.stop()
+        await api_port.stop()
 
 
 def write(path: Path, access: Access, namespace: str) -> None:

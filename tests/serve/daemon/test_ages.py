@@ -56,3 +56,8 @@ def test_kubectl_edit_and_single_objects_get_the_stored_timestamps() -> None:
     assert sent("kubectl edit", body, ahead=ahead) == body
     assert sent("kubectl describe", one, ahead=ahead) == one
     assert sent("kubectl describe", body, ahead=timedelta()) == body
+
+
+def test_the_zero_time_and_invalid_dates_are_not_shifted() -> None:
+    body = b'["0001-01-01T00:00:00Z","2024-02-30T00:00:00Z"]'
+    assert shift_timestamps(ANY_DATE, body, 10) == body

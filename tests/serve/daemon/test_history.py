@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import tracemalloc
 from pathlib import Path
 
@@ -11,10 +12,12 @@ from kubesim.api.errors import ExpiredError
 from kubesim.api.resources import CONFIG_MAPS, LEASES, NODES, REPLICA_SETS
 from kubesim.cluster import SimCluster
 from kubesim.etcd import storage
+from kubesim.etcd.cluster import DISARMED
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.stored_past import StoredHistory
+from kubesim.serve.daemon.component import DECISIONS_MAX, limit_decisions
 from kubesim.serve.daemon.history_limit import REVISION_BYTES, History, enforce_history_limit, parse_size
-from kubesim.sim import Tasks, subject_name
+from kubesim.sim import Simulation, Tasks, subject_name
 from tests.decided import decided
 
 LIMIT = 2_000_000  # Five minutes with all heartbeats, and some hours without.
@@ -145,3 +148,25 @@ async def test_compaction_keeps_faults_and_the_scheduling_attempts_of_existing_p
     await history.forget_down_to(0)
     left = [(record.event, record.fields.get("pod")) for record in cluster.sim.trace.records]
     assert left == [("scheduling_attempt", "default/stays"), ("fault", None)]
+
+
+@pytest.mark.cluster(nodes=0, etcd_members=3)
+async def test_revisions_from_before_an_etcd_restore_do_not_compact_the_new_history(cluster: SimCluster) -> None:
+    history = History(cluster)
+    members = cluster.etcd.cluster
+    snapshot = members.take_snapshot()
+    await cluster.run_for(20)
+    history.look()
+    await members.restore(snapshot)
+    await cluster.run_for(60)
+    history.look()
+    await history.forget_down_to(0)
+    assert cluster.etcd.store.compacted_revision <= snapshot.revision
+
+
+async def test_a_standalone_component_discards_its_old_decisions(sim: Simulation) -> None:
+    limit_decisions(sim)
+    for number in range(DECISIONS_MAX):
+        await asyncio.sleep(1)
+        sim.decisions.record("test", f"Member {number}", DISARMED())
+    assert len(sim.decisions.by_subject) == 1

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 from pathlib import Path
 
 import pytest
@@ -59,3 +60,21 @@ async def test_without_an_apiserver_connections_are_refused_but_the_control_endp
     finally:
         await server.stop()
         cluster.sim.loop.virtual()
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_port_that_another_program_has_taken_does_not_prevent_the_shutdown(
+    cluster: SimCluster, tmp_path: Path
+) -> None:
+    certificates.ensure(tmp_path)
+    failures = []
+    cluster.sim.loop.set_exception_handler(lambda _, context: failures.append(context["message"]))
+    server = HttpsServer(cluster, Control(cluster), certificates.server_context(tmp_path))
+    port = await server.start(0)
+    await cluster.faults.stop("apiserver")
+    await cluster.run_for(1)
+    with socket.create_server((HOST, port)):
+        cluster.faults.restart("apiserver")
+        await cluster.run_for(1)
+    await server.stop()
+    assert failures == [f"the API server cannot listen on port {port}"]

@@ -29,8 +29,23 @@ def test_a_log_that_grows_too_long_starts_over(tmp_path: Path, monkeypatch: pyte
     monkeypatch.setattr(service_log, "BYTES_MAX", 1000)
     path = tmp_path / "log"
     with path.open("a") as out:
-        log = Log(out)
+        log = Log(out, truncates=True)
         for number in range(100):
             log.write("said", number=number)
     assert path.stat().st_size <= 1000
     assert path.read_text().splitlines()[-1].endswith("said number=99")
+
+
+def test_a_file_to_which_the_user_redirects_the_log_is_not_truncated(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(service_log, "BYTES_MAX", 10)
+    path = tmp_path / "log"
+    path.write_text("earlier\n")
+    with path.open("a") as out:
+        Log(out).write("said")
+    assert path.read_text().startswith("earlier\n")
+
+
+def test_control_characters_are_escaped() -> None:
+    assert service_log.format_value("a\n\x1b") == r'"a\n\u001b"'

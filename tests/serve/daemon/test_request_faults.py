@@ -90,3 +90,11 @@ async def test_faults_can_be_set_in_the_environment(cluster, monkeypatch):
         ServiceError, match="KUBESIM_FAULTS is not a valid list of faults: Invalid enum value 'explode'"
     ):
         RequestFaults(cluster)
+
+
+def test_a_restarted_api_server_is_served_on_the_same_port(core):
+    ask(core, "POST", {"do": "crash", "name": "apiserver"})
+    ask(core, "POST", {"do": "restart", "name": "apiserver"})
+    pool = core.api_client.rest_client.pool_manager
+    retries = urllib3.Retry(10, backoff_factor=0.02, status_forcelist=[503, 504], respect_retry_after_header=False)
+    assert pool.request("GET", core.api_client.configuration.host + "/api/v1/nodes", retries=retries).json()["items"]

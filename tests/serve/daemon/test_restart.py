@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import io
 import shutil
 from datetime import timedelta
 from pathlib import Path
@@ -24,8 +25,9 @@ from kubesim.serve.courses.course import settings_for
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Settings
-from kubesim.sim import Mode
+from kubesim.sim import Mode, run
 from kubesim.sim.clock import wall_now
+from kubesim.system.processes import Signal
 from tests.serve.daemon.service import Running, serve
 from tests.tiers import full_cases
 
@@ -377,3 +379,44 @@ def test_why_names_a_node_that_has_stayed_off(profile):
     serve(profile, power_off)
     [problem] = serve(profile, lambda running: running.ask("POST why"))["problems"]
     assert problem["cause"].startswith("Node node-2 was stopped before the cluster was restarted.")
+
+
+def test_an_interrupted_first_start_stores_no_cluster(profile):
+    """The next start would restore it without the exercise's fault."""
+    begin(profile, file_of("exercise/node-that-fell-silent"))
+    running = Running(profile, profile.settings(), lambda _: running._end(Signal.SIGTERM), io.StringIO())
+    assert run(running.run) == Signal.SIGTERM
+    assert not profile.has_state()
+
+
+@pytest.mark.full("library")
+def test_a_failed_start_discards_only_a_new_cluster(profile, tmp_path):
+    profile.save(Settings(nodes=(), audit_log=str(tmp_path)))
+    with pytest.raises(ServiceError, match="audit log"):
+        serve(profile, stopped_components)
+    assert not profile.has_state()
+    shutil.unpack_archive(STORED / "checkpoint-1/profile.tar.gz", profile.folder, filter="data")
+    profile.save(msgspec.structs.replace(profile.settings(), audit_log=str(tmp_path)))
+    with pytest.raises(ServiceError, match="audit log"):
+        serve(profile, stopped_components)
+    assert profile.has_state()
+
+
+@pytest.mark.full("library")
+def test_a_cluster_starts_although_it_denies_a_new_addon_and_anonymous_requests(profile):
+    async def deny(running):
+        await running.type("""set -e; kubectl create quota none -n kube-system --hard=services=0
+            kubectl patch clusterrolebinding system:public-info-viewer -p '{"subjects": [],
+              "metadata": {"annotations": {"rbac.authorization.kubernetes.io/autoupdate": "false"}}}'""")
+        profile.save(msgspec.structs.replace(profile.settings(), kubeconfig="of a second start"))
+        await running.ask("POST registry", down="example.com")
+
+    async def notes(running):
+        return running.notes
+
+    profile.save(Settings(nodes=()))
+    serve(profile, deny)
+    assert profile.settings().kubeconfig == "of a second start"
+    profile.save(msgspec.structs.replace(profile.settings(), addons=("metrics-server",)))
+    [note] = serve(profile, notes)
+    assert note.startswith("The addon metrics-server is incomplete")

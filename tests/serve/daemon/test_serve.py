@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import timedelta
@@ -12,6 +13,7 @@ import pytest
 from kubesim.api.resources import LEASES, NODES
 from kubesim.cluster import SimCluster
 from kubesim.etcd.storage import Storage
+from kubesim.lessons.scenario import find_scenario
 from kubesim.serve.checkpoint.restart import Restart
 from kubesim.serve.checkpoint.state import Checkpoint
 from kubesim.serve.daemon import serve
@@ -75,3 +77,23 @@ async def test_a_new_cluster_that_is_not_ready_times_out_but_a_restored_one_is_s
     again.sim.faults.hosts["node-1"].processes.clear()
     async with booted(again, goes_on=True):
         assert again.all(NODES) == []
+
+
+def test_the_files_of_a_lesson_omit_binary_files_and_links_to_other_directories(
+    profile: Profile, tmp_path: Path
+) -> None:
+    folder = shutil.copytree(find_scenario("rolling-update").parent, tmp_path / "copy")
+    described = Description(Settings(scenario=str(folder / "scenario.yaml")), profile)
+    before = described.given_files()
+    (tmp_path / "private").write_text("a: b")
+    (folder / "link.yaml").symlink_to(tmp_path / "private")
+    assert described.given_files() == before
+    (folder / "._web.yaml").write_bytes(b"\0\xb0")
+    (folder / "wide.yaml").write_bytes("a: b\r\n".encode("utf-16"))
+    assert described.given_files() == {**before, "wide.yaml": "a: b\n"}
+
+
+def test_scheduler_annotations_also_apply_to_a_scenario(profile: Profile) -> None:
+    loaded = Description(Settings(scenario="rolling-update", scheduler_annotations=True), profile).scenario
+    assert loaded is not None
+    assert loaded.scenario.spec.cluster.scheduler_annotations
