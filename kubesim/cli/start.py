@@ -298,7 +298,6 @@ def start(
       kubesim start --extra-config=controller-manager.node-monitor-grace-period=20s
     """
     profile = Profile(home, profile_name)
-    profile.check_folder()
     if profile.is_ending():
         daemon.wait_until_gone(profile)
     if changes["scheduler_config"]:
@@ -395,6 +394,7 @@ def checked_configuration(file: str) -> str:
 
 def chosen_settings(profile: Profile, changes: dict[str, Any], minikube_node: str = "") -> Settings:
     """The profile's saved settings, overridden by the given options. `minikube_node` gives it minikube's nodes."""
+    profile.check_folder()
     settings = profile.settings()
     wanted = changes.pop("nodes")
     names = changes.pop("names", None)
