@@ -59,12 +59,18 @@ class BrokerAddress:
 
 def parse_address(url: str, environment: Mapping[str, str]) -> BrokerAddress:
     """Parses a broker URL. Raises AddressError if it is invalid."""
-    parts = urlsplit(url)
+    try:
+        parts = urlsplit(url)
+        (parts.hostname or "").encode("idna")
+    except ValueError:
+        raise AddressError(f'"{redact_password(url)}" is not a valid URL; use mqtt://HOST:1883/classroom') from None
     if parts.scheme == "http" and not parts.path.strip("/"):
         advice = "use mqtt://HOST:1883/classroom, or mqtts:// for TLS; without a broker, http://TEACHER:8089/ROOM"
         raise AddressError(f'"{redact_password(url)}" is not a broker URL; {advice}')
     if parts.scheme not in PORTS:
-        raise AddressError(f'"{url}" is not a broker URL; use mqtt://HOST:1883/classroom, or mqtts:// for TLS')
+        raise AddressError(
+            f'"{redact_password(url)}" is not a broker URL; use mqtt://HOST:1883/classroom, or mqtts:// for TLS'
+        )
     try:
         port = parts.port
         if port == 0:
@@ -113,5 +119,5 @@ def tls_options(url: str, query: str, scheme: str) -> dict[str, str]:
 def redact_password(url: str) -> str:
     """The URL without its password."""
     before, at, after = url.rpartition("@")
-    scheme, _, who = before.partition("://")
-    return f"{scheme}://{who.partition(':')[0]}@{after}" if at else url
+    scheme, slashes, who = before.partition("://") if "://" in before else ("", "", before)
+    return f"{scheme}{slashes}{who.partition(':')[0]}@{after}" if at else url

@@ -81,6 +81,7 @@ async def subscribe(address: BrokerAddress, roster: Roster, on_problem: OnProble
     while True:
         try:
             async with client_of(address) as client:
+                roster.reset_retained()
                 for topic in roster.topics:
                     await client.subscribe(topic, qos=0)
                 on_problem("")

@@ -150,6 +150,13 @@ class Roster:
             if seen.posted_seconds is not None and now - seen.posted_seconds > SILENT_SECONDS:
                 seen.online = False
 
+    def reset_retained(self) -> None:
+        """Discards the states that a broker sends again after a reconnect, because it does not repeat deletions."""
+        for seen in self._clusters.values():
+            seen.online = False
+            for known in (seen.nodes, seen.pods, seen.components):
+                known.clear()
+
     def forget_gone(self) -> list[str]:
         """Removes the offline clusters, and returns their retained topics."""
         topics = []

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from kubesim.api import json_codec
 from kubesim.api.conditions import condition, is_ready
-from kubesim.api.meta import controller_of
+from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
 from kubesim.history.recording import Change
@@ -128,7 +128,7 @@ def pod_state(obj: Fields) -> Fields:
     status = obj.get("status") or {}
     owner = controller_of(obj)
     containers = status.get("containerStatuses") or ()
-    waits = [state["reason"] for each in containers if (state := (each.get("state") or {}).get("waiting"))]
+    waits = [state.get("reason", "") for each in containers if (state := (each.get("state") or {}).get("waiting"))]
     return {
         "name": obj["metadata"]["name"],
         "namespace": obj["metadata"]["namespace"],
@@ -149,6 +149,8 @@ def trouble_of(pod: Object) -> str:
     status = pod.get("status") or {}
     reasons = [status.get("reason", ""), condition(pod, "PodScheduled").get("reason", "")]
     for each in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
+        if field(each, "state.terminated.reason") == "Completed":
+            continue
         # A crashing container runs briefly between restarts, so its last state also counts.
         for states in (each.get("state"), None if each.get("ready") else each.get("lastState")):
             reasons += [state.get("reason", "") for state in (states or {}).values()]

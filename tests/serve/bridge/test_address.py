@@ -41,3 +41,10 @@ def test_a_url_that_names_no_broker_is_refused(url: str, sentence: str) -> None:
 def test_unreadable_certificates_are_reported_immediately() -> None:
     with pytest.raises(AddressError, match=r"the certificates of mqtts://host:8883 \(/nowhere\.crt\) cannot be read"):
         parse_address("mqtts://host?cafile=/nowhere.crt", {}).tls_context()
+
+
+@pytest.mark.parametrize("url", ["tcp://a:secret@host", "a:secret@host", "mqtt://a:[secret@host", "mqtt://a..b"])
+def test_a_malformed_url_is_rejected_without_its_password(url: str) -> None:
+    with pytest.raises(AddressError) as refused:
+        parse_address(url, {})
+    assert "secret" not in str(refused.value)

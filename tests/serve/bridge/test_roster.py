@@ -1,7 +1,16 @@
 from __future__ import annotations
 
+import asyncio
+from contextlib import suppress
+from unittest.mock import AsyncMock
+
+import pytest
+
 from kubesim.api import json_codec
+from kubesim.serve.bridge import classroom_listener
+from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.roster import Roster
+from kubesim.serve.bridge.topics import pod_state
 
 
 def heard(*messages: tuple[str, object]) -> Roster:
@@ -77,3 +86,28 @@ def test_a_name_is_free_again_after_its_cluster_stops_reporting() -> None:
     for topic in roster.forget_gone():
         roster.ingest(topic, b"")  # The broker's echo.
     assert roster.rows() == []
+
+
+@pytest.mark.parametrize(
+    ("state", "trouble"),
+    [
+        ({"running": {}}, "Error"),
+        ({"waiting": {"message": "x"}}, "Error"),
+        ({"terminated": {"reason": "Completed"}}, ""),
+    ],
+)
+def test_an_earlier_crash_counts_until_the_container_completes(state: object, trouble: str) -> None:
+    container = {"state": state, "lastState": {"terminated": {"reason": "Error"}}}
+    pod = {"metadata": {"name": "a", "namespace": "b"}, "status": {"containerStatuses": [container]}}
+    assert pod_state(pod)["trouble"] == trouble
+
+
+async def test_a_pod_that_was_deleted_while_the_teacher_was_disconnected_disappears(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    roster = heard(("ada/bridge", {"schema": 1, "state": "online"}), ("ada/pods/default/web/status", {"schema": 1}))
+    monkeypatch.setattr(classroom_listener, "client_of", lambda _: AsyncMock())
+    with suppress(TimeoutError):
+        async with asyncio.timeout(0.5):
+            await classroom_listener.subscribe(BrokerAddress("mock"), roster, lambda _: None)
+    assert [(row["cluster"], row["pods"]) for row in roster.rows()] == [("ada", 0)]
