@@ -25,6 +25,7 @@ from kubesim.api.session import STDIN, Frame, session_pair
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.interop.compose import ComposeError, Conversion, convert, load_project
+from kubesim.interop.compose.project import Loader
 from kubesim.kubectl import Kubectl, ManifestError, compose
 from kubesim.kubectl.shell import Console, queued_commands
 from kubesim.serve.courses.exercise import ServedExercise
@@ -154,7 +155,7 @@ class PageTerminal:
 
 def convert_compose_file(text: str, source: str) -> Conversion:
     """Converts a self-contained Compose file, without access to local files or environment variables."""
-    project = next(iter(compose(text, source)[1]), None)
+    project = next(iter(compose(text, source, Loader)[1]), None)
     services = project.get("services") if isinstance(project, dict) else None
     if not project or not isinstance(services, dict) or not all(isinstance(each, dict) for each in services.values()):
         raise ComposeError(f"{source}: a Compose file must have services, and each must be a mapping")
@@ -163,7 +164,18 @@ def convert_compose_file(text: str, source: str) -> Conversion:
     if others:
         raise ComposeError(f'{source}: for "{others[0]}", run `kubesim compose` in a terminal on your machine')
     with TemporaryDirectory() as folder:
-        file = Path(folder, "compose.yaml")
+        file = Path(folder, "project", "compose.yaml")  # The directory is the default name of the project.
+        file.parent.mkdir()
         # The validated data, not the original text.
         file.write_text(json.dumps(project, default=str), encoding="utf-8")
-        return convert(load_project([file], {}))
+        try:
+            loaded = load_project([file], {})
+            conversion = convert(loaded)
+        except ComposeError as error:
+            raise ComposeError(str(error).replace(f"{file}, line 1", source).replace(str(file), source)) from None
+    for name, service in loaded.services.items():
+        for mount in service.volumes:
+            if Path(mount.source).is_relative_to(loaded.folder):
+                note = f"{mount.target}: the files of this shell are not mounted; use a ConfigMap"
+                conversion.notes.setdefault(name, []).append(note)
+    return conversion

@@ -12,9 +12,10 @@ from kubesim.api.errors import BadRequestError
 from kubesim.api.traffic import PROGRAM_REQUEST
 from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
+from kubesim.interop.compose import ComposeError, convert, load_project
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.serve.courses.exercise import ServedExercise
-from kubesim.serve.dashboard.terminal import PageTerminal
+from kubesim.serve.dashboard.terminal import PageTerminal, convert_compose_file
 from kubesim.serve.host_shell import ARGUMENT, COMMANDS
 from kubesim.serve.profiles.profile import Profile, Settings
 
@@ -108,3 +109,20 @@ def test_only_options_that_name_a_file_a_context_or_a_profile_are_refused() -> N
             command = command.get_command(click.Context(command), word)
         refused |= {name for each in command.params for name in each.opts if not ARGUMENT.fullmatch(name)}
     assert refused == {"-p", "--profile", "--data-dir", "--context", "--trace", "--scenario", "--seed", "--set"}
+
+
+def test_a_compose_file_is_read_as_on_the_command_line(tmp_path: Path) -> None:
+    text = "services: {a: {image: nginx, environment: {A: yes, B: 1.10, C: 010, D: $COMPOSE_PROJECT_NAME}}}"
+    (tmp_path / "c.yml").write_text(text)
+    project = load_project([tmp_path / "c.yml"], {"COMPOSE_PROJECT_NAME": "project"})
+    assert convert_compose_file(text, "c.yml").text() == convert(project).text()
+
+
+def test_a_compose_error_names_the_file_in_the_shell() -> None:
+    with pytest.raises(ComposeError, match=r"^c\.yml: services\.a\.ports"):
+        convert_compose_file("services:\n  a: {image: nginx, ports: [x]}", "c.yml")
+
+
+def test_a_compose_file_reports_that_the_files_of_the_shell_are_not_mounted() -> None:
+    notes = convert_compose_file("services: {a: {image: nginx, volumes: ['./html:/html']}}", "c.yml").notes
+    assert notes["a"][-1].startswith("/html: the files of this shell are not mounted")
