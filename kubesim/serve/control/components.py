@@ -69,6 +69,9 @@ async def switch(
         raise NotFoundError(f'this cluster has no "{missing[0]}"')
     if verb == "start" and name in CENTRAL and pods is not None and pods.runs_on(pods.node.name):
         machine_named(cluster, pods.node.name)  # Raises an error if that node is off.
+    if verb == "start" and name in ON_NODES:
+        machine_named(cluster, node)
+    was_running = is_running(cluster, name, node)
     if not processes:
         switch_single_etcd(cluster, is_on=verb == "start")
     for process in processes:
@@ -84,7 +87,7 @@ async def switch(
     if name == "kubelet" and verb == "stop":
         result["grace_seconds"] = cluster.extra_config.controller_manager.node_lifecycle.monitor_grace_period
     elif name in ELECTED and verb == "start":
-        result["lease_seconds"] = lease_seconds(cluster, name)
+        result["lease_seconds"] = 0 if was_running else lease_seconds(cluster, name)
     return result
 
 

@@ -12,10 +12,10 @@ from kubesim.etcd import EtcdError, RangeRequest, prefix_end
 
 def stored_keys(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
     """Runs a range request: {"key": …, "prefix": bool, "revision": N, "limit": N, "keys_only": bool}."""
-    key = str(body.get("key") or "\0").encode()
+    key = str(body.get("key") or "").encode()
     try:
         request = RangeRequest(
-            key,
+            key or b"\0",
             prefix_end(key) if body.get("prefix") else b"",
             limit=int(body.get("limit") or 0),
             revision=int(body.get("revision") or 0),

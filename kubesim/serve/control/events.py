@@ -1,4 +1,4 @@
-"""Control API: lists the Events of one object, like `kubectl describe`.
+"""Control API: lists the Events of an object by its name, like `kubectl events --for`.
 
 POST events {"kind": "Pod", "namespace": …, "name": …}, and optionally a position (`position.py`)
 """

@@ -18,6 +18,7 @@ from kubesim.lessons.scenario.schema import Fault
 from kubesim.sim import UnknownTargetError
 
 Body = Mapping[str, Any]
+SECONDS_MAX = 10**10  # A much larger skew would give a clock a date that cannot be formatted.
 
 
 async def cause_fault(cluster: SimCluster, body: Body) -> dict[str, Any]:
@@ -32,7 +33,7 @@ async def cause_fault(cluster: SimCluster, body: Body) -> dict[str, Any]:
 def fault_of(given: Body) -> Fault:
     """The fault that a body describes; BadRequestError names the field that is wrong."""
     try:
-        return Fault.model_validate(given)
+        fault = Fault.model_validate(given)
     except ValidationError as error:
         first = error.errors()[0]
         where = ".".join(str(part) for part in first["loc"])
@@ -42,3 +43,6 @@ def fault_of(given: Body) -> Fault:
             ) from None
         what = words_of(first)
         raise BadRequestError(f"{where}: {what}" if where else what) from None
+    if not abs(fault.seconds) <= SECONDS_MAX:
+        raise BadRequestError(f"seconds: must be from {-SECONDS_MAX} to {SECONDS_MAX}")
+    return fault

@@ -15,7 +15,9 @@ from kubesim.runtime.image_service import ImageService
 from kubesim.runtime.layers import library_manifest
 from kubesim.runtime.registry import Refusal
 
-REGISTRY = "registry_changed"  # The name of a trace event.
+# The names of trace events.
+REGISTRY = "registry_changed"
+IMAGE_LOADED = "image_loaded"
 
 
 def list_images(cluster: SimCluster) -> dict[str, Any]:
@@ -42,6 +44,7 @@ def load_image(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
         runtime = cluster.runtimes[node.name]
         assert isinstance(runtime, ImageService), "simulated runtimes keep images"
         runtime.images.add(manifest)
+    cluster.sim.trace.emit(IMAGE_LOADED, image=manifest.name)
     return {"name": manifest.name, "nodes": [node.name for node in cluster.nodes]}
 
 

@@ -17,6 +17,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubelet import NodeConfig
+from kubesim.proxy.outside import OUTSIDE
 from kubesim.serve.profiles.minikube_nodes import is_named, node_labels, node_name
 from kubesim.sim import Host, State
 from kubesim.sim.network import ANY
@@ -36,7 +37,7 @@ def add_node(cluster: SimCluster, body: Object, minikube_node: str = "") -> Obje
     name = str(body.get("name") or free_name(taken, minikube_node))
     if not NODE_NAME.fullmatch(name):
         raise BadRequestError(f'"{name}" is not a valid node name: use lowercase letters, digits and "-"')
-    if name in taken:
+    if name in (*taken, OUTSIDE, "kubectl", cluster.etcd.name):
         raise ConflictError(f'the name "{name}" is already in use')
     if len(cluster.nodes) >= NODES_MAX:
         raise BadRequestError(f"a cluster can have at most {NODES_MAX} nodes")
@@ -161,9 +162,10 @@ def free_name(taken: list[str], minikube_node: str = "") -> str:
 
 def machine_state(host: Host) -> str:
     """Whether a machine is on, and if not, why."""
-    # A crashed container runtime does not count: the node stays up and reports the problem itself.
-    states = [process.state for name, process in host.processes.items() if not name.startswith("runtime/")]
-    return next((state.value for state in states if state is not State.RUNNING), State.RUNNING.value)
+    if host.is_on:
+        return State.RUNNING.value
+    has_crashed = any(process.state is State.CRASHED for process in host.processes.values())
+    return State.CRASHED.value if has_crashed else State.STOPPED.value
 
 
 def machine_named(cluster: SimCluster, name: str) -> NodeConfig:

@@ -36,7 +36,9 @@ def machines_of(settings: Settings, described: Described) -> list[NodeConfig]:
     nodes: list[NodeConfig] = []
     for name in settings.nodes:
         if name in settings.machines:
-            nodes.append(msgspec.convert({"name": name, **settings.machines[name]}, NodeConfig))
+            runtime = described[name].runtime if name in described else settings.container_runtime
+            stored = {"name": name, "runtime": runtime, **settings.machines[name]}
+            nodes.append(msgspec.convert(stored, NodeConfig))
         else:
             nodes.append(described.get(name) or default_node(settings, name, tuple(nodes)))
     return nodes
@@ -64,9 +66,13 @@ def save_nodes_on_change(cluster: SimCluster, described: Described, keep: Callab
 
 def node_overrides(node: NodeConfig, described: Described) -> dict[str, Any]:
     """The fields of a node that differ from the defaults for its name or scenario."""
+    default = NodeConfig(name=node.name, runtime=node.runtime)
+    # The kubelet's flags are applied again at every start.
+    configuration = msgspec.structs.replace(node.configuration, heartbeats=default.configuration.heartbeats)
+    node = msgspec.structs.replace(node, configuration=configuration)
     if node == described.get(node.name):
         return {}
-    plain = fields(NodeConfig(name=node.name, runtime=node.runtime))
+    plain = fields(default)
     return {key: value for key, value in fields(node).items() if value != plain[key]}
 
 

@@ -16,11 +16,15 @@ from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
 from kubesim.addons import ADDONS
 from kubesim.api.conditions import condition
+from kubesim.api.errors import ConflictError
 from kubesim.api.manifest import without
 from kubesim.api.meta import controller_of
+from kubesim.api.resources import resource_of
 from kubesim.api.stored import Object, Stored
+from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster
+from kubesim.etcd import RangeRequest
 from kubesim.history.recording.moments import FAULT, Write
 from kubesim.history.scenario_writer import (
     MADE_ANEW,
@@ -33,15 +37,18 @@ from kubesim.history.scenario_writer import (
     scenario_named,
 )
 from kubesim.history.stored_past import StoredHistory
+from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import Fault
-from kubesim.serve.control.images import REGISTRY
+from kubesim.serve.control.images import IMAGE_LOADED, REGISTRY
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import Record
 from kubesim.sim.blocking_work import off_loop
 
-LEFT_OUT = ("Event", "Lease", "Endpoints", "EndpointSlice")
+LEFT_OUT = ("Event", "Lease")
+GENERATED = ("Endpoints", "EndpointSlice")  # Users write them only for a Service without a selector.
+STEP_VERBS = {"start": "restart", "lag": "lateEvents"}  # By the verb in the trace.
 FIRST_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 PROGRAMS = ("kubectl", "helm", "Helm")  # Field managers that identify users' objects from before the retained history.
 TOGETHER_SECONDS = 0.25  # Changes within this interval, such as those of one command, form one step.
@@ -53,19 +60,28 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     writer = ScenarioWriter()
     expected = outcome(cluster, writer)
     components = set(cluster.faults.targets())
-    gone = await off_loop(lambda: read_user_actions(past, writer, cluster, components))
+    addon_of = addon_objects(cluster)
+    for host, state in cluster.sim.outages.since(cluster.booted_ns)[0].states.items():
+        if state == "stopped" and host in cluster.faults.hosts:
+            writer.deeds.append(UserAction(0, other={"fault": {"stop": host}}))
+    gone = await off_loop(lambda: read_user_actions(past, writer, cluster, components, addon_of))
     steps = writer.steps(TOGETHER_SECONDS, "steps/before", lambda n, obj: f"steps/{n:02d}-{obj['metadata']['name']}")
-    changes = [
+    changes = list(made_of.get("registries", ()))
+    changes += [
         each.fields["change"] for each in past.records if each.event == REGISTRY and each.time_ns < cluster.booted_ns
     ]
     changes += [{"delete": image} for image in cluster.registries.refused]
     if cluster.extra_config.flags:
         made_of = made_of | {"extraConfig": cluster.extra_config.flags}
+    images = cluster.registries.local_images | {
+        str(each.fields["image"]) for each in past.records if each.event == IMAGE_LOADED
+    }
+    nodes = nodes_of(cluster, made_of.get("nodes", []), gone, sorted(images))
     until = writer.at(math.ceil((past.now_ns - cluster.booted_ns) / 1e8) / 10)
     spec: Object = {
         "title": f"Saved actions on the cluster {name}",
         "seed": cluster.sim.chance.seed,
-        "cluster": {"nodes": nodes_of(cluster, gone), **made_of, **({"registries": changes} if changes else {})},
+        "cluster": {**made_of, "nodes": nodes, **({"registries": changes} if changes else {})},
         "until": until,
         "steps": [step for _, step in steps] or [{"at": "0s", "say": "There are no actions yet."}],
     }
@@ -74,13 +90,29 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     return await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
 
 
+def addon_objects(cluster: SimCluster) -> dict[tuple[str, str], str]:
+    """The addon of each object, by kind and key. An object that exists without its addon is the user's."""
+    found = {}
+    for name, addon in ADDONS.items():
+        for obj in addon.objects:
+            stored = Stored(0, obj)
+            request = RangeRequest((etcd_prefix(resource_of(obj)) + stored.key).encode())
+            exists = cluster.etcd.store.range(request).count > 0
+            if name in cluster.enabled_addons or stored.namespace == "kube-system" or not exists:
+                found[obj["kind"], stored.key] = name
+    return found
+
+
 def read_user_actions(
-    past: StoredHistory, writer: ScenarioWriter, cluster: SimCluster, components: set[str]
+    past: StoredHistory,
+    writer: ScenarioWriter,
+    cluster: SimCluster,
+    components: set[str],
+    addon_of: dict[tuple[str, str], str],
 ) -> list[Object]:
     """Passes the users' actions to the writer, and returns the nodes that they removed."""
     machines = {node.name for node in cluster.nodes}
     gone = {}
-    addon_of = {(obj["kind"], obj["metadata"]["name"]): name for name, addon in ADDONS.items() for obj in addon.objects}
     edits: dict[tuple[str, str], list[tuple[float, Change]]] = {}  # To the objects of addons, since their creation.
     for moment in (each for each in past if isinstance(each, Write)):
         change = moment.change
@@ -88,8 +120,11 @@ def read_user_actions(
         seconds = (moment.time_ns - cluster.booted_ns) / 1e9
         # An external client is not a cluster component, and its write is not caused by another change.
         is_users = origin.by == "kubectl" or (origin.by and origin.by not in components and not origin.causes)
-        key = (change.kind, change.new.name)
-        if change.kind in LEFT_OUT or key in MADE_ANEW:
+        key = (change.kind, change.new.key)
+        is_generated = change.kind in GENERATED or (change.kind, change.new.name) in MADE_ANEW
+        if change.kind in LEFT_OUT:
+            continue
+        if is_generated and not (origin.by.startswith(PROGRAMS) or is_managed_by_a_user(change.new)):
             continue
         if key in addon_of:
             if change.old is None:
@@ -117,7 +152,7 @@ def step_of(record: Record) -> Object:
     verb = fields.pop("verb")
     name = fields.pop("name")
     target = fields.pop("target", None)
-    fault = Fault.model_validate({"restart" if verb == "start" else verb: [name, target] if target else name, **fields})
+    fault = Fault.model_validate({STEP_VERBS.get(verb, verb): [name, target] if target else name, **fields})
     return {"fault": fault.model_dump(mode="json", by_alias=True, exclude_defaults=True)}
 
 
@@ -126,10 +161,15 @@ def is_made_by_a_user(stored: Stored) -> bool:
     entries = stored.object["metadata"].get("managedFields") or ()
     if not entries and stored.object["kind"] in ("ServiceAccount", "ConfigMap"):  # Created with nothing but a name.
         return not stored.namespace.startswith("kube-")
-    is_first = stored.object["kind"] in ("Node",) or stored.name in FIRST_NAMESPACES
-    return not is_first and not controller_of(stored.object) and any(
-        str(entry.get("manager", "")).startswith(PROGRAMS) for entry in entries
-    )  # fmt: skip
+    kind = stored.object["kind"]
+    is_first = kind == "Node" or (kind == "Namespace" and stored.name in FIRST_NAMESPACES)
+    return not is_first and not controller_of(stored.object) and is_managed_by_a_user(stored)
+
+
+def is_managed_by_a_user(stored: Stored) -> bool:
+    """Whether kubectl or Helm has set a field of the object."""
+    entries = stored.object["metadata"].get("managedFields") or ()
+    return any(str(entry.get("manager", "")).startswith(PROGRAMS) for entry in entries)
 
 
 def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files]:
@@ -144,16 +184,24 @@ def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files
         )
         named = [spec.scheduler_config, *(path for kubelet in kubelets if kubelet for path in kubelet.static_pods)]
         own = spec.model_dump(mode="json", by_alias=True, exclude_defaults=True)
-        own = without(own, ("addons", "registries", *(() if isinstance(spec.nodes, list) else ("nodes",))))
-        return own | section, {name: (loaded.folder / name).read_text("utf-8") for name in named if name}
+        own = without(own, ("addons", *(() if isinstance(spec.nodes, list) else ("nodes",))))
+        return own | section, {name: read_included(loaded.folder / name) for name in named if name}
     chosen = {"behavior": settings.behavior, "etcdMembers": settings.etcd_members, "apiservers": settings.apiservers}
     plain = {"behavior": "plausible", "etcdMembers": 1, "apiservers": 1}
     section |= {key: value for key, value in chosen.items() if value != plain[key]}
     section |= {"schedulerAnnotations": True} if settings.scheduler_annotations else {}
     if not settings.scheduler_config:
         return section, {}
-    text = Path(settings.scheduler_config).read_text("utf-8")
+    text = read_included(Path(settings.scheduler_config))
     return section | {"schedulerConfig": "scheduler.yaml"}, {"scheduler.yaml": text}
+
+
+def read_included(path: Path) -> str:
+    """Reads a file that the cluster was started with. Raises ConflictError if that is no longer possible."""
+    try:
+        return read_text(path)
+    except ManifestError as error:
+        raise ConflictError(f"the scenario cannot be saved: {error}") from None
 
 
 def zipped(files: Files, folder: str) -> bytes:
@@ -165,12 +213,16 @@ def zipped(files: Files, folder: str) -> bytes:
     return packed.getvalue()
 
 
-def nodes_of(cluster: SimCluster, gone: list[Object]) -> int | list[Object]:
-    """The `nodes` field of the scenario: a count or a list."""
-    runtime = cluster.nodes[0].runtime if cluster.nodes else "containerd"
-    if not gone and runtime == "containerd" and cluster.nodes == default_nodes(len(cluster.nodes)):
+def nodes_of(cluster: SimCluster, described: list[Object], gone: list[Object], images: list[str]) -> int | list[Object]:
+    """The `nodes` field: a count or a list. `described` is the list in the original scenario, if any."""
+    if not (described or gone or images) and cluster.nodes == default_nodes(len(cluster.nodes)):
         return len(cluster.nodes)
-    return [*(machine(node) for node in cluster.nodes), *gone]
+    nodes = {node["name"]: node for node in described}
+    for node in (*map(machine, cluster.nodes), *gone):
+        nodes.setdefault(node["name"], node)
+    if images:
+        return [node | {"images": [*node.get("images", ()), *images]} for node in nodes.values()]
+    return list(nodes.values())
 
 
 def machine(node: NodeConfig) -> Object:

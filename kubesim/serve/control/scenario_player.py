@@ -20,7 +20,7 @@ from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.presentation.picture.layout import announce_figure
 from kubesim.serve.workspace.suggestions import experiment_invitation, experiment_settings, invitation, repairs
-from kubesim.sim import SimulationError, Tasks
+from kubesim.sim import SimulationError, Tasks, UnknownTargetError
 from kubesim.web.markdown import render, render_line, render_question
 
 LINES_MAX = 200
@@ -91,7 +91,7 @@ class Player:
         announce_figure(self._cluster.sim.trace, "cluster")
         try:
             await self.play(loaded, shows_stops=shows_stops)
-        except (ScenarioError, NotReachedError, SimulationError) as error:
+        except (ScenarioError, NotReachedError, SimulationError, UnknownTargetError) as error:
             self._sheet["end"] = f"The {kind_of(loaded)} stopped: {error}"
             self._log("scenario_failed", scenario=loaded.scenario.metadata.name, error=str(error))
 

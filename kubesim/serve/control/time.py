@@ -78,7 +78,7 @@ class TimeControl:
 
     async def step(self, body: Object) -> Object:
         """Advances a paused cluster by some virtual seconds, or with {"event": true} until the next write."""
-        if not self._is_paused():
+        if not self._is_paused() or self._goes_on:
             raise ConflictError("the clock is running; run `kubesim pause` before you step")
         if body.get("event"):
             return {"written": await self._next_write(), **await self.clock(body)}

@@ -12,12 +12,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from kubesim.api.conditions import is_ready
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.resources import PODS, Resource, find_resource
+from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Stored
 from kubesim.client.observer import kind_name
 from kubesim.cluster import SimCluster
@@ -147,15 +148,18 @@ def resolve_bare_name(past: History, namespace: str, name: str) -> tuple[Resourc
     namesakes = [f"{resource.kind.lower()}/{name}" for resource, _ in named]
     if past.last_state(PODS.kind, f"{namespace}/{name}") is not None:
         return PODS, name, namesakes
-    pod = youngest_of(past, f"{namespace}/{name}-")
+    pod = youngest_of(past, f"{namespace}/{name}-", named[0][1] if named else None)
     if pod is not None and not (is_ready(pod.object) and named and lacks_pods(named[0][1].object)):
         return PODS, pod.name, namesakes
     return named[0][0] if named else PODS, name, namesakes[1:]
 
 
-def youngest_of(past: History, prefix: str) -> Stored | None:
-    """The newest Pod whose key has this prefix."""
+def youngest_of(past: History, prefix: str, workload: Stored | None) -> Stored | None:
+    """The newest Pod whose key has this prefix. The selector of a workload `web` excludes the Pods of `web-api`."""
     found = [pod for pod in past.living(PODS.kind, naming=prefix.partition("/")[2]) if pod.key.startswith(prefix)]
+    if workload is not None and workload.object["kind"] in ("Deployment", "StatefulSet", "DaemonSet", "Job"):
+        selector = label_selector(workload.object["spec"].get("selector"))
+        found = [pod for pod in found if selector.matches(pod.metadata.labels)]
     return max(found, key=lambda pod: (pod.object["metadata"]["creationTimestamp"], pod.name), default=None)
 
 
@@ -190,10 +194,12 @@ def moment(clock: Clock, text: str) -> int:
         today = UNIX_EPOCH + timedelta(microseconds=clock.unix_ns() // 1000)
         try:
             if TIME_OF_DAY.fullmatch(text):
-                found = parse_timestamp_ns(f"{today:%Y-%m-%d}T{text:0>5}Z") - began_ns
+                hour, _, rest = text.partition(":")
+                found = parse_timestamp_ns(f"{today:%Y-%m-%d}T{hour:0>2}:{rest}Z") - began_ns
                 found -= 86_400_000_000_000 if found > now_ns else 0
             else:
-                found = parse_timestamp_ns(datetime.fromisoformat(text).isoformat()) - began_ns
+                given = datetime.fromisoformat(text)
+                found = parse_timestamp_ns(given.replace(tzinfo=given.tzinfo or UTC).isoformat()) - began_ns
         except ValueError:
             raise BadRequestError(
                 f'"{text}" is not a time: specify how long ago (5m), a time of day (14:05:10) or a full date'

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Any
 
 from kubesim.lessons.scenario import Loaded
@@ -22,21 +24,28 @@ def why_in_run(loaded: Loaded, seconds: float | None, body: Body) -> Fields:
 
 async def _ask(scenario: ScenarioRun, seconds: float | None, body: Body) -> Fields:
     cluster = scenario.cluster
-    async with cluster:
-        playing = asyncio.get_running_loop().create_task(scenario.play(), name="scenario")
-        try:
-            await _wait(scenario, playing, seconds)
-            until_ns = None if seconds is None else scenario.origin_ns + round(seconds * 1e9)
-            if "from" in body:
-                answer = await explain_symptom(cluster, body)
-            else:
-                past = await inspected_history(cluster, body["namespace"], until_ns)
-                answer = answer_as_data(past, body["object"], body["namespace"])
-        finally:
-            playing.cancel()
+    async with run_until(scenario, seconds):
+        until_ns = None if seconds is None else scenario.origin_ns + round(seconds * 1e9)
+        if "from" in body:
+            answer = await explain_symptom(cluster, body)
+        else:
+            past = await inspected_history(cluster, body["namespace"], until_ns)
+            answer = answer_as_data(past, body["object"], body["namespace"])
     answer.pop("importedFrom", None)
     _count_from(answer, scenario.origin_ns / 1e9)
     return answer
+
+
+@asynccontextmanager
+async def run_until(scenario: ScenarioRun, seconds: float | None) -> AsyncIterator[None]:
+    """Runs a scenario for `seconds` (None: to its end), and keeps its cluster running during the block."""
+    async with scenario.cluster:
+        playing = asyncio.get_running_loop().create_task(scenario.play(), name="scenario")
+        try:
+            await _wait(scenario, playing, seconds)
+            yield
+        finally:
+            playing.cancel()
 
 
 async def _wait(scenario: ScenarioRun, playing: asyncio.Task[Any], seconds: float | None) -> None:

@@ -142,3 +142,10 @@ def test_an_omitted_stop_fails_only_a_strict_run(path: Path, option: str, capsys
     path.write_text(SCENARIO.replace("{pod}", "{pdo}"))
     assert (exit_code(), exit_code("--strict")) == (0, 1)
     assert capsys.readouterr().err.endswith("--seed 1 --strict\n")
+
+
+async def test_a_fault_on_a_deleted_node_ends_only_the_lesson(path: Path, cluster: SimCluster) -> None:
+    await cluster.remove_node("node-1")
+    player = Player(cluster, lambda: cluster.run_for(0), lambda *_, **__: None)
+    await player.play_first(load_scenario(path, ["steps.0.fault={crash: node-1}"]))
+    assert player.sheet()["end"].startswith('The lesson stopped: unknown fault target "node-1"')

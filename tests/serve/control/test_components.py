@@ -130,3 +130,13 @@ async def test_kube_system_shows_the_components_with_their_logs() -> None:
         await control.handle(ADMIN, "POST", f"{PREFIX}components/scheduler/start", {})
         await own.run_for(5)
         assert own.get(PODS, "kube-system/kube-scheduler-node-1") is not None
+
+
+async def test_a_component_of_a_powered_off_node_cannot_be_started(cluster: SimCluster) -> None:
+    cluster.faults.crash("node-2")
+    with pytest.raises(ApiError, match="node-2 is powered off"):
+        await switch(cluster, "kubelet", "start", node="node-2")
+
+
+async def test_a_running_scheduler_does_not_wait_for_its_lease(cluster: SimCluster) -> None:
+    assert (await switch(cluster, "scheduler", "start"))["lease_seconds"] == 0

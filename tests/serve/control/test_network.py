@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -10,6 +11,9 @@ from kubesim.api.errors import ApiError, BadRequestError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
+from kubesim.history.scenario_writer import files_of, scenario_named, write_files
+from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.serve.control.trace_in_run import trace_in_run
 from kubesim.serve.daemon.control_api import PREFIX, Control
 
 ADMIN = User("kubernetes-admin", (MASTERS,))
@@ -59,3 +63,19 @@ async def test_invalid_requests_for_rules_and_packet_traces_are_rejected(
 ) -> None:
     with pytest.raises(error, match=words):
         await ask(cluster, path, **body)
+
+
+def trace_after(folder: Path, command: str, addons: list[str]) -> Object:
+    steps = [{"at": "0s", "kubectl": command}]
+    spec = {"title": "x", "until": "20s", "cluster": {"nodes": 1, "addons": addons}, "steps": steps}
+    loaded = load_scenario(write_files(files_of(scenario_named("x", spec), {}), folder))
+    return trace_in_run(loaded, 20, {"from": "node-1", "to": "pod/web"})
+
+
+def test_the_time_of_a_trace_in_a_scenario_excludes_the_start_of_addons(tmp_path: Path) -> None:
+    assert trace_after(tmp_path, "run web --image=nginx", ["dns"])["arrived"]
+
+
+def test_a_trace_in_a_scenario_reports_a_failed_step(tmp_path: Path) -> None:
+    with pytest.raises(ScenarioError, match="was refused"):
+        trace_after(tmp_path, "delete pod web", [])

@@ -12,10 +12,11 @@ import pytest
 import yaml
 
 from kubesim.addons import Addons
+from kubesim.api.errors import ConflictError
 from kubesim.api.manifest import manifest_of
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
-from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario import find_scenario, load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.serve.control.saved_scenario import saved_scenario, section_of, zipped
 from kubesim.serve.daemon.control_api import PREFIX, Control
@@ -125,8 +126,6 @@ def test_non_default_cluster_settings_are_saved_with_the_scenario(tmp_path: Path
 
 @pytest.mark.parametrize("name", ["memory-pressure", "node-failure"])
 def test_a_cluster_created_from_a_scenario_keeps_its_image_settings(name: str) -> None:
-    from kubesim.lessons.scenario import find_scenario
-
     loaded = load_scenario(find_scenario(name))
     section, _ = section_of(Settings(), loaded)
     assert section.get("images", {}).keys() == loaded.scenario.spec.cluster.images.keys()
@@ -189,3 +188,54 @@ async def test_a_service_account_from_before_the_retained_history_is_saved(clust
     cluster.etcd.store.compact(cluster.etcd.store.revision)
     files = await saved_scenario(cluster, "lesson", {}, {})
     assert yaml.safe_load(files["steps/before.yaml"])["metadata"] == {"name": "bot"}
+
+
+async def saved_spec(cluster: SimCluster, **made_of: Any) -> Any:
+    return yaml.safe_load((await saved_scenario(cluster, "lesson", made_of, {}))["scenario.yaml"])["spec"]
+
+
+async def test_late_events_are_saved(cluster: SimCluster) -> None:
+    cluster.faults.late_events("scheduler", 2)
+    assert (await saved_spec(cluster))["steps"][0]["fault"] == {"lateEvents": "scheduler", "seconds": 2}
+
+
+async def test_objects_that_resemble_built_in_ones_are_saved(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create quota default --hard=pods=5")
+    cluster.etcd.store.compact(cluster.etcd.store.revision)
+    await cluster.kubectl.run("create configmap coredns")
+    await cluster.kubectl.run("create namespace ingress-nginx")
+    await cluster.kubectl.run("""patch serviceaccount default -p '{"imagePullSecrets": [{"name": "login"}]}'""")
+    await cluster.apply({"apiVersion": "v1", "kind": "Endpoints", "metadata": {"name": "db", "labels": {"a": "b"}}})
+    await cluster.run_for(1)
+    files = await saved_scenario(cluster, "lesson", {}, {})
+    kinds = [obj["kind"] for text in files.values() for obj in yaml.safe_load_all(text)]
+    assert kinds == ["Scenario", "ResourceQuota", "ConfigMap", "Namespace", "ServiceAccount", "Endpoints"]
+
+
+async def test_added_nodes_and_loaded_images_are_saved(cluster: SimCluster) -> None:
+    await Control(cluster).handle(ADMIN, "POST", PREFIX + "images", {"name": "example.com/shop:1"})
+    assert (await saved_spec(cluster, nodes=[{"name": "node-1", "pods": 5}]))["cluster"]["nodes"] == [
+        {"name": "node-1", "pods": 5, "images": ["example.com/shop:1"]},
+        {"name": "node-2", "images": ["example.com/shop:1"]},
+        {"name": "node-3", "images": ["example.com/shop:1"]},
+    ]
+
+
+async def test_the_registries_of_the_original_scenario_are_saved(cluster: SimCluster) -> None:
+    loaded = load_scenario(find_scenario("node-failure"), ["cluster.registries=[{down: quay.io}]"])
+    cluster.registries.refused["typo"] = None
+    spec = await saved_spec(cluster, **section_of(Settings(), loaded)[0])
+    assert spec["cluster"]["registries"] == [{"down": "quay.io"}, {"delete": "typo"}]
+
+
+async def test_a_node_that_is_off_from_the_start_is_saved_as_stopped() -> None:
+    cluster = SimCluster(2)
+    await cluster.start(off=["node-2"])
+    spec = await saved_spec(cluster)
+    await cluster.stop()
+    assert spec["steps"] == [{"at": "0s", "fault": {"stop": "node-2"}}]
+
+
+def test_a_deleted_scheduler_configuration_is_reported(tmp_path: Path) -> None:
+    with pytest.raises(ConflictError, match=r"gone\.yaml"):
+        section_of(Settings(scheduler_config=str(tmp_path / "gone.yaml")), None)

@@ -250,3 +250,11 @@ async def test_a_step_names_the_object_that_keeps_changing(cluster: SimCluster) 
     await ask("resume")
     await step
     loop.virtual()
+
+
+async def test_a_step_during_a_fast_forward_is_rejected(cluster: SimCluster) -> None:
+    ask = asking(cluster)
+    results = await asyncio.gather(ask("skip", seconds=1), ask("step", seconds=2), return_exceptions=True)
+    await ask("resume")
+    await ask("speed", speed=1000)
+    assert isinstance(results[1], ConflictError)

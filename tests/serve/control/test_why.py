@@ -11,7 +11,9 @@ from kubesim.api.errors import ApiError, BadRequestError, NotFoundError
 from kubesim.api.resources import NODES, PODS
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
+from kubesim.serve.control.why import moment
 from kubesim.serve.daemon.control_api import PREFIX, Control
+from kubesim.sim import Simulation
 from kubesim.why.answer_text import sections_of
 from tests.explained import rules_of, stated
 
@@ -149,3 +151,15 @@ async def test_upcoming_deadlines_are_returned_as_data(cluster: SimCluster) -> N
     assert condition(cluster.get(NODES, "node-2").object, "Ready")["status"] == "True"  # type: ignore[union-attr]
     await cluster.run_for(0.02)
     assert condition(cluster.get(NODES, "node-2").object, "Ready")["status"] == "Unknown"  # type: ignore[union-attr]
+
+
+async def test_a_bare_name_does_not_select_the_pod_of_another_workload(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.run_for(2)
+    await cluster.kubectl.run("run web-client --image=nginx")
+    assert (await ask(cluster, "web"))["object"] == f"Pod {cluster.pods('web')[0].key}"
+
+
+@pytest.mark.parametrize("text", ["09:00:00", "9:00", "9:00:00", "2024-01-13 09:00", "2024-01-13T10:00+01:00"])
+async def test_a_time_needs_no_leading_zero_and_no_zone(sim: Simulation, text: str) -> None:
+    assert moment(sim.clock, text) == 0

@@ -131,3 +131,25 @@ async def test_a_runtime_crash_leaves_the_machine_running(cluster: SimCluster) -
     control = Control(cluster)
     assert (await ask(control, "POST", "nodes/node-2/crash-runtime"))["machine"] == "running"
     assert (await ask(control, "POST", "nodes/node-2/stop"))["machine"] == "stopped"
+
+
+async def test_a_node_without_its_kubelet_is_still_powered_on(cluster: SimCluster) -> None:
+    await cluster.faults.stop("kubelet/node-1")
+    cluster.faults.crash("node-2")
+    nodes = (await ask(Control(cluster), "GET", "nodes"))["nodes"]
+    assert [node["machine"] for node in nodes] == ["running", "crashed", "running"]
+
+
+async def test_a_node_cannot_have_the_name_of_another_network_endpoint(cluster: SimCluster) -> None:
+    for name in ("etcd-0", "kubectl", "outside"):
+        with pytest.raises(ConflictError, match="already in use"):
+            await ask(Control(cluster), "POST", "nodes", name=name)
+
+
+async def test_the_empty_prefix_selects_all_keys_of_etcd(cluster: SimCluster) -> None:
+    assert (await ask(Control(cluster), "POST", "etcd/get", key="", prefix=True, limit=1))["kvs"]
+
+
+async def test_a_skew_beyond_the_calendar_is_rejected(cluster: SimCluster) -> None:
+    with pytest.raises(BadRequestError, match="seconds"):
+        await ask(Control(cluster), "POST", "fault", skew="node-1", seconds=1e12)

@@ -14,10 +14,11 @@ import pytest
 from kubesim.api.conditions import condition
 from kubesim.api.resources import CONFIG_MAPS, NODES, PODS
 from kubesim.cluster import SimCluster
+from kubesim.flags.extra_config import ExtraConfig
 from kubesim.kubelet import NodeConfig
 from kubesim.serve.checkpoint.restart import Restart
 from kubesim.serve.checkpoint.state import Checkpoint
-from kubesim.serve.control.saved_nodes import machines_of, save_nodes_on_change
+from kubesim.serve.control.saved_nodes import machines_of, node_overrides, save_nodes_on_change
 from kubesim.serve.daemon.description import Description
 from kubesim.serve.daemon.log import Log
 from kubesim.serve.daemon.serve import boot
@@ -135,3 +136,17 @@ async def test_a_partial_snapshot_of_a_killed_run_is_removed(profile: Profile) -
     await cluster.stop()
     await state.end(cluster)
     assert not half.exists()
+
+
+def test_a_stored_node_keeps_its_container_runtime() -> None:
+    settings = Settings(container_runtime="docker", cpus=4)
+    nodes = machines_of(settings, {})
+    stored = {node.name: node_overrides(node, {}) for node in nodes}
+    assert machines_of(msgspec.structs.replace(settings, machines=stored), {}) == nodes
+
+
+def test_kubelet_flags_are_not_stored_with_a_node() -> None:
+    node = machines_of(Settings(), {})[0]
+    flags = ExtraConfig({"kubelet.node-status-update-frequency": "4s"})
+    configuration = msgspec.structs.replace(node.configuration, heartbeats=flags.kubelet)
+    assert node_overrides(msgspec.structs.replace(node, configuration=configuration), {node.name: node}) == {}
