@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from typing import Any, NamedTuple
+from typing import Any
 
 import msgspec
 
@@ -26,36 +26,37 @@ from kubesim.api.traffic import (
     AT_NETWORK,
     CONNECTED,
     REFUSED,
+    TCP,
     Addresses,
     Connection,
     Hop,
-    HttpCall,
     LazyPaths,
     Name,
     Reply,
     kernel_of,
 )
+from kubesim.api.urls import Target, http_url
 from kubesim.api.wire import DELETED, Options
-from kubesim.containers.environment import ContainerEnvironment
 from kubesim.history.observed_cluster import ObservedCluster
-from kubesim.kubelet.pod_names import host_aliases_of, hostname_of, resolver_of
 from kubesim.proxy.endpoint import Endpoint
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.proxy.packet import number_of
 from kubesim.proxy.routes import OUTSIDE_ADDRESS
 from kubesim.sim.clock import date_of
+from kubesim.why.sender import Sender, resolve_without_dns, with_loopback, with_resolver
 
 HTTP_PORT = 80
 HTTPS_PORT = 443
-KINDS = "svc|services?|pods?|po|nodes?"
-TARGET = re.compile(
-    rf"(?:(?P<scheme>https?)://)?(?P<host>(?:(?:{KINDS})/)?[^/:?\s]+)(?::(?P<port>\d{{1,5}}))?(?P<path>[/?]\S*)?"
-)
+KIND = re.compile(r"(?P<scheme>(?:https?://)?)(?P<kind>svc|services?|pods?|po|nodes?)/(?P<rest>[^/?].*)")
 
 
 class TraceError(ValueError):
     """The source or target cannot be traced. The message says why."""
+
+
+class InvalidTargetError(TraceError):
+    """The target is malformed, whatever the state of the cluster."""
 
 
 class PacketTrace(msgspec.Struct, frozen=True):
@@ -73,25 +74,6 @@ class PacketTrace(msgspec.Struct, frozen=True):
     def arrived(self) -> bool:
         """Whether the target responded or accepted the connection."""
         return self.outcome in (ANSWERED, CONNECTED)
-
-
-class Sender(NamedTuple):
-    """The source of a request: its node (or "outside"), address, namespace and description."""
-
-    node: str
-    address: str
-    namespace: str
-    text: str
-    pod: Stored | None = None
-
-
-class Target(NamedTuple):
-    """The destination of a request: a name or address, a port, a path, and whether to use TLS."""
-
-    host: str
-    port: int
-    path: str = "/"
-    tls: bool = False
 
 
 async def trace_packet(
@@ -118,8 +100,7 @@ async def trace_packet(
             verdict = f'the name "{wanted.host}" does not resolve ({found.reason})'
             return PacketTrace(source, target, "unresolved", verdict, hops)
         address = found.addresses[0]
-    headers = {"host": wanted.host, "user-agent": "kubesim", "accept": "*/*"}
-    request = HttpCall(path=wanted.path, headers=headers, tls=wanted.tls, server_name=wanted.host)
+    request = wanted.http_call()
     connection = Connection(
         sender.address, address, wanted.port, data=request, trace=True, probing=True, hidden=hidden, paths=paths
     )
@@ -149,29 +130,11 @@ async def look_up(
     question = Name(
         name, sender.address, sender.namespace, trace=True, asks_cluster=asks_cluster, hidden=hidden, paths=paths
     )
-    if sender.node == OUTSIDE:
-        hop = Hop("dns", OUTSIDE, f"{name}: cluster DNS names do not resolve outside the cluster")
-        return question, Addresses(reason="NXDOMAIN", hops=(hop,))
-    if sender.pod is not None:
-        pod = sender.pod.object
-        for address, *names in ((sender.address, hostname_of(pod, sender.node)), *host_aliases_of(pod)):
-            if name in names:
-                return question, Addresses((address,), name, hops=(Hop("dns", sender.node, f"/etc/hosts: {address}"),))
-        inside = ContainerEnvironment(namespace=sender.namespace, resolver=resolver_of(pod))
-        question = msgspec.structs.replace(
-            question, asks_cluster=inside.asks_cluster, searches=inside.resolver.searches, dots=inside.dots
-        )
+    if (known := resolve_without_dns(cluster, sender, name)) is not None:
+        return question, known
+    question = with_resolver(sender, question)
     found: Addresses = await _kernel(cluster, sender.node).handle(question)  # type: ignore[assignment]
     return question, found
-
-
-def with_loopback(sender: Sender, connection: Connection) -> Connection:
-    """Addresses a connection to localhost to the sender itself. Any other is unchanged."""
-    if not connection.destination.startswith("127.") or sender.node == OUTSIDE:
-        return connection
-    has_own_network = sender.pod is not None and not _is_host(sender.pod)
-    address = sender.address if has_own_network else connection.destination
-    return msgspec.structs.replace(connection, source=address, destination=address, loopback=True)
 
 
 async def send(cluster: ObservedCluster, sender: Sender, connection: Connection) -> Reply:
@@ -240,7 +203,7 @@ def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
         node = pod.object["spec"].get("nodeName", "")
         if not address or not node:
             raise TraceError(f'the Pod "{pod.key}" has no IP address yet, so it cannot send requests')
-        return Sender(node, address, pod.namespace, f"Pod {pod.key} ({address}) on {node}", pod)
+        return Sender(_kernel(cluster, node).name, address, pod.namespace, f"Pod {pod.key} ({address}) on {node}", pod)
     kernel = cluster.pod_network.kernels.get(name)
     if kernel is not None:
         if kind not in ("", "node", "nodes"):
@@ -253,38 +216,31 @@ def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
 
 def target_of(cluster: ObservedCluster, target: str, namespace: str) -> Target:
     """Parses the target: SERVICE, svc/NAME, pod/NAME, a node, an IP address or a URL."""
-    match = TARGET.fullmatch(target)
-    if match is None or int(match["port"] or 0) > 65535:
-        raise TraceError(
+    kind = ""
+    url = http_url(target)
+    if match := KIND.fullmatch(target):
+        # `http://node/shop` is a path of the Service `node`, if that exists.
+        has_service = cluster.get(SERVICES, f"{namespace}/{match['kind']}") is not None
+        if not (match["scheme"] and has_service) or ":" in match["rest"]:
+            kind = match["kind"]
+            url = http_url(match["scheme"] + match["rest"])
+    if url is None:
+        raise InvalidTargetError(
             f'"{target}" is not a Service, Pod, name or address; use for example web, pod/web-0:8080 or 10.96.0.1:443'
         )
-    found = _target(cluster, match, namespace)
-    tls = match["scheme"] == "https" or (not match["scheme"] and found.port % 1000 == HTTPS_PORT)
-    return found._replace(tls=tls)
+    given = Target.of(url)
+    has_port = url.port or given.tls or (url.scheme and not kind)
+    found = _object_target(cluster, kind, given if has_port else given._replace(port=0), namespace)
+    return found._replace(tls=given.tls or (not url.scheme and found.port % 1000 == HTTPS_PORT))
 
 
-def _target(cluster: ObservedCluster, match: re.Match[str], namespace: str) -> Target:
-    host = match["host"]
-    port = int(match["port"] or 0)
-    path = match["path"] or ""
-    kind, slash, name = host.partition("/")
-    if slash and match["scheme"] and not port and cluster.get(SERVICES, f"{namespace}/{kind}"):
-        host = kind  # `http://node/shop` is a path of the Service `node`.
-        path = f"/{name}{path}"
-        slash = ""
-    path = f"/{path.removeprefix('/')}"
-    if match["scheme"] == "https":
-        port = port or HTTPS_PORT
-    elif match["scheme"] and not slash:
-        port = port or HTTP_PORT
-    if slash and kind in ("svc", "service", "services"):
-        host = name
-    elif slash and kind in ("pod", "pods", "po"):
-        return _pod_target(cluster, f"{namespace}/{name}", port, path)
-    elif slash:
-        host = _kernel(cluster, name).name
-    if (kernel := cluster.pod_network.kernels.get(host)) is not None:
-        return Target(kernel.address, port or HTTP_PORT, path)
+def _object_target(cluster: ObservedCluster, kind: str, given: Target, namespace: str) -> Target:
+    """Replaces the name of a Pod or a node with its address, and the port 0 with the object's first port."""
+    host, port, path, _ = given
+    if kind in ("pod", "pods", "po"):
+        return _pod_target(cluster, f"{namespace}/{host}", port, path)
+    if kind in ("node", "nodes") or (not kind and host in cluster.pod_network.kernels):
+        return Target(_kernel(cluster, host).address, port or HTTP_PORT, path)
     return Target(host, port or _port_of(cluster, host, namespace) or HTTP_PORT, path)
 
 
@@ -296,18 +252,22 @@ def _pod_target(cluster: ObservedCluster, key: str, port: int, path: str) -> Tar
     if not address:
         raise TraceError(f'the Pod "{key}" has no IP address yet')
     declared = [each["containerPort"] for container in pod.object["spec"]["containers"]
-                for each in container.get("ports") or ()]  # fmt: skip
+                for each in container.get("ports") or () if each["protocol"] == TCP]  # fmt: skip
     return Target(address, port or next(iter(declared), HTTP_PORT), path)
 
 
 def _port_of(cluster: ObservedCluster, host: str, namespace: str) -> int:
-    """The first port of the Service with this name or address; 0 if there is none."""
+    """The first TCP port of the Service with this name or address; 0 if there is none."""
     labels = host.split(".")
     service = cluster.get(SERVICES, f"{(*labels, namespace)[1]}/{labels[0]}")
     found: list[Any] = [service] if service is not None else []
     found += [each for each in cluster.all(SERVICES) if host in _addresses(each.object)]
-    ports = found[0].object["spec"].get("ports") or () if found else ()
-    return int(ports[0]["port"]) if ports else 0
+    spec = found[0].object["spec"] if found else {}
+    for port in spec.get("ports") or ():
+        if port["protocol"] == TCP:
+            is_direct = spec.get("clusterIP") == "None" and isinstance(port["targetPort"], int)  # No rule maps ports.
+            return int(port["targetPort" if is_direct else "port"])
+    return 0
 
 
 def _addresses(service: Object) -> list[str]:

@@ -7,15 +7,14 @@ from __future__ import annotations
 
 from functools import partial
 from typing import NamedTuple
-from urllib.parse import urlsplit
 
 from kubesim.api.attempts import Attempt, failed_connection, failed_lookup, is_failure
 from kubesim.api.meta import field
-from kubesim.api.resources import INGRESSES, PODS, find_resource
+from kubesim.api.resources import PODS, find_resource
 from kubesim.api.selectors import label_selector
-from kubesim.api.services import balancer_addresses
 from kubesim.api.stored import Stored
-from kubesim.api.traffic import ANSWERED, AT_API_SERVER, Connection, HttpCall, Reply
+from kubesim.api.traffic import ANSWERED, AT_API_SERVER, Connection, Reply
+from kubesim.api.urls import Target, http_url
 from kubesim.history.decision_text import format_list
 from kubesim.history.observed_cluster import ObservedCluster
 from kubesim.proxy.outside import OUTSIDE
@@ -23,11 +22,10 @@ from kubesim.proxy.packet import number_of
 from kubesim.why.answer import Answer, blockers_of
 from kubesim.why.attempts import Case, allowed_connection, describe_attempt, describe_sender, explain_attempt
 from kubesim.why.attempts.connections import running_since
-from kubesim.why.attempts.explanation import DEFAULT_PORTS
-from kubesim.why.attempts.ingresses import has_host
 from kubesim.why.overload import current_overloads, describe_overload
-from kubesim.why.packet import Sender, Target, TraceError, describe_certificate, look_up, send, sender_of, with_loopback
+from kubesim.why.packet import TraceError, describe_certificate, look_up, send, sender_of
 from kubesim.why.past import History
+from kubesim.why.sender import Sender, resolve_without_dns, with_loopback
 from kubesim.why.statement import Statement
 
 TRIES = 24  # A Service chooses an endpoint at random, and only some of them may fail.
@@ -48,20 +46,15 @@ class Trial(NamedTuple):
 
 def parse_target(text: str) -> Target:
     """Parses a URL, HOST:PORT or a name. Only a URL or a path makes it a request, and a name alone has no port."""
-    try:
-        url = urlsplit(text if "://" in text else f"//{text}")
-        port = url.port
-    except ValueError:
-        url = urlsplit("")
-        port = None
-    if not url.hostname or url.scheme not in ("", *DEFAULT_PORTS) or not text.isprintable() or " " in text or port == 0:
+    url = http_url(text)
+    if url is None:
         raise TraceError(f"{text!r} is not an HTTP URL, a HOST:PORT or a DNS name; try http://web:8080/api or db:5432")
-    if not url.scheme and url.path and not port and find_resource(url.hostname):
+    target = Target.of(url)
+    if not url.scheme and url.path and not url.port and find_resource(target.host):
         raise TraceError(f"{text} is an object; with --from, give a URL or a name, such as http://{url.path[1:]}")
-    if not url.scheme and not url.path and (port or number_of(url.hostname) < 0):
-        return Target(url.hostname, port or 0, "")
-    path = f"{url.path or '/'}{f'?{url.query}' if url.query else ''}"
-    return Target(url.hostname, port or DEFAULT_PORTS[url.scheme or "http"], path, url.scheme == "https")
+    if not (url.scheme or url.path or url.query) and (url.port or number_of(target.host) < 0):
+        return Target(target.host, url.port or 0, "")
+    return target
 
 
 async def try_symptom(cluster: ObservedCluster, source: str, text: str, namespace: str) -> Trial:
@@ -130,15 +123,10 @@ def _running_sender(cluster: ObservedCluster, source: str, namespace: str) -> Se
 
 def _address_without_dns(cluster: ObservedCluster, host: str) -> tuple[str, tuple[str, ...]]:
     """The address that a client outside of a Pod would use for an IP address, a node or the host of an Ingress."""
-    if number_of(host) >= 0:
-        return host, ()
-    if (kernel := cluster.pod_network.kernels.get(host)) is not None:
-        return kernel.address, ()
-    ingresses = cluster.all(INGRESSES)
-    if any(has_host(each, host) for each in ingresses):
-        for address in (address for each in ingresses for address in balancer_addresses(each.object)):
-            return address, (f"This assumes that {host} resolves to {address}, the Ingress controller's address.",)
-    return "", ()
+    found = resolve_without_dns(cluster, Sender(OUTSIDE, "", ""), host)
+    if found is None or not found.addresses:
+        return "", ()
+    return found.addresses[0], tuple(hop.text for hop in found.hops)
 
 
 def _pod_of(cluster: ObservedCluster, source: str, namespace: str) -> str:
@@ -166,9 +154,7 @@ def _pod_of(cluster: ObservedCluster, source: str, namespace: str) -> str:
 
 
 def _connection(sender: Sender, target: Target, address: str) -> Connection:
-    is_default_port = target.port == DEFAULT_PORTS["https" if target.tls else "http"]
-    headers = {"host": target.host if is_default_port else f"{target.host}:{target.port}", "accept": "*/*"}
-    call = HttpCall(path=target.path, headers=headers, tls=target.tls, server_name=target.host) if target.path else None
+    call = target.http_call() if target.path else None
     return with_loopback(sender, Connection(sender.address, address, target.port, data=call, probing=True, hidden=True))
 
 

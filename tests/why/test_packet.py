@@ -6,9 +6,14 @@ import asyncio
 
 import pytest
 
+from kubesim.addons import Addons
 from kubesim.api.resources import PODS, SERVICES
 from kubesim.api.stored import Object
+from kubesim.api.urls import Target, split_url
 from kubesim.cluster import SimCluster
+from kubesim.containers.shell.net_tools import parse_url
+from kubesim.lessons.scenario.schema import Traffic
+from kubesim.lessons.scenario.traffic import Load
 from kubesim.why.packet import PacketTrace, TraceError, target_of, trace_packet
 from kubesim.why.symptom import try_symptom
 
@@ -202,3 +207,55 @@ async def test_a_symptom_can_involve_a_wildcard_host_a_headless_service_or_a_cro
     assert (await try_symptom(cluster, "job/now", "peers", "default")).outcome.count("10.244.") == 2
     with pytest.raises(TraceError, match="has no Pod selector"):
         await try_symptom(cluster, "cronjob/report", "peers", "default")
+
+
+async def test_a_url_has_the_same_result_in_a_trace_in_why_and_in_traffic(cluster: SimCluster) -> None:
+    await Addons(cluster).enable("ingress")
+    await cluster.kubectl.run("create ingress web --class=nginx --rule=shop.test/*=web:8080")
+    spec = '{"spec": {"dnsPolicy": "Default", "hostAliases": [{"ip": "127.0.0.1", "hostnames": ["me"]}]}}'
+    await cluster.kubectl.run(f"run client --image=nginx --overrides='{spec}'")
+    await serve(cluster, 1)
+    await cluster.run_for(60)
+    expected = {
+        ("outside", "http://shop.test"): True,
+        ("outside", "http://web:8080"): False,
+        ("node-1", "http://node-2:10256/healthz"): True,
+        ("outside", "HTTP://Node-2:10256/healthz#top"): True,
+        ("pod/client", "http://localhost"): True,
+        ("pod/client", "http://me"): True,
+        ("pod/client", "http://web:8080"): False,
+    }
+    now = cluster.sim.clock.now
+    for (source, url), succeeds in expected.items():
+        traffic = Traffic.model_validate({"name": "load", "from": source, "to": url, "rate": 1})
+        load = Load(cluster, traffic, now() + 2, now, lambda *_: None)
+        await load.run()
+        trial = await try_symptom(cluster, source, url, "default")
+        trace = await trace_packet(cluster, source, url)
+        results = [trace.code == 200, trial.attempt is None, load.report.answered > 0]
+        assert results == [succeeds] * 3, (source, url)
+
+
+async def test_the_default_port_of_a_service_is_one_that_accepts_tcp(cluster: SimCluster) -> None:
+    ports = [{"name": "a", "port": 53, "protocol": "UDP"}, {"name": "b", "port": 8080, "targetPort": 81}]
+    for name, address, port in (("mixed", "", 8080), ("headless", "None", 81)):
+        await cluster.apply({**WEB, "metadata": {"name": name}, "spec": {"clusterIP": address, "ports": ports}})
+        await cluster.run_for(1)
+        assert target_of(cluster, name, "default").port == port
+
+
+async def test_a_pod_on_a_removed_node_cannot_send(cluster: SimCluster) -> None:
+    await serve(cluster, 1)
+    (pod,) = cluster.all(PODS)
+    await cluster.remove_node(pod.object["spec"]["nodeName"])
+    with pytest.raises(TraceError, match="there is no node"):
+        await trace_packet(cluster, pod.name, "10.96.0.1")
+
+
+@pytest.mark.parametrize("text", ["web", "web:81?a=http://b", "https://web/a?b#c", "https://web:80", "http://web:80/"])
+def test_a_url_is_read_as_curl_reads_it(text: str) -> None:
+    target = Target.of(split_url(text))
+    url = parse_url(text)
+    assert url is not None
+    assert target == (url.host, url.port, url.path, url.scheme == "https")
+    assert target.http_call().headers["host"] == url.authority

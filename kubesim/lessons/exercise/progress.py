@@ -293,7 +293,8 @@ class Progress:
 
         The first value is None for a missing sender or an invalid target, which do not prove that traffic is blocked.
         """
-        from kubesim.why.packet import TARGET, TraceError, sender_of, trace_packet  # Most exercises send no request.
+        # Most exercises send no request.
+        from kubesim.why.packet import InvalidTargetError, TraceError, sender_of, trace_packet
 
         try:
             sender_of(self._cluster, request.from_, request.namespace)
@@ -302,7 +303,7 @@ class Progress:
         try:
             trace = await trace_packet(self._cluster, request.from_, request.to, request.namespace, hidden=True)
         except TraceError as error:
-            return (False if TARGET.fullmatch(request.to) else None), str(error)
+            return (None if isinstance(error, InvalidTargetError) else False), str(error)
         if trace.arrived:
             return trace.code < 400, f"HTTP {trace.code}" if trace.code else "connected"
         return False, SEEN_BY_SENDER.get(trace.outcome, "no answer")

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import re
 from typing import Annotated, Any, Literal, Self
-from urllib.parse import SplitResult, urlsplit
 
 from pydantic import BeforeValidator, Field, field_validator, model_validator
 from pydantic.alias_generators import to_camel, to_snake
 
 from kubesim.api.selectors import parse_label_selector
+from kubesim.api.urls import split_url
 from kubesim.api.validation.metadata import validate_labels
 from kubesim.flags.extra_config import ExtraConfig
 from kubesim.lessons.scenario.containers import ContainerBehavior
@@ -438,8 +438,7 @@ class Traffic(Model):
         "",
         alias="from",
         description="The sender: `outside`, a node, or `pod/NAME` (`pod/NAMESPACE/NAME`). Default: outside, "
-        "or the first running node if `to` is a Service name, which resolves only inside the cluster. "
-        "A Pod's `dnsPolicy`, `dnsConfig` and `hostAliases` are ignored.",
+        "or the first running node if `to` is a Service name, which resolves only inside the cluster.",
     )
     to: str = Field(min_length=1, description="A name or a URL: `web`, `http://web.shop:8080/cart`, `node-1:30080`.")
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
@@ -466,15 +465,10 @@ class Traffic(Model):
         if isinstance(self.rate, list) and self.rate != sorted(self.rate, key=lambda point: point.after):
             raise ValueError("the points of a load curve must be in time order")
         try:
-            _ = self.url.port
+            split_url(self.to)
         except ValueError:
             raise ValueError(f'"{self.to}" is not a name or a URL; the port must be a number up to 65535') from None
         return self
-
-    @property
-    def url(self) -> SplitResult:
-        """The parts of `to`."""
-        return urlsplit(self.to if "://" in self.to else f"http://{self.to}")
 
     def rate_at(self, seconds: float) -> float:
         """The request rate `seconds` after the load starts. A load curve is interpolated linearly."""

@@ -24,18 +24,19 @@ from kubesim.api.traffic import (
     LOST,
     Addresses,
     Connection,
-    HttpCall,
     LazyPaths,
     Name,
     Reply,
     kernel_of,
 )
+from kubesim.api.urls import Target, split_url
 from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.lessons.scenario.packets import NO_NAME, TIMED_OUT, hops_field, short_url
 from kubesim.lessons.scenario.schema import Answers, Count, Traffic
 from kubesim.plurals import pluralize
 from kubesim.sim import Tasks
+from kubesim.why.sender import Sender, resolve_without_dns, with_loopback, with_resolver
 
 OUTSIDE = "outside"
 NO_NAME_OUTSIDE = "name not found outside the cluster (send from a node or a Pod)"
@@ -190,11 +191,8 @@ class Load:
         self._next_sample = 0.0
         self._failing_since: float | None = None
         self._failed_before = 0  # The failures of earlier outages.
-        url = traffic.url
-        self._host = url.hostname or ""
-        self._uses_tls = url.scheme == "https"
-        self._port = url.port or (443 if self._uses_tls else 80)
-        self._path = (url.path or "/") + (f"?{url.query}" if url.query else "")
+        self._target = Target.of(split_url(traffic.to))
+        self._call = self._target.http_call()
         self._selectors = [parse_label_selector(answers.selector) for answers in traffic.answers]
 
     async def run(self) -> None:
@@ -278,46 +276,46 @@ class Load:
         trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure, **more)
 
     async def _exchange(self, paths: LazyPaths) -> tuple[str, Reply | None]:
-        node, source, namespace = self._sender()
+        sender = self._sender()
+        node = sender.node
         network = self._cluster.sim.network
-        address = self._host
-        if node != OUTSIDE:
-            question = Name(self._host, source, namespace, paths=paths)
-            found: Addresses = await network.request(node, kernel_of(node), question)
-            if not found.addresses:
-                return ("no DNS server" if found.reason == "timeout" else NO_NAME), None
-            address = found.addresses[0]
-        elif (known := self._cluster.pod_network.routes.address_of(self._host)) != "":
-            address = known  # The name of a host.
-        elif self._asks_by_name():
-            return NO_NAME_OUTSIDE, None
-        call = HttpCall(path=self._path, headers={"host": self._host}, tls=self._uses_tls, server_name=self._host)
-        connection = Connection(source, address, self._port, data=call, paths=paths)
+        found = resolve_without_dns(self._cluster, sender, self._target.host)
+        if found is None:
+            question = with_resolver(sender, Name(self._target.host, sender.address, sender.namespace, paths=paths))
+            answer: Addresses = await network.request(node, kernel_of(node), question)
+            found = answer
+        if not found.addresses:
+            if node == OUTSIDE:
+                return NO_NAME_OUTSIDE, None
+            return ("no DNS server" if found.reason == "timeout" else NO_NAME), None
+        connection = Connection(sender.address, found.addresses[0], self._target.port, data=self._call, paths=paths)
+        connection = with_loopback(sender, connection)
         reply: Reply = await network.request(node, kernel_of(node), connection)
         if reply.outcome == ANSWERED and reply.code in OK_CODES:
             return "", reply
         return (f"HTTP {reply.code}" if reply.outcome == ANSWERED else reply.outcome), reply
 
-    def _sender(self) -> tuple[str, str, str]:
+    def _sender(self) -> Sender:
         """The current sender's node, address and namespace."""
         source = self.traffic.source or self._default_sender()
         if source == OUTSIDE:
-            return OUTSIDE, "", ""
+            return Sender(OUTSIDE, "", "")
         if not source.startswith("pod/"):
             if source not in self._cluster.pod_network.kernels:
                 raise TimeoutError  # The node has been removed, or not added yet.
-            return source, self._cluster.pod_network.routes.address_of(source), "default"
+            return Sender(source, self._cluster.pod_network.routes.address_of(source), "default")
         namespace, _, name = source.removeprefix("pod/").rpartition("/")
         stored = self._cluster.get(PODS, f"{namespace or 'default'}/{name}")
         status = (stored.object.get("status") or {}) if stored is not None else {}
         if stored is None or not status.get("podIP"):
             raise TimeoutError  # There is no sender.
-        return stored.object["spec"]["nodeName"], status["podIP"], stored.namespace
+        return Sender(stored.object["spec"]["nodeName"], status["podIP"], stored.namespace, pod=stored)
 
     def _asks_by_name(self) -> bool:
         """Whether the target is a name that only the cluster DNS resolves."""
-        is_address = ":" in self._host or self._host.replace(".", "").isdigit()
-        return not is_address and not self._cluster.pod_network.routes.address_of(self._host)
+        host = self._target.host
+        is_address = ":" in host or host.replace(".", "").isdigit()
+        return not is_address and not self._cluster.pod_network.routes.address_of(host)
 
     def _default_sender(self) -> str:
         running = (node.name for node in self._cluster.nodes if not self._cluster.sim.network.is_down(node.name))

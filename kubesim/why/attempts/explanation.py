@@ -20,6 +20,7 @@ from kubesim.api.traffic import (
     RESET,
     UNTRUSTED,
 )
+from kubesim.api.urls import DEFAULT_PORTS
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.why.attempts.case import Case, Cause, named, recorded_cases
 from kubesim.why.attempts.connections import failed_connection
@@ -38,7 +39,6 @@ OUTCOMES = {
     UNTRUSTED: "failed the TLS verification",
     NO_TLS: "failed in the TLS handshake",
 }
-DEFAULT_PORTS = {"http": 80, "https": 443}
 GATEWAY_ERRORS = ("HTTP 502", "HTTP 504")
 PROXY_TIMEOUT_NS = 70 * 10**9  # A proxy reports its failed connection within this time.
 
