@@ -62,7 +62,8 @@ def minikube_statuses(state: dict[str, Any], names: tuple[str, ...]) -> list[dic
         parts = ["Stopped"] * len(PARTS)
         if is_up and node.get("machine", "running").lower() == "running":
             server = "Paused" if state["clock"]["mode"] == "paused" else "Running"
-            kubelet = "Stopped" if server == "Paused" or node.get("ready") == "Unknown" else "Running"
+            is_down = node.get("kubelet", "running") != "running" or node.get("ready") == "Unknown"
+            kubelet = "Stopped" if server == "Paused" or is_down else "Running"
             if not has_api_server(state):
                 server = "Stopped"
             parts = ["Running", kubelet, *(["Irrelevant"] * 2 if place else [server, "Configured"])]

@@ -110,7 +110,11 @@ def _row(cluster: SimCluster, node: NodeConfig) -> Object:
     stored = cluster.get(NODES, node.name)
     ready = condition(stored.object, "Ready").get("status", "Unknown") if stored is not None else "Unknown"
     host = cluster.faults.hosts[node.name]
-    return {"name": node.name, "machine": machine_state(host), "ready": ready, "address": node.internal_ip()}
+    row = {"name": node.name, "machine": machine_state(host), "ready": ready, "address": node.internal_ip()}
+    kubelet = host.processes.get(f"kubelet/{node.name}")
+    if host.is_on and kubelet is not None and not kubelet.is_running:
+        row["kubelet"] = kubelet.state.value
+    return row
 
 
 def node_named(cluster: SimCluster, name: str) -> NodeConfig:

@@ -138,6 +138,7 @@ async def test_a_node_without_its_kubelet_is_still_powered_on(cluster: SimCluste
     cluster.faults.crash("node-2")
     nodes = (await ask(Control(cluster), "GET", "nodes"))["nodes"]
     assert [node["machine"] for node in nodes] == ["running", "crashed", "running"]
+    assert nodes[0]["kubelet"] == "stopped"
 
 
 async def test_a_node_cannot_have_the_name_of_another_network_endpoint(cluster: SimCluster) -> None:
