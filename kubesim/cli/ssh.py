@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import json
-import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from difflib import get_close_matches
 from pathlib import Path
 from urllib.parse import quote, urlencode
 
@@ -19,11 +17,10 @@ from kubesim.cli.completion_items import names_in
 from kubesim.cli.output import is_minikube
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.control.client import PREFIX, admin_context, ask
-from kubesim.serve.profiles.profile import NAME, Profile, existing_profile
+from kubesim.serve.profiles.profile import Profile, existing_profile
+from kubesim.serve.workspace.ssh_arguments import is_meant_as_node
 from kubesim.system.terminal import raw_terminal, read_stdin
 
-NUMBERED_NAME = re.compile(r"([a-z0-9.-]+-m?|m)\d+")  # Such as node-7, minikube-m02 or m02.
-SIMILARITY_MIN = 0.7
 PAUSED = "The clock is paused: a command that takes time waits until you run `kubesim step` or `kubesim resume`."
 
 
@@ -74,13 +71,6 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
     address = f"https://127.0.0.1:{port}{PREFIX}{path}?{urlencode(query)}"
     with asyncio.Runner() as runner, raw_terminal(is_terminal=is_terminal):
         return runner.run(relay_session(profile, address))
-
-
-def is_meant_as_node(word: str, nodes: Sequence[str]) -> bool:
-    """Whether the first argument is a node's name, possibly misspelt. Anything else begins the command."""
-    if word in nodes or NUMBERED_NAME.fullmatch(word):
-        return True
-    return bool(NAME.fullmatch(word.lower()) and get_close_matches(word.lower(), nodes, 1, SIMILARITY_MIN))
 
 
 async def relay_session(profile: Profile, address: str) -> int:

@@ -23,6 +23,7 @@ from kubesim.serve.profiles.profile import Profile
 TOOLS = ("kubectl", "bash", "wait", "why", "clock", "fault", "check")
 OF_A_CANDIDATE = ("kubectl", "bash", "wait")  # The others reveal the cause or the goals, or undo a fault.
 READ_ONLY = ("why", "check")
+ALSO_SHELL_COMMANDS = ("cp", "diff", "set")  # Of kubectl's verbs.
 OUTPUT_BYTES_MAX = 100_000
 SECONDS_DEFAULT = 45  # The TypeScript SDK cancels a call after 60 s, and its agent would get no output.
 SECONDS_MAX = 600
@@ -60,7 +61,11 @@ class AgentTools:
 
     async def kubectl(self, command: str, timeout_seconds: float = SECONDS_DEFAULT) -> dict[str, Any]:
         """Run kubectl on the cluster, for instance `kubectl get pods -A`. Pipes and here-documents work."""
-        is_whole = "kubectl" in command.split()
+        from kubesim.kubectl.verbs import root
+
+        first = next(iter(command.split()), "")
+        is_argument = first.startswith("-") or (first in root().children and first not in ALSO_SHELL_COMMANDS)
+        is_whole = "kubectl" in command and not is_argument
         return await self.bash(command if is_whole else f"kubectl {command}", timeout_seconds)
 
     async def bash(self, command: str, timeout_seconds: float = SECONDS_DEFAULT) -> dict[str, Any]:

@@ -8,6 +8,7 @@ import sys
 from asyncio.subprocess import DEVNULL, PIPE
 from collections.abc import Sequence
 from contextlib import suppress
+from itertools import pairwise
 
 from kubesim.client import Client
 from kubesim.client.http import HttpTransport
@@ -19,6 +20,7 @@ from kubesim.kubectl.shell.student import Editor
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.workspace.ssh_arguments import parse_ssh
 from kubesim.sim.clock import wall_now
 
 COMMANDS = (
@@ -31,7 +33,7 @@ OPTIONS = (
     "--prefix", "--keys-only", "--rev", "--limit", "--event",
 )  # fmt: skip
 VALUE = r"[\w/][\w./:?&=%-]*"
-ARGUMENT = re.compile(rf"{VALUE}|({'|'.join(OPTIONS)})(={VALUE})?")
+ARGUMENT = re.compile(rf"(-[no])?{VALUE}|({'|'.join(OPTIONS)})(={VALUE})?")
 
 
 class ProfileShell:
@@ -40,7 +42,8 @@ class ProfileShell:
     def __init__(self, profile: Profile, commands: Sequence[str], editor: Editor | None = None) -> None:
         self._commands = commands
         self._profile = profile
-        self._handed: dict[str, str | None] = ask(profile, "POST", "exercise/files")["files"]
+        self._handed_in: set[str] = set()
+        files = ask(profile, "POST", "exercise/files")["files"]
         authority, certificate, key = (
             (profile.folder / name).read_bytes() for name in ("ca.crt", "admin.crt", "admin.key")
         )
@@ -49,7 +52,7 @@ class ProfileShell:
         access = Access(
             name, name, name, server, authority=authority, certificate=certificate, key=key, is_sandboxed=True
         )
-        given = {path: text for path, text in self._handed.items() if text is not None}
+        given = {path: text for path, text in files.items() if text is not None}
         kubectl = Kubectl(Client(HttpTransport(access), "kubectl"))
         self.shell = StudentShell(
             kubectl,
@@ -61,15 +64,15 @@ class ProfileShell:
         )
 
     def hand_in(self) -> None:
-        """Sends the answer files of the exercise to the cluster, if they have changed."""
-        changed = {}
-        for path, before in self._handed.items():
+        """Sends the student's answer files to the cluster, whose exercise may have been reset or replaced."""
+        answers = {}
+        for path, given in ask(self._profile, "POST", "exercise/files")["files"].items():
             with suppress(OSError):
-                if (text := self.shell.read(path)) != before:
-                    changed[path] = text
-        if changed:
-            ask(self._profile, "POST", "exercise/files", {"files": changed})
-            self._handed |= changed
+                if (text := self.shell.read(path)) != given or path in self._handed_in:
+                    answers[path] = text
+        if answers:
+            ask(self._profile, "POST", "exercise/files", {"files": answers})
+            self._handed_in.update(answers)
 
     async def _kubesim(self, words: Sequence[str], console: Console) -> int:
         with suppress(ServiceError):  # The command itself reports that the cluster has stopped.
@@ -79,10 +82,10 @@ class ProfileShell:
 
 def without_profile(given: Sequence[str], profile: Profile) -> list[str]:
     """Removes `-p PROFILE`, which the commands in exercise texts include, from the arguments."""
-    words = list(given)
-    if "-p" in words and words[(place := words.index("-p")) : place + 2] == ["-p", profile.name]:
-        del words[place : place + 2]
-    return words
+    for place, pair in enumerate(pairwise(given)):
+        if pair in (("-p", profile.name), ("--profile", profile.name)):
+            return [*given[:place], *given[place + 2 :]]
+    return list(given)
 
 
 async def run_kubesim(
@@ -94,30 +97,38 @@ async def run_kubesim(
     if words in ([], ["--help"], ["-h"], ["help"]):
         console.out(listed)
         return 0
-    if not is_known or not all(map(ARGUMENT.fullmatch, _parsed_on_host(words))):
+    on_node: list[str] = []  # These words go to the node's simulated shell, so they are not checked.
+    if words[0] == "ssh" and (ssh := parse_ssh(words[1:], profile.settings().nodes)):
+        if not ssh.command and not console.is_input_redirected:
+            console.err("This shell cannot open a shell on a node; use `kubesim ssh NODE COMMAND`.\n")
+            return 2
+        words = ["ssh", f"--node={ssh.node}"] if ssh.node else ["ssh"]
+        on_node = ["--", *ssh.command]
+    if not is_known or not all(map(ARGUMENT.fullmatch, words)):
         console.err(f"Run this in a terminal on your machine, and create the files that it needs there.\n{listed}")
         return 2
     # These options come first, because a student's trailing option would take one of them as its value.
     place = 1 if words[0] in commands else 2
     words[place:place] = ["-p", profile.name, "--data-dir", str(profile.home)]
+    stdin = b""
+    while on_node and console.is_input_redirected and (data := await console.read()):
+        stdin += data
     process = await asyncio.create_subprocess_exec(
-        sys.executable, "-P", "-m", "kubesim.cli.main", *words, stdin=DEVNULL, stdout=PIPE, stderr=PIPE
+        sys.executable,
+        "-P",
+        "-m",
+        "kubesim.cli.main",
+        *words,
+        *on_node,
+        stdin=PIPE if stdin else DEVNULL,
+        stdout=PIPE,
+        stderr=PIPE,
     )
     try:
-        out, err = await process.communicate()
+        out, err = await process.communicate(stdin or None)
     finally:
         with suppress(ProcessLookupError):  # Ctrl-C.
             process.kill()
     console.out(out.decode(errors="replace"))
     console.err(err.decode(errors="replace"))
     return await process.wait()
-
-
-def _parsed_on_host(words: list[str]) -> list[str]:
-    """After the node's name or `--`, the arguments of `ssh` are not options: they go to the node's simulated shell."""
-    match words:
-        case ["ssh", "--", *_]:
-            return words[:1]
-        case ["ssh", node, *_] if not node.startswith("-"):
-            return words[:2]
-    return words

@@ -47,7 +47,7 @@ def test_a_student_works_at_a_terminal_and_finds_the_files_again(web: Served) ->
                 "k port-forward web 8080:80 >log & until [ -s log ]; do sleep 1; done; curl -s localhost:8080\r",
                 "nginx!",
             ),
-            ("kubesim ssh node-2 'hostname | rev'\r", "2-edon"),
+            ("echo rev | kubesim ssh -n node-2 'read tool; hostname | $tool'\r", "2-edon"),
             ("kubesim delete\r", "kubesim commands in this shell"),
             ("echo one > a\r", "\n"),
         ):

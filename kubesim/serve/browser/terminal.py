@@ -6,6 +6,7 @@ import codecs
 from collections import deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
+from posixpath import relpath
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.session import STDIN, Frame, session_pair
@@ -18,7 +19,8 @@ from kubesim.kubectl.shell.student import HOME
 from kubesim.serve.browser.generated_values import AdaptingKubectl, GeneratedValues
 from kubesim.serve.browser.journal import Attempt
 from kubesim.serve.workspace.shell import EditorSession, new_shell, text_of
-from kubesim.serve.workspace.ssh import parse_ssh, run_ssh
+from kubesim.serve.workspace.ssh import run_ssh
+from kubesim.serve.workspace.ssh_arguments import parse_ssh
 
 Post = Callable[[Object], None]
 Ask = Callable[[str, str, Object], Awaitable[Object]]
@@ -107,7 +109,7 @@ class Workspace:
         words = list(words)
         if words[:1] == ["ssh"] and parse_ssh(words[1:]) and not self._replays_failed_ssh(words[1:]):
             return await run_ssh(self._cluster, words[1:], console)
-        applies = words[:2] == ["compose", "up"] and "--help" not in words
+        applies = words[:2] == ["compose", "up"] and {"-h", "--help"}.isdisjoint(words)
         ended = await self._to_its_end(["compose", "convert", *words[2:]] if applies else words, console)
         console.err(ended.err)
         if applies and not ended.code:
@@ -147,8 +149,11 @@ class Workspace:
     def _attempt(self, words: Sequence[str], answers: list[Object], console: Console) -> Attempt:
         if self.command_line is None:
             return self._known.popleft() if self._known else Attempt(code=2)
-        paths = self.shell.paths() if words[:1] == ["compose"] else []
-        files = {f"{HOME}/{path}": text for path in [*paths, ".env"] if (text := self.text_of(path)) is not None}
+        paths = []
+        if words[:1] == ["compose"]:  # It reads a copy of the home directory, including hidden files such as .env.
+            paths = list(self.shell.save()["files"])
+            words = [relpath(word, console.absolute(".")) if word.startswith(HOME) else word for word in words]
+        files = {f"{HOME}/{path}": text for path in paths if (text := self.text_of(path)) is not None}
         self._attempts.append(self.command_line(words, answers, files, console.absolute("."), self.columns))
         return self._attempts[-1]
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from kubesim.api.errors import ApiError
 from kubesim.api.session import STDIN, session_pair
@@ -11,28 +10,10 @@ from kubesim.cluster import SimCluster
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.shell import Console
 from kubesim.serve.control.nodes import machine_named
+from kubesim.serve.workspace.ssh_arguments import parse_ssh
 from kubesim.sim import Tasks
 
 USAGE = "Usage: kubesim ssh [[-n] NODE] [-- COMMAND…]\nThe default is a shell on the first node.\n"
-
-
-class SshArguments(NamedTuple):
-    """The node, or "" for the first one, and the words of the command."""
-
-    node: str
-    command: Sequence[str]
-
-
-def parse_ssh(words: Sequence[str]) -> SshArguments | None:
-    """Parses the words after `ssh`. Returns None if they have another option, such as `--help`."""
-    match words:
-        case [] | ["--", *_]:
-            return SshArguments("", words)
-        case ["-n" | "--node", node, *command]:
-            return SshArguments(node, command)
-        case [node, *command] if node.startswith("--node=") or not node.startswith("-"):
-            return SshArguments(node.removeprefix("--node="), command)
-    return None
 
 
 async def run_ssh(cluster: SimCluster, words: Sequence[str], console: Console) -> int:
@@ -40,7 +21,7 @@ async def run_ssh(cluster: SimCluster, words: Sequence[str], console: Console) -
     from kubesim.cluster.node_shell import run_shell
     from kubesim.kubectl.streams import relay_streams
 
-    arguments = parse_ssh(words)
+    arguments = parse_ssh(words, [each.name for each in cluster.nodes])
     if arguments is None:
         console.err(USAGE)
         return 2

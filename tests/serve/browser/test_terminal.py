@@ -26,6 +26,8 @@ def test_every_line_of_help_is_a_command_that_succeeds(visit: Visit) -> None:
 def test_ssh_accepts_the_node_as_an_argument_as_an_option_or_not_at_all(visit: Visit) -> None:
     page = visit()
     assert page.type("kubesim ssh -- hostname") == "node-1"
+    assert page.type("kubesim ssh hostname") == "node-1"
+    assert "there is no node" in page.type("kubesim ssh node-9")
     for node in ("node-2", "node-2 --", "-n node-2 -- sudo", "--node=node-2"):
         assert page.type(f"kubesim ssh {node} hostname") == "node-2"
     page.type("kubesim ssh")
@@ -39,3 +41,11 @@ def test_ssh_without_a_node_fails_again_in_the_journal_of_an_earlier_release(vis
         assert "Error" in page.type("kubesim ssh")
     page.type("kubesim node stop node-2; kubesim ssh -- hostname")
     assert replay(page.tab.journal()).terminal.replace("\r\n", "\n") == page.screen
+
+
+def test_compose_reads_the_hidden_files_of_a_subdirectory(visit: Visit) -> None:
+    page = visit()
+    page.ask("write", path="app/compose.yaml", text="services: {web: {image: 'nginx:${TAG}'}}")
+    page.ask("write", path="app/.env", text="TAG=1.27")
+    assert "nginx:1.27" in page.type("kubesim compose convert ~/app/compose.yaml")
+    assert "Usage" in page.type("kubesim compose up -h")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from pathlib import Path
+from unittest.mock import AsyncMock, Mock
 
 import click
 import pytest
@@ -14,6 +15,8 @@ from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.interop.compose import ComposeError, convert, load_project
 from kubesim.lessons.exercise import exercises, load_exercise
+from kubesim.serve import host_shell
+from kubesim.serve.agent_tools import AgentTools
 from kubesim.serve.courses.exercise import ServedExercise
 from kubesim.serve.dashboard.terminal import PageTerminal, convert_compose_file
 from kubesim.serve.host_shell import ARGUMENT, COMMANDS
@@ -126,3 +129,61 @@ def test_a_compose_error_names_the_file_in_the_shell() -> None:
 def test_a_compose_file_reports_that_the_files_of_the_shell_are_not_mounted() -> None:
     notes = convert_compose_file("services: {a: {image: nginx, volumes: ['./html:/html']}}", "c.yml").notes
     assert notes["a"][-1].startswith("/html: the files of this shell are not mounted")
+
+
+@pytest.fixture
+def agent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AgentTools:
+    """Its shell has no cluster. A `kubesim` process prints its last argument and its input."""
+
+    async def start(*words: str, **_: object) -> Mock:
+        communicate = AsyncMock(side_effect=lambda given: (words[-1].encode() + (given or b""), b""))
+        return Mock(communicate=communicate, wait=AsyncMock(return_value=0))
+
+    profile = Profile(tmp_path)
+    profile.save(Settings())
+    for name in ("ca.crt", "admin.crt", "admin.key"):
+        (profile.folder / name).touch()
+    monkeypatch.setattr(asyncio, "create_subprocess_exec", start)
+    monkeypatch.setattr(host_shell, "ask", Mock(return_value={"files": {}}))
+    monkeypatch.setattr(host_shell, "HttpTransport", Mock())
+    monkeypatch.setattr(host_shell, "Kubectl", lambda _: Mock(config={}, make_connection=None))
+    return AgentTools(profile)
+
+
+@pytest.mark.parametrize(
+    ("line", "printed"),
+    [
+        ("kubesim ssh -n node-2 -- crictl ps -a", "-a"),
+        ("kubesim ssh --node=node-2 'ls -l'", "ls -l"),
+        ("kubesim ssh 'ls -l'", "ls -l"),
+        ("kubesim ssh --profile kubesim node-1 ls", "ls"),
+        ("printf ' text' | kubesim ssh node-1 cat", "cat text"),
+        ("kubesim ssh node-1 2>&1 | grep -c COMMAND", "1\n"),
+        ("kubesim ssh -p other ls", ""),
+    ],
+)
+async def test_ssh_outside_a_page_takes_every_form_and_its_input(agent: AgentTools, line: str, printed: str) -> None:
+    assert (await agent.bash(line))["stdout"] == printed
+
+
+def test_a_value_may_be_attached_to_its_short_option() -> None:
+    assert [word for word in ("-ojson", "-nshop", "-pother", "-vpother") if ARGUMENT.fullmatch(word)] == [
+        "-ojson",
+        "-nshop",
+    ]
+
+
+async def test_an_open_shell_hands_in_the_answer_of_a_new_or_reset_exercise(agent: AgentTools) -> None:
+    host_shell.ask.return_value = {"files": {"answer.txt": None}}
+    for line in ("printf 4 > answer.txt", "true"):
+        host_shell.ask.reset_mock()
+        await agent.bash(line)
+        assert host_shell.ask.call_args.args[-1] == {"files": {"answer.txt": "4"}}
+
+
+async def test_the_kubectl_tool_adds_the_program_only_before_its_arguments(agent: AgentTools) -> None:
+    agent.bash = AsyncMock(side_effect=lambda line, _: line)
+    for line in ("get pods", "get pods -o name | xargs kubectl delete", "-n a run kubectl --image=a"):
+        assert await agent.kubectl(line) == f"kubectl {line}"
+    for line in ("kubectl get pods", "cat a.yaml|kubectl apply -f -", "set -e; kubectl get pods"):
+        assert await agent.kubectl(line) == line
