@@ -174,7 +174,6 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
         return 0 if solved else 1
     print_goals(goals)
     if step_of(profile) > step:
-        forget_hints(profile)
         print_question(profile, step + 1)
         click.echo()
     if solved:

@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 import shutil
 import socket
+from contextlib import nullcontext
 from importlib import import_module
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -24,9 +26,12 @@ from kubesim.lessons.course import (
     title_in,
     topics,
 )
+from kubesim.lessons.exercise.task import Step, Task
 from kubesim.lessons.scenario.library import experiments
-from kubesim.serve.courses.hints import with_profile_flag
+from kubesim.serve.courses.hints import give_hint, hints_given, with_profile_flag
 from kubesim.serve.courses.progress import load_progress
+from kubesim.serve.courses.task_run import TaskRun
+from kubesim.serve.profiles.profile import Profile
 from tests.cli.conftest import Call
 from tests.serve.tiny_experiment import tiny as tiny
 
@@ -171,6 +176,20 @@ def test_a_page_leaves_out_the_profile_flag_for_the_commands_of_its_shell() -> N
     assert text == "kubesim why web; kubesim addons list -p exercise"
 
 
+@pytest.mark.parametrize(
+    "printed",
+    [
+        "kubesim node disconnect -p b node-2",
+        "Use `kubesim explain-schedule -p b web` and `kubesim service -p b web`.",
+        "kubesim registry up -p b; kubesim image load -p b shop:1",
+        "The kubesim shell is simulated, so try kubesim step-by-step.",
+    ],
+)
+def test_the_profile_flag_is_added_once_to_every_command_for_a_cluster(printed: str) -> None:
+    assert with_profile_flag(printed.replace(" -p b", ""), "b") == printed
+    assert with_profile_flag(printed, "b") == printed
+
+
 def test_every_step_has_tags() -> None:
     items = [item for topic in overview(CourseProgress())["topics"] for item in topic["items"]]
     assert [item["id"] for item in items if len(item["tags"]) < 3] == []
@@ -200,3 +219,16 @@ def test_a_course_directory_gets_double_quotes_on_windows(tmp_path: Path, monkey
     catalog = Catalog()
     catalog.directory = tmp_path / "class 8"
     assert catalog.argument_for("class-8") == '"./class 8"'
+
+
+def test_every_step_of_a_task_is_set_up_and_begins_without_hints(tmp_path: Path, monkeypatch) -> None:
+    profile = Profile(tmp_path)
+    profile.folder.mkdir()
+    steps = tuple(Step(name, "", setup=(Path(name),)) for name in "abc")
+    run = TaskRun(profile, Task("task", "", tmp_path, steps, in_order=True), tmp_path)
+    monkeypatch.setattr("kubesim.serve.courses.task_run.speed_up_clock", nullcontext)
+    monkeypatch.setattr(run, "_run", script := Mock())
+    give_hint(profile, 1)
+    run.check()
+    run.check()
+    assert ([call.args[0].name for call in script.call_args_list], hints_given(profile)) == (["b", "c"], 0)

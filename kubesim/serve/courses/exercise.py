@@ -6,6 +6,7 @@ results.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
@@ -24,7 +25,6 @@ from kubesim.lessons.exercise.files import Workspace
 from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.parts import Part
 from kubesim.lessons.exercise.progress import GoalHistory
-from kubesim.lessons.exercise.schema import SHELL_BLOCK
 from kubesim.lessons.exercise.trial import play_start
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.serve.checkpoint.state import Position, SavedExercise
@@ -34,6 +34,9 @@ from kubesim.serve.courses.task_run import TaskProgress
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
 from kubesim.web.markdown import render, render_inline, render_question
+
+CODE_BLOCK = re.compile(r"^(```.*?^```)$", re.MULTILINE | re.DOTALL)
+WRAPPED = re.compile(r"(?<=\S) *\n(?!\s|[-*|] |\d+\. )")
 
 
 def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
@@ -150,7 +153,7 @@ class ServedExercise:
         sheet = await self.sheet()
         if isinstance(self._exercise, Task):
             texts = [sheet["question"], sheet["because"], *sheet["hints"]]
-        else:  # The sheet's own texts have lost their line breaks, and so their lists.
+        else:  # The sheet's own texts are for a terminal, where commands need the profile.
             spec = self._exercise.spec
             written = [spec.question, spec.because if sheet["solved"] else "", *spec.hints[: len(sheet["hints"])]]
             texts = list(map(self._page_text, written))
@@ -187,11 +190,7 @@ class ServedExercise:
         }
 
     def _text(self, text: str) -> str:
-        """Joins the lines of each paragraph, except in shell blocks, and adds this profile to all commands."""
-        parts = enumerate(SHELL_BLOCK.split(with_profile_flag(text, self._profile.name)))
-        return "\n\n".join(
-            f"```sh\n{part}```" if number % 2 else unwrap_paragraphs(part) for number, part in parts
-        ).strip()
+        return unwrap_paragraphs(with_profile_flag(text, self._profile.name))
 
     def accept_answers_from(self, shell: StudentShell) -> None:
         """Accepts the answer files that are written in the dashboard's shell."""
@@ -226,5 +225,6 @@ class ServedExercise:
 
 
 def unwrap_paragraphs(text: str) -> str:
-    """Joins the lines of each paragraph."""
-    return "\n\n".join(" ".join(paragraph.split()) for paragraph in text.strip().split("\n\n"))
+    """Joins the lines of each paragraph. Code blocks, lists and tables keep theirs."""
+    parts = enumerate(CODE_BLOCK.split(text))
+    return "\n\n".join(part if number % 2 else WRAPPED.sub(" ", part.strip()) for number, part in parts).strip()

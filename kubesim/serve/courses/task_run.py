@@ -19,6 +19,7 @@ from kubesim.lessons.exercise.files import quoted, read
 from kubesim.lessons.exercise.script import ScriptEnvironment, ScriptResult
 from kubesim.lessons.exercise.task import ANSWER, Check, Task
 from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.courses.hints import forget_hints
 from kubesim.serve.courses.script_environment import check_scripts_can_run, make_place, speed_up_clock
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, write_atomically
@@ -97,8 +98,10 @@ class TaskRun:
         if self._task.in_order and standing.step < len(self._task.steps) and all(each.holds for each in results):
             standing = TaskProgress(standing.step + 1)
             problems = self._set_up(standing.step)
-            if self._task.steps[standing.step :] and not any(step.checks for step in self._task.steps[standing.step :]):
-                standing = TaskProgress(len(self._task.steps))  # The remaining steps have no checks.
+            forget_hints(self._profile)
+            rest = self._task.steps[standing.step :]
+            if not any(step.checks for step in rest) and not any(step.setup for step in rest[1:]):
+                standing = TaskProgress(len(self._task.steps))  # The remaining steps are only for reading.
         else:
             standing = TaskProgress(standing.step, results)
         standing.keep(self._profile)

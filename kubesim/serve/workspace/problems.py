@@ -15,19 +15,28 @@ from kubesim.api.stored import Object
 from kubesim.kubectl.manifests import Manifest, ManifestError, compose, parse_manifests
 
 LOCATED = re.compile(r"(?:, line (\d+))?: (.*)", re.DOTALL)
-LOOKS_LIKE_ONE = re.compile(r'^\W*(apiVersion|kind)"?:', re.MULTILINE)
-FOR_KUBECTL = re.compile(r"^kind: *(Config|Kustomization|Component)\b", re.MULTILINE)  # Never sent to the API server.
+# The kinds of configuration files, and of requests that are not stored.
+NOT_STORED = re.compile(r"Config|Kustomization|Component|Eviction|Scale|TokenRequest|\w+Review")
 
 
 def problems_in(text: str) -> list[Object]:
     """A {"line", "text"} for each problem. Other YAML, such as a Compose file, only has its syntax checked."""
     try:
-        compose(text, "")
-        manifests = parse_manifests(text, "") if LOOKS_LIKE_ONE.search(text) and not FOR_KUBECTL.search(text) else []
+        _, documents = compose(text, "")
+        manifests = parse_manifests(text, "") if any(map(is_manifest, documents)) else []
     except ManifestError as error:
         found = LOCATED.match(str(error))
         return [{"line": int(found[1] or 1) if found else 1, "text": found[2] if found else str(error)}]
     return [{"line": each.line_of(field), "text": why} for each in manifests for field, why in problems_of(each)]
+
+
+def is_manifest(document: object) -> bool:
+    """Whether a document is meant as a stored object, unlike a kubeconfig, a Chart.yaml or a fragment for a patch."""
+    if not isinstance(document, dict) or document.keys().isdisjoint(("apiVersion", "kind")):
+        return False
+    is_configuration = ".config.k8s.io/" in str(document.get("apiVersion"))
+    is_chart = "name" in document and "kind" not in document
+    return not (is_configuration or is_chart or NOT_STORED.fullmatch(str(document.get("kind"))))
 
 
 def problems_of(manifest: Manifest) -> Iterator[tuple[str, str]]:
@@ -51,6 +60,8 @@ def problems_of(manifest: Manifest) -> Iterator[tuple[str, str]]:
     for warning in warnings:
         field = warning.partition('"')[2].removesuffix('"')
         above, _, name = re.sub(r"\[\d+\]", "", field).rpartition(".")
+        if name.startswith("$"):  # A directive of a strategic merge patch.
+            continue
         node = schema.look_up(version, kind, above) if above else schema.kind(version, kind)
         yield field, warning + did_you_mean(name, list((node.item or node).fields) if node is not None else [])
 

@@ -14,6 +14,7 @@ import pytest
 from kubesim.lessons.course import file_of
 from kubesim.lessons.scenario.library import library
 from kubesim.serve.browser.links import pack_directory
+from kubesim.serve.courses.exercise import unwrap_paragraphs
 from kubesim.serve.workspace.lesson_text import lesson_text
 from tests.serve.browser.page import Page
 
@@ -55,3 +56,24 @@ def test_a_first_class_session_saved_by_5b634c66_opens_at_the_same_step(visit: V
     page.wait(10)
     sheet = page.ask("do/exercise")
     assert (sheet["title"], sheet["solved"]) == ("Pods and their controllers", True)
+
+
+@pytest.mark.parametrize(
+    ("written", "shown"),
+    [
+        ("`kubesim run --seed 2 drain`", "kubesim run --seed 2 drain"),
+        ("`kubesim run .`", "kubesim run ."),
+        ("`kubesim run 03-drain/scenario.yaml`", "?lesson=drain"),
+        ("`kubesim run failure-timers`", "?experiment=failure-timers"),
+        ("Why is the Pod Pending? See [answers.md](answers.md).", "Why is the Pod Pending?"),
+        ("```sh\nkubesim run drain\nkubectl get pods\n```", "kubectl get pods"),
+    ],
+)
+def test_a_teachers_notes_lose_no_text_and_get_no_broken_link(tmp_path: Path, written: str, shown: str) -> None:
+    (tmp_path / "lesson.md").write_text(written)
+    assert shown in json.dumps(lesson_text(tmp_path))
+
+
+def test_a_question_as_plain_text_keeps_its_code_blocks_and_lists() -> None:
+    blocks = "- one\n- two\n\n```yaml\nspec:\n\n  replicas: 2\n```"
+    assert unwrap_paragraphs(f"Do\nthis:\n\n{blocks}\n") == f"Do this:\n\n{blocks}"

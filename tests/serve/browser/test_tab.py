@@ -221,6 +221,7 @@ def test_kubectl_edit_waits_for_the_page(visit: Visit) -> None:
         (POD.replace("    image", "\timage"), 7, "indented with a tab"),
         (POD + "---\n" + POD.replace("Pod", "Deployment"), 9, "a Deployment has the apiVersion apps/v1"),
         (POD.replace("spec", "sepc"), 4, 'did you mean "spec"?'),
+        ('{"metadata": {"name": "a"}, "apiVersion": "v1", "kind": "Pod", "x": 1}', 1, 'unknown field "x"'),
         (POD.replace("Pod", "pod"), 2, 'did you mean "Pod"?'),
     ],
 )
@@ -228,7 +229,24 @@ def test_the_editor_names_the_line_of_a_mistake(text: str, line: int, words: str
     assert [(each["line"], words in each["text"]) for each in problems_in(text)] == [(line, True)]
 
 
-@pytest.mark.parametrize("text", ["", POD, "services: {}", "kind: Kustomization", POD.replace("v1", "example.com/v1")])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "",
+        POD,
+        "services: {}",
+        "kind: Kustomization",
+        POD.replace("v1", "example.com/v1"),
+        'apiVersion: v1\nkind: "Config"',
+        "patches:\n- target:\n    kind: Deployment",
+        "# kind: Pod\nreplicas: 1",
+        "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration",
+        "apiVersion: v2\nname: chart",
+        "apiVersion: authorization.k8s.io/v1\nkind: SelfSubjectAccessReview",
+        "apiVersion: policy/v1\nkind: Eviction\nmetadata: {name: a}",
+        POD + "$patch: delete",
+    ],
+)
 def test_the_editor_reports_no_problem_for_yaml_that_may_be_valid(text: str) -> None:
     assert problems_in(text) == []
 
