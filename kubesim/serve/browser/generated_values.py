@@ -51,7 +51,7 @@ class GeneratedValues:
 
     def follow(self, cluster: SimCluster) -> None:
         """Tracks the names that exist in the replay. These are never replaced, even after their object is deleted."""
-        self._seen.update(each.name for kind in SUFFIXES for each in cluster.observer.latest.get(kind, {}).values())
+        self._seen.update(each.name for objects in cluster.observer.latest.values() for each in objects.values())
         cluster.observer.listen(lambda change: self._seen.add(change.new.name), needs_heartbeats=False)
 
     def in_argument(self, argument: str, cluster: SimCluster) -> str:
@@ -60,7 +60,8 @@ class GeneratedValues:
 
     def in_manifest(self, saved: str, before: str) -> str:
         """Replaces the generated fields in the saved text with those that the editor was opened with in the replay."""
-        for index, pattern in enumerate(GENERATED_FIELDS):
+        is_from_cluster = "uid" in before or "resourceVersion" in before  # Otherwise the student has typed the values.
+        for index, pattern in enumerate(GENERATED_FIELDS if is_from_cluster else ()):
             for recorded, replayed in zip(pattern.findall(saved), pattern.findall(before), strict=False):
                 self._fields.setdefault((index, recorded), replayed)
         adapted = saved
@@ -86,6 +87,7 @@ class GeneratedValues:
                 each.object
                 for each in cluster.observer.latest.get(kind, {}).values()
                 if workload not in (name, each.name) and suffix.sub("", each.name) == workload
+                if each.name.count("-") == name.count("-")  # `web-https` is not a Pod of the Deployment web.
             ]
             if candidates:
                 chosen: str = min(candidates, key=partial(self._rank, name))["metadata"]["name"]

@@ -15,6 +15,7 @@ from click.testing import CliRunner
 from kubesim.cli.main import kubesim
 from kubesim.grading.journal_replay import OTHER_BUILD, decode_journal, replay
 from kubesim.lessons.course import read_course
+from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.links import pack_directory
 from tests.serve.browser.page import Page
 
@@ -133,3 +134,12 @@ def test_grading_a_course_covers_its_exercises_and_practices(visit: Visit, tmp_p
     assert {each["exercise"]: each["problem"] for each in grades} == {
         step.partition("/")[2]: "" if step == practice else "nothing was submitted" for step in steps
     }
+
+
+def test_names_and_addresses_that_the_student_chose_are_not_adapted(visit: Visit) -> None:
+    """All letters of "https" are in the alphabet of generated names."""
+    cluster = visit(shared=pack_directory(EXERCISE)).tab.running.cluster
+    values = GeneratedValues()
+    values.follow(cluster)
+    adapted = [values.in_argument("api-https", cluster), values.in_manifest("clusterIP: 10.96.0.9", "clusterIP: 10.9")]
+    assert adapted == ["api-https", "clusterIP: 10.96.0.9"]
