@@ -184,9 +184,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
             is_incomplete = warn_about_binary_files(folder, warn)
             main = unpack(text := pack_directory(folder), Path(place))
             if main.name == "exercise.yaml":
-                exercise = load_exercise(main)
-                if is_incomplete:
-                    check_setup(exercise)
+                check_setup(load_exercise(main), is_incomplete=is_incomplete)
             elif load_scenario(main).experiment:
                 text += f"&results={shared_results(main)}"
             elif has_stops(main):

@@ -20,7 +20,7 @@ from kubesim.serve.browser.journal import OpeningError
 
 MAIN_FILES = ("exercise.yaml", "scenario.yaml")
 # The teacher's answers with their backups, and students' downloads, which a browser may number: "web.tab (1).json".
-PRIVATE_FILE = re.compile(r"answers\.md(\..*)?|narration\.txt|.*\.tab( ?\(\d+\))?\.json", re.IGNORECASE)
+PRIVATE_FILE = re.compile(r"answers( .*)?\.md(\..*)?|narration\.txt|.*\.tab([ (_-].*)?\.json", re.IGNORECASE)
 BYTES_MAX = 1 << 20
 DAMAGED = "this link is truncated or corrupted; ask for it again and copy all of it"
 PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # Inside a directory; no hidden or `..` parts.

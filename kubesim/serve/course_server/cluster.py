@@ -85,6 +85,8 @@ class CourseCluster:
         seconds = request.seconds if request.step.startswith(("lesson/", "experiment/")) else None
         version = current_version(catalog, request.step) if request.step else ""
         with self._lock:
+            if not self.has_page_in(catalog):
+                update_consent(self.profile, catalog)  # The course may have been moved.
             before = self.profile.settings()
             if self.profile.exists() and not before.exercise and not self.profile.exercise_file.exists():
                 raise ServiceError(f'profile "{self.profile.name}" is your own cluster, so it is not replaced')

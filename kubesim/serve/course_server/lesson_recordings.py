@@ -7,17 +7,12 @@ from pathlib import Path
 from threading import Lock
 from typing import NamedTuple
 
-import msgspec
-
-from kubesim.history.recording import decode_lines
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.scenario import ScenarioError, load_scenario
-from kubesim.lessons.scenario.live_stops import describe_omission
-from kubesim.presentation.stops.storyboard import storyboard_of
+from kubesim.serve.browser.site.artifacts import inspect_recording
 from kubesim.serve.browser.site.pages import HOME_LESSON, home_figure, lesson_files, record_lesson, run_lesson
 from kubesim.serve.courses.step_files import current_version, step_consent
 from kubesim.serve.pinned_packages import Files
-from kubesim.web import data_of
 
 
 class Recording(NamedTuple):
@@ -82,9 +77,7 @@ def _record_with_warnings(catalog: Catalog, step: str) -> Recording:
         raise
     except (Exception, SystemExit) as error:  # The lesson's own Python can raise anything.
         raise ScenarioError(f"{loaded.path}: the run failed: {type(error).__name__}: {error}") from None
-    rows = list(decode_lines(recording.splitlines()))
-    storyboard = storyboard_of(rows, draws=False)
-    storyboard.take(is_complete=True)
-    warnings += [describe_omission(loaded, omission) for omission in storyboard.omissions]
-    files = lesson_files(step.removeprefix("lesson/"), msgspec.json.encode(data_of(rows)), catalog)
+    inspected = inspect_recording(recording, finds_omissions=True)
+    warnings += inspected.warnings(loaded)
+    files = lesson_files(step.removeprefix("lesson/"), inspected.player_data, catalog)
     return Recording(files, tuple(dict.fromkeys(warnings)))

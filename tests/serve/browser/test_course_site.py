@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import mimetypes
 from pathlib import Path
 
 import pytest
@@ -11,8 +12,10 @@ from click.testing import CliRunner
 from kubesim.cli.main import kubesim
 from kubesim.cli.site import choose_directories, print_phase
 from kubesim.lessons.course import LIBRARY, Catalog
+from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.links import files_of
-from kubesim.serve.browser.site.files import check_destination, step_files
+from kubesim.serve.browser.site.experiments import combinations_of, compute_outcome
+from kubesim.serve.browser.site.files import SiteHandler, check_destination, step_files
 from kubesim.serve.browser.site.pages import index_page
 from kubesim.serve.browser.site.steps import publish_step, published_steps
 from kubesim.serve.pinned_packages import SiteError
@@ -39,7 +42,7 @@ def test_a_directory_with_a_course_is_the_course_unless_it_is_already_a_site(cou
 def test_only_the_public_files_of_listed_steps_are_published(course: Path, tmp_path: Path) -> None:
     edit(course / "course.yaml", "practice/pod, ", "")
     answers = ("answers.md", "Answers.md", "answers.md~", "#answers.md#", "answers.md.bak")
-    for name in (".env", "exercise.yaml", "ana.tab (1).json", *answers):
+    for name in (".env", "exercise.yaml", "ana.tab (1).json", "ana.tab-1.json", "answers copy.md", *answers):
         (course / "drain" / name).write_text("secret")
     steps = published_steps(Catalog(course), tmp_path / "copy", pytest.fail)
     assert [step.name for step in steps if step.packed] == ["drain", "small-experiment", "wrong-port"]
@@ -118,3 +121,29 @@ def test_each_phase_is_printed_once_without_a_terminal(capsys: pytest.CaptureFix
         print_phase(printed, text.format(1))
         print_phase(printed, text.format(2))
     assert capsys.readouterr() == ("", "fetching packages …\nrecording the lessons …\nrunning the experiments …\n")
+
+
+@pytest.mark.parametrize("name", [".env", "../outside.env"])
+def test_an_exercise_that_reads_an_omitted_file_is_not_published(course: Path, tmp_path: Path, name: str) -> None:
+    file = course / "01-wrong-port" / "exercise.yaml"
+    (file.parent / name).write_text("A=1")
+    edit(file, "apply -f start.yaml", f"create configmap settings --from-env-file={name}")
+    with pytest.raises(SiteError, match=name):
+        publish_step("exercise/wrong-port", file, tmp_path / "copy", pytest.fail)
+    assert CliRunner().invoke(kubesim, ["share", str(file)]).exit_code == 2
+
+
+def test_a_step_that_times_out_is_an_error_of_its_file(course: Path) -> None:
+    step = "    - {when: {get: pod/never}, timeout: 1s, kubectl: get pods}\n"
+    for name in ("drain", "small-experiment"):
+        edit(course / name / "scenario.yaml", "  steps:\n", f"  steps:\n{step}")
+    *_, combination = combinations_of(load_scenario(course / "small-experiment" / "scenario.yaml")).values()
+    with pytest.raises(ScenarioError, match="never"):
+        compute_outcome(combination)
+    assert "never" in CliRunner().invoke(kubesim, ["share", str(course / "drain")]).stderr
+
+
+def test_scripts_are_served_as_javascript_whatever_the_system_says(monkeypatch: pytest.MonkeyPatch) -> None:
+    mimetypes.init()
+    monkeypatch.setitem(mimetypes.types_map, ".js", "text/plain")
+    assert SiteHandler.guess_type(SiteHandler, "tab.js") == "text/javascript"

@@ -307,3 +307,17 @@ def test_the_cluster_of_an_edited_or_removed_step_is_not_replaced_unasked(course
         cluster.open(ClusterRequest("lesson/two"), Catalog(course))
     with pytest.raises(ServiceError, match="no longer exists; restore it"):
         checked_settings(cluster.profile.settings())
+
+
+def test_a_moved_course_keeps_its_cluster(course: Path, cluster: CourseCluster) -> None:
+    cluster.open(ClusterRequest("practice/pod"), Catalog(course))
+    (course.parent / "term").mkdir()
+    moved = Catalog(course.rename(course.parent / "term" / course.name))
+    cluster.open(ClusterRequest("practice/pod"), moved)
+    assert cluster.has_page_in(moved)
+
+
+def test_a_failed_expectation_is_a_warning(course: Path, pages: PageFiles) -> None:
+    edit(course / "one/scenario.yaml", "  steps:", "  expect: [{never: {get: pod/first}}]\n  steps:")
+    (warning,) = pages.problems("lesson/one")["warnings"]
+    assert "an expectation fails" in warning.message

@@ -19,8 +19,10 @@ from typing import TypeVar
 import msgspec
 
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
+from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.live_stops import describe_omission
 from kubesim.presentation.stops.selection import Omission
+from kubesim.presentation.stops.storyboard import storyboard_of
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.site.bundle import bundle
 from kubesim.serve.browser.site.pages import run_lesson
@@ -43,6 +45,11 @@ class Recording(msgspec.Struct, frozen=True):
     digest: str
     failures: list[str]
     omissions: list[Omission]
+
+    def warnings(self, loaded: Loaded) -> list[str]:
+        """A message for each omitted stop and each failed expectation."""
+        omitted = [describe_omission(loaded, omission) for omission in self.omissions]
+        return omitted + [f"{loaded.path}: an expectation fails: {failure}" for failure in self.failures]
 
 
 def large_files(visit: Path, progress: Progress = lambda _: None) -> LargeFiles:
@@ -83,25 +90,27 @@ def record_lessons(lessons: Sequence[PublishedStep], progress: Progress, warn: W
                 _store("recorded", _key_of(lesson), recording)
                 progress(f"recording the lessons: {len(found)} of {len(lessons)}")
     for lesson in (each for each in lessons if each.packed):
-        for omission in found[lesson.name].omissions:
-            warn(lesson.locate(describe_omission(lesson.load(), omission)))
-        for failure in found[lesson.name].failures:
-            warn(lesson.locate(f"an expectation fails: {failure}"))
+        for warning in found[lesson.name].warnings(lesson.load()):
+            warn(lesson.locate(warning))
     return found
 
 
 def _record(lesson: PublishedStep) -> Recording:
     with lesson.reporting_errors():
-        loaded = lesson.load()
-        recording = run_lesson(loaded)
-    stops = LiveStops(loaded)
-    if lesson.packed:
-        for row in decode_lines(recording.splitlines()):
-            stops.add(row)
-        stops.storyboard.take(is_complete=True)
-    data = data_of(decode_lines(recording.splitlines()))
-    digest = sha256(recording).hexdigest()
-    return Recording(msgspec.json.encode(data), digest, data["failures"], stops.storyboard.omissions)
+        recording = run_lesson(lesson.load())
+    return inspect_recording(recording, finds_omissions=bool(lesson.packed))
+
+
+def inspect_recording(recording: bytes, *, finds_omissions: bool) -> Recording:
+    """Creates the data of a lesson's player, and collects the problems of its run."""
+    rows = list(decode_lines(recording.splitlines()))
+    omissions = []
+    if finds_omissions:
+        storyboard = storyboard_of(rows, draws=False)
+        storyboard.take(is_complete=True)
+        omissions = storyboard.omissions
+    data = data_of(rows)
+    return Recording(msgspec.json.encode(data), sha256(recording).hexdigest(), data["failures"], omissions)
 
 
 def _key_of(lesson: PublishedStep) -> str:

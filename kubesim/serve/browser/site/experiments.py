@@ -11,6 +11,7 @@ import msgspec
 
 from kubesim.api.consent import Consent
 from kubesim.api.stored import Object
+from kubesim.cluster import NotReachedError
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.experiment.description import describe_experiment
 from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
@@ -105,7 +106,7 @@ def compute_outcome(combination: Combination) -> Outcome:
     try:
         loaded = load_scenario(path, consent=Consent(path.parent, refuse))
         outcome = run_experiment(loaded, combination.settings)
-    except (OpeningError, SimulationError) as error:
+    except (OpeningError, NotReachedError, SimulationError) as error:
         raise ScenarioError(str(error)) from None
     if version_of(path) == combination.version:  # A file may have changed since the request.
         store_outcome(combination.version, combination.key, outcome)

@@ -211,6 +211,9 @@ def hash_of(found: Files) -> str:
 class SiteHandler(SimpleHTTPRequestHandler):
     """Serves a directory without logging. Immutable files are compressed and cacheable, as on public hosts."""
 
+    # Python takes the types from the registry on Windows, where .js can be text/plain. Browsers reject such a module.
+    extensions_map = {".js": "text/javascript", ".css": "text/css"}  # noqa: RUF012
+
     def do_GET(self) -> None:
         """Handles one request."""
         path = Path(self.translate_path(self.path))

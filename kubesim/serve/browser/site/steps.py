@@ -5,6 +5,7 @@ They are validated and run as a copy of the published files, so the build sees e
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -24,6 +25,8 @@ from kubesim.serve.pinned_packages import SiteError
 from kubesim.sim import SimulationError, run
 
 Warn = Callable[[str], None]
+# The kubectl commands with a file that only a run reads.
+READS_FILE = re.compile(r"(^|\s)(--[a-z-]+-file|--cert|--key|--kustomize|-k|cp)\b")
 
 
 class PublishedStep(NamedTuple):
@@ -85,8 +88,8 @@ def publish_step(step_id: str, file: Path, place: Path, warn: Warn) -> Published
         copy = unpack(packed, place)
         try:
             loaded = validate_step(copy, Consent(copy.parent, refuse))
-            if is_incomplete and isinstance(loaded, Exercise):  # The build runs lessons and experiments in any case.
-                check_setup(loaded)
+            if isinstance(loaded, Exercise):  # The build runs lessons and experiments in any case.
+                check_setup(loaded, is_incomplete=is_incomplete)
         except ScenarioError as error:
             rule = "Hidden files, linked directories and files that are not UTF-8 text are not published."
             raise ScenarioError(f"{error}\n{rule}") from None
@@ -101,8 +104,11 @@ def warn_about_binary_files(directory: Path, warn: Warn) -> bool:
     return bool(paths)
 
 
-def check_setup(exercise: Exercise) -> None:
-    """Raises ScenarioError if its cluster cannot be created. Only a run reads files such as those of --from-file."""
+def check_setup(exercise: Exercise, *, is_incomplete: bool) -> None:
+    """Raises ScenarioError if its cluster cannot be created from the published files."""
+    lines = [line for step in exercise.start.scenario.spec.steps for line in step.kubectl]
+    if not is_incomplete and not any(map(READS_FILE.search, lines)):
+        return
 
     async def set_up() -> None:
         async with attempt_at(exercise, None, {}):
