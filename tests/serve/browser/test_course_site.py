@@ -133,8 +133,8 @@ def test_an_exercise_that_reads_an_omitted_file_is_not_published(course: Path, t
     assert CliRunner().invoke(kubesim, ["share", str(file)]).exit_code == 2
 
 
-def test_a_step_that_times_out_is_an_error_of_its_file(course: Path) -> None:
-    step = "    - {when: {get: pod/never}, timeout: 1s, kubectl: get pods}\n"
+def test_a_failed_step_is_an_error_of_its_file(course: Path) -> None:
+    step = "    - {packet: {from: node-1, to: never, answered: 1}}\n"
     for name in ("drain", "small-experiment"):
         edit(course / name / "scenario.yaml", "  steps:\n", f"  steps:\n{step}")
     *_, combination = combinations_of(load_scenario(course / "small-experiment" / "scenario.yaml")).values()
