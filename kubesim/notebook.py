@@ -9,13 +9,13 @@ from __future__ import annotations
 import asyncio
 import inspect
 import threading
+import warnings
 import weakref
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field
 from functools import wraps
 from html import escape
-from io import BytesIO
 from queue import Empty, SimpleQueue
 from textwrap import fill, wrap
 from typing import Any, Self, TypeVar
@@ -23,21 +23,26 @@ from typing import Any, Self, TypeVar
 import msgspec
 
 from kubesim.addons.catalogue import Addons
+from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.extras import install_instruction
+from kubesim.history.appendix import appendix_of
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.formats import clock
 from kubesim.history.recording import Change, RecordingWriter
+from kubesim.history.recording.moments import FAULT
+from kubesim.history.recording.scope import APPENDIX
 from kubesim.history.recording.writer import decode_lines
 from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.kubectl import Output, Text
 from kubesim.kubectl.shell import StudentShell
 from kubesim.kubelet import NodeConfig
+from kubesim.plurals import pluralize
 from kubesim.scheduler.config.file import API_VERSION, KIND, parse_configuration
 from kubesim.scheduler.framework.interface import Plugin
 from kubesim.serve.control.why import explain_object
-from kubesim.sim import SimLoop
+from kubesim.sim import Record, SimLoop
 from kubesim.sim.simulation import resume, virtual_loop
 from kubesim.testing.story import Story
 from kubesim.web import report_of
@@ -71,6 +76,8 @@ class Cluster:
         plugins: Mapping[type[Plugin], int] | None = None, **options: Any,
     ) -> None:  # fmt: skip
         if plugins:
+            if options.get("scheduler") is not None:
+                warnings.warn("`scheduler` is ignored, because `plugins` configures the scheduler", stacklevel=2)
             enabled = [{"name": plugin.name, "weight": weight} for plugin, weight in plugins.items()]
             file = {
                 "apiVersion": API_VERSION,
@@ -94,10 +101,7 @@ class Cluster:
             self.close()
             raise
         self.faults: Any = ThreadProxy(self.simulated.faults, self._loop_thread)
-        self._changes: list[Change] = list(self.simulated.observer.initial())
-        self.simulated.observer.listen(self._changes.append, needs_heartbeats=False)
-        self._decisions = self.simulated.sim.decisions.current()
-        self.simulated.sim.decisions.subscribe(self._decisions.append)
+        self._recording = Recording(self.simulated)
         self._shell = StudentShell(self.simulated.kubectl, clock=self.simulated.sim.clock.unix_ns)
 
     # -- actions --------------------------------------------------------------------------------------
@@ -173,6 +177,8 @@ class Cluster:
             what: The object, such as "pod/web".
             namespace: Its namespace.
         """
+        if not what:
+            raise ValueError('specify an object, for instance "pod/web"')
         self.run(self._story.catch_up)
         answer = self.run(explain_object, self.simulated, {"object": what, "namespace": namespace})
         booted = self.simulated.booted_ns / 1e9
@@ -201,22 +207,11 @@ class Cluster:
 
     def page(self) -> str:
         """The run so far as a self-contained HTML page, like that of `kubesim report`."""
-        lines = self._lines()
-        sim = self.simulated.sim
-        began_ns = self.simulated.booted_ns
-        recording = BytesIO()
-        about = {"name": "notebook", "about": f"A cluster, {clock(self.now).strip()} after its start"}
-        writer = RecordingWriter(recording, sim.trace, {"scenario": about, "seed": sim.chance.seed})
-        for record in self._decisions:
-            writer.decision(record, max(record.time_ns, began_ns), began_ns)
-        for change in self._changes:
-            writer.change(msgspec.structs.replace(change, time_ns=max(change.time_ns - began_ns, 0)))
-        for outage in sim.outages.since(began_ns):
-            writer.outages(outage, began_ns)
-        for line in [Line(0, "", "The cluster is ready.", style="step"), *lines]:
-            writer.narrated(round(line.seconds * 1e9), line.as_row())
-        writer.line(round(self.now * 1e9), {"end": True})
-        return report_of(decode_lines(recording.getvalue().splitlines()))
+        lines = self._lines() or [Line(0, "", "The cluster is ready.", style="say")]
+        rows = self._recording.rows_with(lines)
+        about = f"A cluster, {clock(self.now).strip()} after its start"
+        rows[0]["meta"]["scenario"] = {"name": "notebook", "about": about}
+        return report_of(rows)
 
     def _lines(self) -> list[Line]:
         self.run(self._story.catch_up)
@@ -230,7 +225,44 @@ class Cluster:
         )
 
     def __repr__(self) -> str:
-        return f"<kubesim cluster of {len(self.simulated.nodes)} nodes, {self.now:g} s after its start>"
+        return f"<kubesim cluster of {pluralize(len(self.simulated.nodes), 'node')}, {self.now:g} s after its start>"
+
+
+class Recording:
+    """Records a cluster from now on. Unlike `ClusterRecorder`, it needs no details, and encodes rows only on demand."""
+
+    def __init__(self, cluster: SimCluster) -> None:
+        sim = cluster.sim
+        self._cluster = cluster
+        self._rows: list[Object] = []
+        meta = {"seed": sim.chance.seed, "start": sim.clock.timestamp()}
+        self._writer = RecordingWriter(None, sim.trace, meta, self._rows.append)
+        self._writer.has_appendix = True
+        for change in cluster.observer.initial():
+            self._write_change(change)
+        cluster.observer.listen(self._write_change, needs_heartbeats=False)
+        sim.trace.subscribe(self._write_fault)
+        self._writer.follow_decisions(cluster.booted_ns, cluster.booted_ns)
+        self._writer.follow_outages(sim.outages, cluster.booted_ns)
+
+    def rows_with(self, lines: Sequence[Line]) -> list[Object]:
+        """A copy of the recording so far, with this narration and an end."""
+        origin_ns = self._cluster.booted_ns
+        now = round((self._cluster.sim.clock.now_ns() - origin_ns) / 1e9, 6)
+        rows = [
+            *self._rows,
+            *({"t": round(line.seconds, 6), "line": line.as_row()} for line in lines),
+            {"t": now, APPENDIX: appendix_of(self._cluster, origin_ns, self._writer)},
+            {"t": now, "end": True},
+        ]
+        return list(decode_lines(map(json_codec.dumps, rows)))
+
+    def _write_change(self, change: Change) -> None:
+        self._writer.change(msgspec.structs.replace(change, time_ns=max(change.time_ns - self._cluster.booted_ns, 0)))
+
+    def _write_fault(self, record: Record) -> None:
+        if record.event == FAULT:
+            self._writer.record(record.time_ns - self._cluster.booted_ns, record)
 
 
 def _format_line(line: Line) -> str:

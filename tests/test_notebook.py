@@ -9,7 +9,10 @@ import threading
 import pytest
 
 from kubesim.notebook import Cluster
+from kubesim.scheduler.config.file import API_VERSION, KIND, parse_configuration
+from kubesim.scheduler.framework.interface import Plugin
 from kubesim.sim import UnknownTargetError, run
+from kubesim.web import data_of
 
 
 def story_of_a_crash() -> str:
@@ -84,3 +87,32 @@ def test_the_thread_of_an_unreferenced_cluster_ends() -> None:
     del c
     thread.join(30)
     assert not thread.is_alive()
+
+
+def test_the_page_has_the_faults_of_the_run_and_invents_none(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.notebook.report_of", list)
+    with Cluster(nodes=1) as c:
+        c.kubectl("run web --image=nginx")
+        c.run_for(200)  # Idle time is skipped, and the heartbeats in it.
+        c.faults.crash("node-1")
+        c.run_for(20)
+        rows = c.page()
+        assert repr(c) == "<kubesim cluster of 1 node, 220 s after its start>"
+        with pytest.raises(ValueError, match="specify an object"):
+            c.why("")
+    assert [row for row in rows if "lease_gap" in row] == []
+    data = data_of(rows, has_slider=False)
+    assert "Step" not in [stop["title"] for stop in data["stops"]]
+    assert "node-1 crashed" in data["explanations"][-1]["Node node-1"][0]
+
+
+def test_plugins_do_not_silently_replace_a_scheduler_configuration() -> None:
+    class Mine(Plugin):
+        name = "Mine"
+
+        def score(self, *_: object) -> int:
+            return 0
+
+    configuration = parse_configuration({"apiVersion": API_VERSION, "kind": KIND})
+    with pytest.warns(UserWarning, match="`scheduler` is ignored"):
+        Cluster(nodes=0, plugins={Mine: 1}, scheduler=configuration).close()
