@@ -3,7 +3,7 @@
 The recorder is a client, so a fault can make it miss a change or receive it late. Such objects are included too.
 
 They are read from etcd and the trace when the run has ended, because more watches would change its timing. They are
-stored in a single row, which the narration, the pages and comparisons ignore.
+stored in a single row, which the narration, the figures and comparisons ignore.
 """
 
 from __future__ import annotations

@@ -129,6 +129,8 @@ def notes(report: Report) -> Iterator[str]:
         yield render_details(title, items(report.notes, report.names))
     if report.varying:
         title = f"{pluralize(len(report.varying), 'detail')} vary: not all {report.pairs} pairs of runs show them"
+        if len(report.varying) == 1:
+            title = f"1 detail varies: not all {report.pairs} pairs of runs show it"
         yield render_details(title, items(report.varying, report.names))
 
 
@@ -177,7 +179,7 @@ def render_line(story: Iterable[Passage], names: tuple[str, str]) -> Iterator[st
 def line(told: Object) -> str:
     """Renders one narration line."""
     who = " ← ".join(escape(told[key]) for key in ("actor", "because") if told.get(key))
-    return f'<p class="{told["style"]}">{time(told)} {escape(told["text"])}<small>{who}</small></p>'
+    return f'<p class="{escape(told["style"])}">{time(told)} {escape(told["text"])}<small>{who}</small></p>'
 
 
 def seconds(told: Object) -> float:

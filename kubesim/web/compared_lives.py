@@ -8,8 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from html import escape
 
+from kubesim.history.compare.findings import Finding, Tolerance
 from kubesim.history.compare.object_histories import History, change_in_words, histories_of, matched
-from kubesim.history.compare.runs import Item, Report
+from kubesim.history.compare.runs import Place, Report
+from kubesim.history.recording import Moment
 from kubesim.history.recording.outcome import without_pod_numbers
 
 MARKS = {"same": "=", "later": "→", "earlier": "←", "different": "≠", "missing": "-", "extra": "+"}
@@ -26,10 +28,9 @@ def object_part(report: Report) -> Iterator[str]:
     troubled = {item.finding.object for item in report.differences}
     a, b = report.names
     until = max([1.0, *(life[-1].time for life in (*ours.values(), *theirs.values()))])
-    odd = {
-        (item.finding.object, item.finding.step, item.finding.what): item
-        for item in (*report.notes, *report.differences)
-    }
+    findings: dict[Place, list[Finding]] = {}
+    for item in (*report.differences, *report.notes, *report.varying):
+        findings.setdefault((item.finding.step, item.finding.object, item.finding.what), []).append(item.finding)
     yield '<section id="objects">'
     if report.pairs > 1:
         yield (
@@ -43,7 +44,7 @@ def object_part(report: Report) -> Iterator[str]:
         label = name if not twin or name == twin else f"{name or NO_OBJECT} ({a}), {twin} ({b})"
         yield f"<details{is_open}><summary>{escape(label)}</summary>"
         yield drawing(role, ours.get(name, []), theirs.get(twin, []), until, report.names)
-        yield from life_table(role, ours.get(name, []), theirs.get(twin, []), odd, report.names)
+        yield from life_table(role, ours.get(name, []), theirs.get(twin, []), findings, report.names)
         yield "</details>"
     yield "</section>"
 
@@ -74,24 +75,49 @@ def drawing(role: str, ours: History, theirs: History, until: float, names: tupl
 
 
 def life_table(
-    role: str, ours: History, theirs: History, odd: dict[tuple[str, int, str], Item], names: tuple[str, str]
+    role: str, ours: History, theirs: History, findings: dict[Place, list[Finding]], names: tuple[str, str]
 ) -> Iterator[str]:
     """Renders each change with its time in both runs. The cell is empty if a run does not have the change."""
     yield f'<div class="wide"><table><caption>{escape(role)}</caption><thead><tr>'
     yield "".join(f'<th scope="col">{escape(head)}</th>' for head in ("Step", *names, "What", "Verdict"))
     yield "</tr></thead><tbody>"
-    for step, words, times in side_by_side(ours, theirs):
-        item = odd.get((role, step, words))
-        verdict = item.finding.verdict if item else "same" if all(times) else "extra" if times[1] else "missing"
-        shown = f"{MARKS[verdict]} {verdict}" + ("" if item or all(times) else " here")
+    for step, words, (a, b) in side_by_side(ours, theirs):
+        found = next((each for each in findings.get((step, role, words), ()) if applies_to(each, a, b)), None)
+        verdict = found.verdict if found else presence_of(a, b)
+        shown = f"{MARKS[verdict]} {verdict}" + ("" if found or verdict == "same" else " here")
+        times = ("" if moment is None else f"{moment.time:.3f} s" for moment in (a, b))
         cells = (str(step), *times, words, shown)
         yield f'<tr class="{verdict}">' + "".join(f"<td>{escape(cell)}</td>" for cell in cells) + "</tr>"
     yield "</tbody></table></div>"
 
 
-def side_by_side(ours: History, theirs: History) -> list[tuple[int, str, tuple[str, str]]]:
-    """Returns the step, description and times in A and B of each change, sorted by A's time or else B's."""
-    rows: dict[tuple[int, str, int], list[str]] = {}
+def applies_to(finding: Finding, a: Moment | None, b: Moment | None) -> bool:
+    """Whether one change shows a finding, which is about all replicas and all repetitions of that change."""
+    if finding.verdict in ("missing", "extra"):
+        return finding.verdict == presence_of(a, b)
+    if a is None or b is None:
+        return finding.aspect != "order"  # Its counterpart has another text, or is in another step.
+    if finding.aspect == "time":
+        late = seconds_after_step(b) - seconds_after_step(a)
+        return late * finding.seconds >= 0 and abs(late) >= min(Tolerance().seconds, abs(finding.seconds) / 2)
+    return finding.aspect == "order"
+
+
+def presence_of(a: Moment | None, b: Moment | None) -> str:
+    """The verdict on a change without a finding."""
+    if a is None:
+        return "extra"
+    return "missing" if b is None else "same"
+
+
+def seconds_after_step(moment: Moment) -> float:
+    """The time of a change since the start of its step."""
+    return moment.entry.after_min + moment.time - moment.entry.time
+
+
+def side_by_side(ours: History, theirs: History) -> list[tuple[int, str, list[Moment | None]]]:
+    """Returns the step, description and moments in A and B of each change, sorted by A's time or else B's."""
+    rows: dict[tuple[int, str, int], list[Moment | None]] = {}
     order: dict[tuple[int, str, int], float] = {}
     for side, life in enumerate((ours, theirs)):
         counts: dict[tuple[int, str], int] = {}
@@ -99,7 +125,7 @@ def side_by_side(ours: History, theirs: History) -> list[tuple[int, str, tuple[s
             place = moment.entry.step, change_in_words(moment.entry)
             counts[place] = counts.get(place, 0) + 1
             row = (*place, counts[place])
-            rows.setdefault(row, ["", ""])[side] = f"{moment.time:.3f} s"
+            rows.setdefault(row, [None, None])[side] = moment
             order.setdefault(row, moment.time)
     ordered = sorted(rows, key=lambda row: (row[0], order[row]))
-    return [(row[0], row[1], (rows[row][0], rows[row][1])) for row in ordered]
+    return [(row[0], row[1], rows[row]) for row in ordered]

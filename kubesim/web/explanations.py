@@ -13,6 +13,7 @@ from kubesim.api.stored import Object
 from kubesim.history.event_summary import event_in_short, regarding
 from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write, recorded
+from kubesim.history.recording.scope import APPENDIX
 from kubesim.presentation.stops.storyboard import Stop
 from kubesim.why import RecordingHistory, why
 
@@ -31,7 +32,7 @@ def explain_stops(rows: Sequence[Object], stops: Sequence[Stop]) -> list[Object]
             resources[f"{moment.change.kind} {moment.change.new.key}"] = moment.change.resource
     explained = []
     for stop in stops:
-        past = RecordingHistory((row for row in rows if is_before(row, stop)), stop.seconds)
+        past = RecordingHistory(rows_known_at(rows, stop), stop.seconds)
         objects: Object = {}
         for key in dict.fromkeys(texts_in(msgspec.to_builtins(stop.frames[-1].state))):
             if key in resources and (answer := why(past, resources[key], key.partition(" ")[2])):
@@ -53,6 +54,16 @@ def events_by_object(rows: Sequence[Object]) -> dict[str, list[Object]]:
         event |= {"id": ids.setdefault(change.new.key, len(ids)), "t": change.time_ns / 1e9, "rev": change.revision}
         events.setdefault(name_of(kind, name, namespace), []).append(event)
     return events
+
+
+def rows_known_at(rows: Sequence[Object], stop: Stop) -> Iterator[Object]:
+    """Yields the rows before a stop, and the appendix, whose later instants `RecordingHistory` ignores itself."""
+    later = stop.seconds + SAME_INSTANT_SECONDS
+    for row in rows:
+        if APPENDIX in row:
+            yield row | {APPENDIX: [each for each in row[APPENDIX] if each["t"] > later or is_before(each, stop)]}
+        elif is_before(row, stop):
+            yield row
 
 
 def is_before(row: Object, stop: Stop) -> bool:

@@ -30,7 +30,7 @@ OBSERVATION = ["strong", {}, "Watch:"]  # It begins a paragraph that describes t
 @lru_cache(maxsize=64)  # A page requests its exercise every second.
 def render(text: str) -> list[Node]:
     """The blocks of a document. The result is shared, and must not be changed."""
-    blocks = _nodes(SyntaxTreeNode(PARSER.parse(text)).children)
+    blocks = _nodes(SyntaxTreeNode(PARSER.parse(text.removeprefix("\ufeff"))).children)
     return blocks[:1] + [_fold_observation(previous, block) for previous, block in pairwise(blocks)]
 
 

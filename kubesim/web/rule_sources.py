@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import cache
 
+from kubesim._moved import current_name
 from kubesim.api.stored import Object
 from kubesim.history.rule_catalog import all_rules, sources_of_rules
 
@@ -16,7 +17,7 @@ def rule_modules(rows: Iterable[Object]) -> dict[str, str]:
 
 def rule_sources(modules: dict[str, str]) -> Object:
     """Returns the sources of the given rules. A function that applies several rules is included once."""
-    by_module = {module: sources_of_rules(module) for module in dict.fromkeys(modules.values())}
+    by_module = {module: sources_of_rules(current_name(module)) for module in dict.fromkeys(modules.values())}
     rules = {}
     functions: Object = {}
     for identifier, module in modules.items():

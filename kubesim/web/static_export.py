@@ -24,11 +24,14 @@ from kubesim.plurals import pluralize
 from kubesim.presentation.picture.beats import headline_of, is_news
 from kubesim.presentation.picture.entries import Headline, Node, Pod, by_number, clock_of, short
 from kubesim.presentation.picture.overview import Picture
+from kubesim.presentation.stops.sentences import code_span
+from kubesim.web import markdown
 
 # Fewer frames would skip steps, and more would be too fast to read.
 ANIMATION_SECONDS = 15
 FRAMES_MAX = 9
 NEWS_SECONDS = 4  # How long a line stays the headline.
+LINE_SECONDS = 1  # The changes of one line lie within this time.
 # The priority of lines in an animation that cannot show all of them.
 WEIGHTS = {
     What.FAULT: 6, What.COMMAND: 5, What.DELETED: 3, What.POD_WAITS: 3, What.POD_BOUND: 2, What.PHASE_CHANGED: 2,
@@ -67,6 +70,8 @@ SHAPES = {  # States differ in shape too, for print without colour.
     "unknown": '<path d="M-3-2.5c0-4 6-4 6 0c0 2-3 2-3 4.5M0 4v2"/>',
 }
 MARKUP = re.compile(r"[\\`*_\[\]<>|#&~$]")
+EMPHASIS = {"strong": "**", "em": "*", "s": "~~"}
+JOINERS = "\u200c\u200d"  # Persian, the Indic scripts and emoji need them.
 
 
 class Frame(msgspec.Struct, frozen=True):
@@ -94,13 +99,16 @@ def frame_of(data: Object, place: int) -> Frame:
     line = lines[place]
     newest = max(max(each.get("revisions", [0])) for each in lines[: place + 1])
     end = next((each for each in range(place + 1, len(lines)) if is_news(lines[each])), len(lines))
-    changes = (change for change in data["changes"] if change["t"] < time_of(line) or change.get("rev", 0) <= newest)
+    # Revisions go back when etcd is restored, so they only order the changes of this moment.
+    so_far = (change for change in data["changes"] if change["t"] < time_of(line) + LINE_SECONDS)
+    changes = (change for change in so_far if change["t"] < time_of(line) or change.get("rev", 0) <= newest)
     next_fault = next((each["turn"] for each in lines[end:] if each["style"] == "fault"), math.inf)
     details = (row for row in data["details"] if row["t"] <= time_of(line) + 1e-6 and row["turn"] < next_fault)
     headline = headline_of(line)
     said = [each for each in lines[:place] if each["style"] == "say" and time_of(each) == time_of(line)]
     if said and not said[-1].get("isStop") and line["style"] in ("step", "fault"):
-        headline = Headline(said[-1]["text"], line["text"])  # Prefer the scenario author's description.
+        description = "".join(map(as_text, said[-1]["prose"]))  # Prefer the scenario author's words.
+        headline = Headline(description, line["text"])
     return Frame(time_of(line), Picture(data["shown"], [*lines[:end], *changes, *details]), headline)
 
 
@@ -313,9 +321,10 @@ def text(
 def markdown_of(data: Object, title: str, seconds: float) -> str:
     """Renders the narration up to a time as the author's paragraphs and tables of changes, then the cluster's state."""
     rows = [f"# {plain(title)}"]
-    for line in (line for line in data["lines"] if time_of(line) <= seconds):
+    for line in (line for line in data["lines"] if line["text"] and time_of(line) <= seconds):
         if line["style"] in ("say", "ask"):
-            rows += ["", f"> {plain(line['text'])}" if line["style"] == "ask" else plain(line["text"])]
+            prose = printable("".join(map(as_markdown, markdown.render_inline(line["text"]))))
+            rows += ["", f"> {prose}" if line["style"] == "ask" else prose]
             continue
         if not rows[-1].startswith("|"):
             rows += ["", "| time | who | what | because |", "|--:|---|---|---|"]
@@ -341,14 +350,32 @@ def markdown_of(data: Object, title: str, seconds: float) -> str:
     return "\n".join(rows) + "\n"
 
 
+def as_markdown(node: markdown.Node) -> str:
+    """Keeps the code, emphasis and links of an author's text, and escapes the rest, such as HTML."""
+    if isinstance(node, str):
+        return MARKUP.sub(r"\\\g<0>", node)
+    tag, attributes, *children = node
+    if tag == "code":
+        return code_span(children[0])
+    inner = "".join(map(as_markdown, children))
+    if tag == "a":
+        return f"[{inner}](<{attributes['href']}>)"
+    return f"{EMPHASIS[tag]}{inner}{EMPHASIS[tag]}" if tag in EMPHASIS else " "
+
+
+def as_text(node: markdown.Node) -> str:
+    """An author's text without its formatting."""
+    return node if isinstance(node, str) else "".join(map(as_text, node[2:]))
+
+
 def plain(words: str) -> str:
     """Escapes text for Markdown."""
-    return MARKUP.sub(r"\\\g<0>", printable(words))
+    return as_markdown(printable(words))
 
 
 def printable(words: str) -> str:
     """Collapses whitespace and removes control characters, which XML forbids."""
-    return "".join(filter(str.isprintable, " ".join(words.split())))
+    return "".join(each for each in " ".join(words.split()) if each.isprintable() or each in JOINERS)
 
 
 def time_of(line: Object) -> float:

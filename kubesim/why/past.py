@@ -496,6 +496,8 @@ class RecordingHistory(History):
             writes.sort(key=attrgetter("change.revision"))
         for write in writes:
             self._add(write)
+        if machines and any(row.get("record") == RESTORED for row in rows):
+            machines = {**machines, "heartbeats": {}}  # etcd has lost those between the snapshot and the restore.
         if machines:
             self._add_machines(machines)
         else:

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import msgspec
 import pytest
 
 from kubesim.history.compare.findings import KNOWN, Finding
-from kubesim.history.compare.recorded_run import run_of
-from kubesim.history.compare.runs import Item, Report
-from kubesim.web.compared import basis, side_by_side
+from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.recorded_run import RecordedRun, run_of
+from kubesim.history.compare.runs import Item, Report, compare_runs
+from kubesim.web.compared import basis, notes, render_line, side_by_side
+from kubesim.web.compared_lives import object_part
 
 RUN = run_of([{"t": 0.0, "meta": {"scenario": {"name": "lesson"}}}], "a.jsonl")
 SAME = Item(Finding("same", "change", 0, "Pod/web", "is created", "", ""), 1)
@@ -47,3 +50,34 @@ def test_generated_names_are_not_a_difference() -> None:
     assert [(len(passage.a), len(passage.b), passage.is_same) for passage in told] == [
         (1, 1, True), (0, 1, False), (1, 1, True),
     ]  # fmt: skip
+
+
+def test_the_style_of_a_recorded_line_is_escaped() -> None:
+    assert "<b>" not in "".join(render_line(side_by_side([line("a", '"><b>')], [], []), ("A", "B")))
+
+
+def test_one_varying_detail_is_in_the_singular() -> None:
+    assert "1 detail varies" in "".join(notes(Report("lesson", (RUN,), (RUN, RUN), (), (LATER,), ())))
+
+
+def run_with_pods(*times: float) -> RecordedRun:
+    rows: list[dict[str, Any]] = [{"t": 0, "meta": {}}, {"t": 0, "step": {}, "n": 0}]
+    for suffix, seconds in zip(("bbbbb", "ccccc"), times, strict=False):
+        metadata = {"name": f"web-{suffix}", "generateName": "web-", "namespace": "default", "uid": suffix}
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {}, "status": {}}
+        rows.append({"t": seconds, "verb": "ADDED", "kind": "Pod", "object": pod, **metadata})
+    return run_of(rows, "run")
+
+
+@pytest.mark.parametrize(
+    ("runs_of_b", "verdicts"),
+    [
+        ([(1, 1)], ["same", "same"]),
+        ([(1,)], ["same", "missing"]),
+        ([(1, 60)], ["same", "later"]),
+        ([(1, 60), (1, 1)], ["same", "later"]),
+    ],
+)
+def test_a_difference_is_shown_only_for_the_replica_that_has_it(runs_of_b: list[Any], verdicts: list[str]) -> None:
+    report = compare_runs([run_with_pods(1, 1)], [run_with_pods(*times) for times in runs_of_b], Rules())
+    assert re.findall(r'<tr class="(\w+)">.*created', "\n".join(object_part(report))) == verdicts

@@ -39,3 +39,7 @@ def test_an_observation_is_folded_only_below_a_command() -> None:
     _, folded, plain = render("```sh\nls\n```\n\n**Watch:** this.\n\n**Watch:** that.")
     assert folded == ["details", {"class": "observation"}, ["summary", {}, "What to watch"], ["p", {}, " this."]]
     assert plain == ["p", {}, ["strong", {}, "Watch:"], " that."]
+
+
+def test_a_byte_order_mark_does_not_hide_the_first_heading() -> None:
+    assert render("\ufeff# a") == render("# a")

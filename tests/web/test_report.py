@@ -15,10 +15,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubesim.api import json_codec
+from kubesim.cli.recording_file import record_scenario
 from kubesim.history.recording import decode_lines, read_recording
+from kubesim.history.rule_catalog import sources_of_rules
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from kubesim.web import ReportError, data_of, report_of
+from kubesim.web.rule_sources import rule_sources
 from kubesim.web.run_data import merge_patch
 
 REAL = Path(__file__).parents[1] / "golden" / "timelines" / "node-crash.jsonl.gz"
@@ -135,3 +138,28 @@ def test_a_change_restores_the_object_from_the_one_before(old: dict[str, Any], n
     """A change stores only the difference. A null field counts as absent."""
     before = merged({}, old)
     assert merged(before, merge_patch(old, new)) == merged({}, new)
+
+
+@pytest.mark.parametrize("scenario", ["drain", {"name": "drain"}, {"metadata": {"name": "drain"}}])
+def test_the_scenarios_name_is_read_as_in_a_comparison(scenario: object) -> None:
+    assert data_of([{"t": 0, "meta": {"scenario": scenario}}])["name"] == "drain"
+
+
+def test_a_rule_of_a_moved_module_has_its_source() -> None:
+    identifier = next(iter(sources_of_rules("kubesim.runtime.request_queue")))
+    assert identifier in rule_sources({identifier: "kubesim.kubelet.runtime.request_queue"})["rules"]
+
+
+def test_the_panel_knows_the_refusals_in_the_appendix() -> None:
+    explanations = data_of(record_scenario("forbidden"), has_slider=False)["explanations"]
+    assert "RBAC denied a request" in str(explanations[:-1])
+    assert "look-at-pods" not in str(explanations[0]), "this Role is created later"
+
+
+def test_heartbeats_that_a_restore_has_erased_are_not_missing(rows: list[dict[str, Any]]) -> None:
+    machines = {"hosts": [], "monitored": 0, "heartbeats": {"node-1": [(-30, False)]}}
+    restore = {"t": 20, "record": "etcd_restored", "fields": {"revision": 1, "before": 2, "bump": 0}}
+    for records in ([], [restore]):
+        appendix = {"t": 20, "appendix": [{"t": 0, "machines": machines}, *records]}
+        data = data_of([appendix if "appendix" in row else row for row in rows], has_slider=False)
+        assert ("no heartbeat" in str(data["explanations"])) == (not records)

@@ -15,7 +15,7 @@ from kubesim.presentation.picture.entries import Headline, node_of
 from kubesim.presentation.picture.overview import Picture
 from kubesim.presentation.picture.pods import PodIdentities, pod_entry
 from kubesim.web import data_of
-from kubesim.web.static_export import Frame, animation_frames, frame_at, markdown_of, svg_of
+from kubesim.web.static_export import Frame, animation_frames, frame_at, frame_of, markdown_of, svg_of
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -74,3 +74,38 @@ def test_the_frame_of_a_fault_does_not_show_the_next_fault_of_the_same_instant()
     line = {"seconds": 1, "style": "fault", "type": What.FAULT, "text": "a fault", "target": "scheduler"}
     data = data_of([{"t": 1, "line": line | {"verb": verb}} for verb in ("crash", "restart")], has_slider=False)
     assert [frame.picture.whole.off for frame in animation_frames(data)] == [["scheduler"], []]
+
+
+def test_the_authors_markdown_is_kept_and_all_other_text_is_escaped() -> None:
+    text = "`a<b>` ``c`d`` **e** *f* [g](https://example.com/a_b) <i>"
+    data = data_of([{"t": 0, "line": {"style": "say", "text": text}}], has_slider=False)
+    expected = r"`a<b>` `` c`d `` **e** *f* [g](<https://example.com/a_b>) \<i\>"
+    assert expected in markdown_of(data, "", 0).splitlines()
+
+
+def test_the_joiners_of_other_scripts_are_kept(data: Object) -> None:
+    assert markdown_of(data, "a\u200cb\u200dc", 0).startswith("# a\u200cb\u200dc")
+
+
+def test_a_frame_does_not_show_later_changes_with_lower_revisions() -> None:
+    """Revisions go back when etcd is restored."""
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n"}, "spec": {}, "status": {}}
+    change = {"kind": "Node", "namespace": "", "name": "n", "object": node}
+    rows = [
+        {"t": 1, "verb": "ADDED", "rev": 9, **change},
+        {"t": 1, "line": {"seconds": 1, "style": "change", "text": "n is created", "revisions": [9]}},
+        {"t": 30, "verb": "DELETED", "rev": 5, **change},
+    ]
+    assert list(frame_of(data_of(rows, has_slider=False), 0).picture.nodes) == ["Node n"]
+
+
+def test_a_blank_line_of_output_is_left_out() -> None:
+    """`kubectl get all` prints one between its tables."""
+    data = data_of([{"t": 0, "line": {"style": "output", "type": What.REMARK}}], has_slider=False)
+    assert "| time |" not in markdown_of(data, "", 0)
+
+
+def test_a_headline_has_the_authors_text_without_markdown() -> None:
+    lines = [{"style": "say", "text": "**Scale** `web`."}, {"style": "step", "actor": "you", "text": "kubectl scale"}]
+    data = data_of([{"t": 0, "line": line} for line in lines], has_slider=False)
+    assert frame_of(data, 1).headline.what == "Scale web."

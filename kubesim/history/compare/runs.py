@@ -22,6 +22,7 @@ from kubesim.history.compare.object_histories import change_in_words, object_of
 from kubesim.history.compare.pair import Rules, compare_pair
 from kubesim.history.compare.recorded_run import RecordedRun, RecordingError
 from kubesim.history.recording import Outcome
+from kubesim.history.recording.moments import scenario_name
 from kubesim.plurals import pluralize
 
 DELAYS_TOLERATED = 20  # This matches the default tolerance of 2 s for an API server with a latency of 0.1 s.
@@ -209,7 +210,7 @@ def circumstances(a: RecordedRun, b: RecordedRun) -> list[str]:
 
 def one_scenario(runs: Sequence[RecordedRun]) -> str:
     """Returns the name of the runs' scenario. Raises RecordingError if they ran different scenarios."""
-    names = {run.label: scenario_name(run) for run in runs}
+    names = {run.label: scenario_name(run.meta) for run in runs}
     told = {label: name for label, name in names.items() if name}
     if len(set(told.values())) > 1:
         first, *rest = told
@@ -218,14 +219,6 @@ def one_scenario(runs: Sequence[RecordedRun]) -> str:
             f"these are runs of different scenarios: {first} of {told[first]}, {other} of {told[other]}"
         )
     return next(iter(told.values()), "")
-
-
-def scenario_name(run: RecordedRun) -> str:
-    """The scenario's name in the first line of the recording."""
-    scenario = run.meta.get("scenario")
-    if isinstance(scenario, dict):
-        return str(scenario.get("name") or (scenario.get("metadata") or {}).get("name") or "")
-    return scenario if isinstance(scenario, str) else ""
 
 
 def item_of(

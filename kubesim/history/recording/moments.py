@@ -123,6 +123,14 @@ def beginning(rows: Iterable[Row]) -> int:
     return parse_timestamp_ns(start) if start else 0
 
 
+def scenario_name(meta: Row) -> str:
+    """The scenario's name in the first line of a recording."""
+    scenario = meta.get("scenario")
+    if isinstance(scenario, dict):
+        return str(scenario.get("name") or (scenario.get("metadata") or {}).get("name") or "")
+    return scenario if isinstance(scenario, str) else ""
+
+
 def write_of(row: Row, origin: Origin, revision: int, latest: dict[tuple[str, str, str], Stored]) -> Write:
     """Restores a write from its row, and updates `latest`, which holds the current version of each object."""
     time_ns = origin.time_ns
