@@ -33,7 +33,9 @@ def with_command(flags: ExtraConfig, program: str, words: Sequence[str]) -> Extr
 
 
 def key_of(program: str, option: str) -> str:
-    """`scheduler.leader-elect` for kube-scheduler's `--leader-elect`."""
+    """`scheduler.leader-elect` for kube-scheduler's `--leader-elect`, which can also be `--leader_elect`."""
+    if program != "etcd":
+        option = option.replace("_", "-")
     return f"{program.removeprefix('kube-')}.{option.lstrip('-')}"
 
 

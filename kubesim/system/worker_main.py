@@ -31,6 +31,8 @@ def main() -> None:
     replies = os.fdopen(os.dup(1), "wb")
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     os.dup2(2, 1)  # What a task prints must not get between the replies.
+    sys.stdout = sys.stderr  # It writes each line at once, and `os._exit` flushes no buffers.
+    del sys.argv[1:]  # The parent's `sys.path`.
     messages: SimpleQueue[bytes] = SimpleQueue()
     reader = Thread(target=read_until_the_end, args=(requests, messages), daemon=True)
     reader.start()

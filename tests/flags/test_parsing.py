@@ -99,3 +99,8 @@ def test_a_recording_without_valid_flags_has_the_defaults(meta):
 
 def test_the_reference_page_is_current():
     assert (Path(__file__).parents[2] / "docs/reference/flags.md").read_text("utf-8") == page(), "run `make reference`"
+
+
+def test_an_underscore_in_a_command_is_a_dash_except_for_etcd():
+    assert simulated_flags("kube-controller-manager", ["--node_monitor_grace_period=20s"]) == {GRACE: "20s"}
+    assert simulated_flags("etcd", ["--election_timeout=2000"]) == {}

@@ -6,6 +6,7 @@ import asyncio
 import fcntl
 import os
 import socket
+import ssl
 import sys
 from pathlib import Path
 
@@ -16,7 +17,9 @@ from kubesim.system import processes
 from kubesim.system.files import try_lock
 from kubesim.system.sockets import pair_over_loopback
 from kubesim.system.terminal import read_stdin
+from kubesim.system.tls import client_context
 from kubesim.system.windows_loop import WindowsEventLoop
+from kubesim.system.worker_pool import WorkerPool, pickled
 
 
 def test_an_exclusive_lock_conflicts_with_any_other(tmp_path: Path) -> None:
@@ -90,3 +93,16 @@ def test_standard_input_is_polled_only_if_reading_it_can_block(tmp_path: Path, m
                 monkeypatch.setattr(sys, "stdin", stdin)
                 pieces += [runner.run(read_stdin()), runner.run(read_stdin())]
     assert (pieces, polled) == ([b"file", b"", b"", b"", b"pipe", b""], [pipe, pipe])
+
+
+def test_what_a_task_prints_reaches_standard_error(capfd, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
+    with WorkerPool(pickled(exec)) as pool:
+        pool.start_worker().submit("task", "import sys; print('arguments:', sys.argv[1:])")
+        assert pool.receive().error is None
+    assert capfd.readouterr().err == "arguments: []\n"
+
+
+def test_a_ca_bundle_may_have_comments_that_are_not_ascii() -> None:
+    with pytest.raises(ssl.SSLError, match="no start line"):  # It is parsed, and has no certificate.
+        client_context(cadata="# Főtanúsítvány\n")

@@ -85,7 +85,7 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
 
 def _tls_context(ca_bundle: str | None) -> ssl.SSLContext:
     try:
-        context = client_context(cadata=base64.b64decode(ca_bundle or "").decode("ascii") or None)
+        context = client_context(cadata=base64.b64decode(ca_bundle or "").decode(errors="replace") or None)
     except (ssl.SSLError, ValueError):
         message = "could not get REST client: unable to load root certificates: unable to parse bytes as PEM block"
         raise ClientError(message, is_transport=False) from None

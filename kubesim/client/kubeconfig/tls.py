@@ -19,7 +19,7 @@ from kubesim.system.tls import client_context
 
 def tls_context(access: Access, certificate: bytes, key: bytes, *, checks_dates: bool = True) -> ssl.SSLContext:
     """A context that trusts the cluster's CA (by default the system's), and presents `certificate` if given."""
-    authority = access.authority.decode("ascii", errors="backslashreplace")  # `ssl` accepts only ASCII comments.
+    authority = access.authority.decode(errors="replace")
     try:
         context = client_context(cadata=authority or None)
     except (ssl.SSLError, ValueError):

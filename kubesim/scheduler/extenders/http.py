@@ -84,7 +84,7 @@ def _tls(config: ExtenderConfig) -> ssl.SSLContext | bool:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     if tls.get("caData"):
-        context.load_verify_locations(cadata=base64.b64decode(tls["caData"]).decode())
+        context.load_verify_locations(cadata=base64.b64decode(tls["caData"]).decode("ascii", "backslashreplace"))
     elif tls.get("caFile"):
         context.load_verify_locations(tls["caFile"])
     if tls.get("certData") or tls.get("certFile"):
