@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from kubesim.cli.output_files import check_report_path
-from kubesim.cli.report import write_page
+from kubesim.cli.output_files import check_page_path
 from kubesim.interop.comparison.request import PARALLEL, RUNS_MAX, RealRuns
 
 if TYPE_CHECKING:
@@ -125,8 +124,7 @@ def comparison_rules(given: dict[str, Any], inputs: Iterable[str] = ()) -> Rules
     from kubesim.history.compare.pair import Rules
 
     if given["report"] is not None:
-        check_report_path(given["report"], map(Path, inputs))
-        write_page(given["report"], "")
+        check_page_path(given["report"], map(Path, inputs))
     is_default = click.get_current_context().get_parameter_source("tolerance") is ParameterSource.DEFAULT
     slack = {} if given["slack_seconds"] is None else {"slack_seconds": given["slack_seconds"]}
     return Rules(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
@@ -9,6 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 import click
 
 from kubesim.cli.main import INTERRUPTED
+from kubesim.plurals import pluralize
 
 if TYPE_CHECKING:
     from kubesim.api.stored import Object
@@ -55,30 +57,52 @@ def import_cluster(
       kubesim import --context prod -o my-cluster && kubesim what-if drain node-3 --on my-cluster
     """
     from kubesim.interop.importing import ImportingError, assemble, read_objects, write_scenario
-    from kubesim.serve.profiles.home import home_of_environment
-    from kubesim.serve.profiles.profile import DEFAULT_NAME
     from kubesim.sim import collecting_rarely
 
     if bool(files) == (context is not None):
         raise click.UsageError("specify files, or a live cluster with --context")
-    if folder is None and not starts:
-        raise click.UsageError("specify an output directory with -o FOLDER, or use --start")
     if profile_name and not starts:
         raise click.UsageError("-p requires --start")
+    if namespace and files:
+        raise click.UsageError("-n requires --context; files are imported completely")
+    stored = directory_for_profile(profile_name) if starts else None
+    folder = folder or stored
     if folder is None:
-        folder = home_of_environment() / "imported" / (profile_name or DEFAULT_NAME)  # A later start reads it again.
+        raise click.UsageError("specify an output directory with -o FOLDER, or use --start")
     with collecting_rarely():
         try:
             world = assemble(read_objects(files) if files else live_objects(kubeconfig, context or "", namespace))
+            if folder == stored and (folder / "scenario.yaml").exists():
+                shutil.rmtree(folder)  # It belongs to a deleted cluster.
             path = write_scenario(world, folder)
         except ImportingError as error:
             raise click.ClickException(str(error)) from None
         check(path)
     counts = ", ".join(f"{len(objects)} in {name}" for name, objects in world.stages.items())
-    click.echo(f"{path}: {len(world.nodes)} nodes; {counts or 'no objects'}")
+    click.echo(f"{path}: {pluralize(len(world.nodes), 'node')}; {counts or 'no objects'}")
     for note in world.notes:
         click.echo(f"  {note}")
     return start(path, profile_name) if starts else 0
+
+
+def directory_for_profile(name: str) -> Path:
+    """Where --start keeps the scenario, which a later start reads again. Refuses a profile that has a cluster."""
+    from kubesim.cli.profile import active_name
+    from kubesim.serve.errors import ServiceError
+    from kubesim.serve.profiles.home import home_of_environment
+    from kubesim.serve.profiles.profile import Profile
+
+    home = home_of_environment()
+    try:
+        profile = Profile(home, name or active_name(home))
+    except ServiceError as error:
+        raise click.ClickException(str(error)) from None
+    if profile.has_state() or profile.pid() is not None:
+        raise click.ClickException(
+            f'profile "{profile.name}" already has a cluster; `kubesim delete -p {profile.name}` removes it, '
+            "or -p NAME creates another"
+        )
+    return home / "imported" / profile.name
 
 
 def check(path: Path) -> None:

@@ -19,7 +19,7 @@ from tempfile import TemporaryDirectory
 import click
 
 from kubesim.api.stored import Object
-from kubesim.cli.main import BAD_INPUT, Commands
+from kubesim.cli.main import BAD_INPUT, kubesim
 from kubesim.serve.browser import tab
 from kubesim.serve.browser.journal import Attempt
 from kubesim.serve.control.client import IN_PROCESS
@@ -53,7 +53,7 @@ def attempt(
     listed = f"Commands in the browser version: {', '.join(HERE)}. Each has --help.\n"
     if not words or words[0] in ("-h", "--help", "help"):
         return Attempt(out=listed)
-    if not any(line.startswith(f"{each} ") for each in HERE):
+    if not any(line.startswith(f"{each} ") for each in HERE) or line.startswith("node join "):
         why = ON_THE_PAGE.get(words[0])
         return Attempt(
             err=f"Error: {why}\n" if why else f"Error: this command is not available in the browser. {listed}",
@@ -87,7 +87,7 @@ def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Atte
     os.environ.update(environment)
     try:
         with redirect_stdout(out), redirect_stderr(err):
-            code = Commands("kubesim").main(words, "kubesim", standalone_mode=False) or 0
+            code = kubesim.main(words, "kubesim", standalone_mode=False) or 0
     except UnansweredError as asked:
         return Attempt(asked.args)
     except click.ClickException as error:

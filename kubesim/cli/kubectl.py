@@ -11,7 +11,7 @@ from pathlib import Path
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.errors import ServiceError
+from kubesim.serve.errors import StoppedError
 from kubesim.serve.profiles.profile import Profile, existing_profile
 from kubesim.system.processes import replace_process
 
@@ -29,6 +29,7 @@ def kubectl(arguments: tuple[str, ...], builtin: bool, profile_name: str, home: 
     """Run kubectl against a cluster, regardless of the current context.
 
     This uses the installed kubectl, or the built-in one if none is installed. The exit code is kubectl's.
+    If kubectl's arguments begin with an option, put `--` before them.
 
     \b
     Example:
@@ -71,7 +72,7 @@ def own_kubeconfig(profile: Profile, name: str = "kubeconfig") -> Path:
     from kubesim.cli.start import write_kubeconfig
 
     if profile.pid() is None:
-        raise ServiceError(f'profile "{profile.name}" is not running; `kubesim start -p {profile.name}` starts it')
+        raise StoppedError(f'profile "{profile.name}" is not running; `kubesim start -p {profile.name}` starts it')
     path = profile.folder / name
     write_kubeconfig(profile, profile.settings().port, path)
     return path

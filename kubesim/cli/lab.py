@@ -85,6 +85,8 @@ def start(name: str, directory: Path | None) -> int:
         loaded = load_with_consent(find_lab(name))
         check_dependencies(loaded)
         directory = directory or Path(loaded.name)
+        if directory.resolve() == loaded.directory:
+            raise click.UsageError(f"{directory} is the lab itself; name a new directory as the second argument")
         workspace.create_workspace(loaded, directory)
         first_stage = workspace.write_stage_text(loaded, directory, 1)
     click.echo(visible(f"Created {directory}. Read README.md and {first_stage.name} there, then run:\n"))

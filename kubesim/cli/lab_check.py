@@ -26,6 +26,7 @@ from kubesim.labs.library import LoadedLab
 from kubesim.labs.results import LabResult, StageResult
 from kubesim.labs.submission import CONFIG_FILE, Submission
 from kubesim.labs.workloads import DEFAULT_SEED
+from kubesim.system.processes import quote_path
 
 WATCH_SECONDS = 0.1
 # The next worker loads them between two checks.
@@ -136,7 +137,8 @@ class Checker:
             click.echo()
             if self._output_file is not None:
                 click.echo(visible(f"The whole output of this run, with any traceback, is in {self._output_file}."))
-            click.echo(visible(f"The task is in {texts[-1]}. For help, run `kubesim lab hint`."))
+            argument = "" if self._directory == Path() else f" {quote_path(self._directory)}"
+            click.echo(visible(f"The task is in {texts[-1]}. For help, run `kubesim lab hint{argument}`."))
         elif len(result.stages) == result.stage_count:
             click.secho(f"\nAll {result.stage_count} stages pass.", fg="green", bold=True)
             print_score(result.score)

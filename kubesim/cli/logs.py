@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from collections import deque
 from pathlib import Path
 from threading import Event
 
 import click
 
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.profiles.daemon import last_lines
 from kubesim.serve.profiles.profile import existing_profile
 
 POLL_SECONDS = 0.25
@@ -30,16 +30,19 @@ def logs(profile_name: str, home: Path, follow: bool, lines: int) -> None:
     path = existing_profile(home, profile_name).log_file
     if not path.exists():
         return
-    position = path.stat().st_size
-    if lines and (text := last_lines(path, lines)):
-        click.echo(text)
+    with path.open("rb") as file:
+        last = deque(file, maxlen=lines)
+        position = file.tell()
+    click.echo(b"".join(last).decode(errors="replace"), nl=False)
     while follow:
         Event().wait(POLL_SECONDS)
-        size = path.stat().st_size if path.exists() else 0
-        if size < position:
-            position = 0  # The log was truncated.
-        with path.open("rb") as file:
-            file.seek(position)
-            more = file.read()
+        try:
+            if path.stat().st_size < position:
+                position = 0  # The log was truncated.
+            with path.open("rb") as file:
+                file.seek(position)
+                more = file.read()
+        except FileNotFoundError:
+            return  # The cluster was deleted.
         position += len(more)
         click.echo(more.decode(errors="replace"), nl=False)

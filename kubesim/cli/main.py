@@ -6,6 +6,7 @@ Exit codes: 0 success, 1 an expectation failed or something differs, 2 bad input
 from __future__ import annotations
 
 import atexit
+import errno
 import gc
 import importlib
 import os
@@ -123,11 +124,14 @@ REPLACED = {
     "update-context": "`kubesim start` updates the kubeconfig",
 }
 IGNORES_PROFILE = ("completion", "list", "manual", "profile", "version", *WITHOUT_EFFECT)  # As in minikube.
+# These run for a long time without a simulation, which would enable the garbage collector.
+LONG_RUNNING = ("classroom", "course open", "mcp", "site", "top", "watch")
 TABLE = {name: row for group in GROUPS.values() for name, row in group.items()}
 COMMANDS = {name: target for name, (target, _) in TABLE.items()}
 SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}
 LISTS = "kubesim.lists"  # A key in a context's meta: only the names and summaries of commands are needed.
 LISTS_ALL = "kubesim.lists_all"  # A key in a context's meta: --help lists every command.
+PATH_ERRORS = (errno.EACCES, errno.ELOOP, errno.ENAMETOOLONG, errno.EROFS)  # Any use of a path can raise these.
 FAILED = 1
 BAD_INPUT = 2
 OUR_BUG = 3
@@ -183,10 +187,12 @@ class Commands(click.Group):
         if args and args[0] not in (*COMMANDS, *ALIASES, *RENAMED, *WITHOUT_EFFECT):
             import difflib
 
-            near = difflib.get_close_matches(args[0], COMMANDS, n=1)
+            near = [] if args[0] == "help" else difflib.get_close_matches(args[0], COMMANDS, n=1)
             hint = f'; did you mean "{near[0]}"?' if near else "; `kubesim --help --all` lists the commands"
             ctx.fail(f'unknown command "{args[0]}"{hint}')
         name, command, rest = super().resolve_command(ctx, args)
+        if name in LONG_RUNNING or " ".join(args[:2]) in LONG_RUNNING:
+            gc.enable()
         profile = ctx.params.get("leading_profile")
         if profile is not None and command is not None and name not in IGNORES_PROFILE:
             rest = with_profile(ctx, command, rest, profile)
@@ -199,6 +205,10 @@ class Commands(click.Group):
         except BrokenPipeError:
             discard_output([sys.stdout.fileno()])  # Otherwise Python flushes the buffered output at exit.
             return 0
+        except OSError as error:
+            if error.filename is None or error.errno not in PATH_ERRORS:
+                raise
+            raise click.ClickException(f"{error.filename}: {error.strerror}") from None
 
 
 def with_profile(ctx: click.Context, command: click.Command, arguments: list[str], profile: str) -> list[str]:
@@ -249,7 +259,7 @@ def kubesim(**_: str | None) -> None:
 def main(arguments: Sequence[str] | None = None) -> NoReturn:
     """The `kubesim` program."""
     # Imports create almost no garbage, and collecting during them costs a tenth of the startup time.
-    # A simulation enables the collector again (sim.run); other commands exit before it matters.
+    # A simulation enables the collector again (sim.run), as does a command in LONG_RUNNING.
     gc.disable()
     atexit.register(gc.freeze)  # Skips the teardown of all objects, a tenth of the run time of a lesson.
     prepare_streams()

@@ -53,7 +53,7 @@ def manual(words: tuple[str, ...]) -> None:
 
 def find_page(pages: Mapping[str, Page], name: str) -> Page | None:
     """Accepts a page's name, its file, or its name without the directory, such as `etcd` for `reference/etcd`."""
-    name = name.removeprefix("docs/").lstrip("./").removesuffix(".md").lower()
+    name = name.lstrip("./").removeprefix("docs/").removesuffix(".md").lower()
     exact = [page for page in pages.values() if page.name.lower() == name]
     shortened = [page for page in pages.values() if posixpath.basename(page.name) == name]
     singular = [page for page in pages.values() if posixpath.basename(page.name) == f"{name}s"]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import inspect
 from collections.abc import Awaitable, Callable
 from functools import wraps
@@ -49,7 +48,6 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
         tool = getattr(offered, name)
         hints = ToolAnnotations(read_only_hint=name in READ_ONLY, open_world_hint=False)
         server.add_tool(with_tool_errors(tool), description=inspect.getdoc(tool), annotations=hints)
-    gc.enable()  # This is a long-running process.
     server.run()
 
 

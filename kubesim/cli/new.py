@@ -12,10 +12,10 @@ from pathlib import Path
 
 import click
 
+from kubesim.cli.built_in_names import directory_argument
 from kubesim.cli.new_templates import course_files, exercise_files, experiment_files, lesson_files
 from kubesim.cli.service_options import Command
 from kubesim.serve.errors import ServiceError
-from kubesim.system.processes import quote_path
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 LESSON_COMMANDS = """\
@@ -156,7 +156,6 @@ def create_step(
 ) -> None:
     """Writes the template or a copy of the built-in step `source`, and prints what to do next."""
     from kubesim.cli.new_copies import COMMANDS, built_in_step, copy_of_step
-    from kubesim.lessons.course import LIBRARY
     from kubesim.lessons.course.load import STEP_FILES
 
     name = name_of(folder)
@@ -166,8 +165,7 @@ def create_step(
         step = built_in_step(source, COMMANDS[kind])
         kind = step.partition("/")[0]
         write(folder, copy_of_step(step, name, folder))
-    is_built_in_name = any(each.partition("/")[2] == str(folder) for each in LIBRARY.files())
-    directory = f"./{folder}" if is_built_in_name else quote_path(folder)
+    directory = directory_argument(folder)
     click.echo(next_commands.format(file=folder / STEP_FILES[kind], directory=directory, name=name))
     print_course_line(folder.resolve(), kind)
 
@@ -197,7 +195,8 @@ def print_course_line(folder: Path, kind: str) -> None:
 def autograder(folder: Path, names: tuple[str, ...]) -> None:
     """Create the setup.sh and run_autograder of a Gradescope autograder for labs, or for exercises.
 
-    A NAME is a built-in lab, exercise or course, or the directory of your own, which is copied.
+    A NAME is a built-in lab, exercise or course, or the directory of your own, which is copied. Files outside that
+    directory are not.
 
     \b
     Example:
@@ -212,7 +211,9 @@ def autograder(folder: Path, names: tuple[str, ...]) -> None:
             exercises_named(names)
         except ServiceError as error:
             raise click.ClickException(str(error)) from None
-    own = {name: Path(name).resolve() for name in names if Path(name).exists()}
+    own = {name: Path(name).resolve() for name in names if is_custom(Path(name))}
+    if len({path.name for path in own.values()}) < len(set(own.values())):
+        raise click.UsageError("the directories must have different names, because they are copied side by side")
     for name, path in own.items():
         if not path.is_dir() or folder.resolve().is_relative_to(path):
             raise click.UsageError(f"{name} must be a directory that does not contain {folder}")
@@ -227,6 +228,14 @@ def autograder(folder: Path, names: tuple[str, ...]) -> None:
     except OSError as error:
         raise click.ClickException(f"{folder} cannot be written ({error})") from None
     click.echo(AUTOGRADER_STEPS.format(directory=folder))
+
+
+def is_custom(path: Path) -> bool:
+    """Whether a path defines something to grade. The directory of `lab start` only has the name of a built-in lab."""
+    from kubesim.lessons.exercise.formats import READERS
+
+    definitions = ("lab.py", "exercise.yaml", "course.yaml", *READERS)
+    return path.is_file() or any((path / name).is_file() for name in definitions)
 
 
 def copy_for_grading(source: Path, target: Path) -> None:
@@ -279,7 +288,9 @@ def check_is_empty(folder: Path) -> None:
 
 def name_of(folder: Path) -> str:
     """The name of the new scenario or exercise. The directory must be empty, so that nothing is overwritten."""
-    name = folder.resolve().name.lstrip("0123456789").removeprefix("-")
+    from kubesim.lessons.scenario.library import NUMBER
+
+    name = NUMBER.sub("", folder.resolve().name)
     if not NAME.fullmatch(name):
         raise click.UsageError(f'"{folder.name}" is not a valid name: use lowercase letters, digits and "-"')
     check_is_empty(folder)

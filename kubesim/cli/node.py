@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 
 from kubesim.cli.completion_items import names_in
-from kubesim.cli.service_options import output_option, print_json, profile_options
+from kubesim.cli.service_options import checked_name, output_option, print_json, profile_options
 from kubesim.cli.status import show_nodes
 from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.profile import existing_profile
@@ -60,7 +60,7 @@ def add(name: str, profile_name: str, home: Path) -> None:
 
 
 @node.command("stop")
-@click.argument("name", shell_complete=names_in("nodes"))
+@click.argument("name", callback=checked_name, shell_complete=names_in("nodes"))
 @profile_options
 def stop(name: str, profile_name: str, home: Path) -> None:
     """Shut down a node. The control plane notices when the node stops sending heartbeats.
@@ -76,7 +76,7 @@ def stop(name: str, profile_name: str, home: Path) -> None:
 
 
 @node.command("start")
-@click.argument("name", shell_complete=names_in("nodes"))
+@click.argument("name", callback=checked_name, shell_complete=names_in("nodes"))
 @profile_options
 def start(name: str, profile_name: str, home: Path) -> None:
     """Power on a node.
@@ -90,7 +90,7 @@ def start(name: str, profile_name: str, home: Path) -> None:
 
 
 @node.command()
-@click.argument("name", shell_complete=names_in("nodes"))
+@click.argument("name", callback=checked_name, shell_complete=names_in("nodes"))
 @profile_options
 def disconnect(name: str, profile_name: str, home: Path) -> None:
     """Cut the link between a node and the control plane. Its containers keep running, and other nodes reach them.
@@ -104,7 +104,7 @@ def disconnect(name: str, profile_name: str, home: Path) -> None:
 
 
 @node.command()
-@click.argument("name", shell_complete=names_in("nodes"))
+@click.argument("name", callback=checked_name, shell_complete=names_in("nodes"))
 @profile_options
 def reconnect(name: str, profile_name: str, home: Path) -> None:
     """Restore the link between a node and the control plane.
@@ -118,7 +118,7 @@ def reconnect(name: str, profile_name: str, home: Path) -> None:
 
 
 @node.command("crash-runtime")
-@click.argument("name", shell_complete=names_in("nodes"))
+@click.argument("name", callback=checked_name, shell_complete=names_in("nodes"))
 @profile_options
 def crash_runtime(name: str, profile_name: str, home: Path) -> None:
     """Crash a node's container runtime. Running containers survive (except with docker), but none can start.
@@ -132,7 +132,7 @@ def crash_runtime(name: str, profile_name: str, home: Path) -> None:
 
 
 @node.command("start-runtime")
-@click.argument("name", shell_complete=names_in("nodes"))
+@click.argument("name", callback=checked_name, shell_complete=names_in("nodes"))
 @profile_options
 def start_runtime(name: str, profile_name: str, home: Path) -> None:
     """Restart a node's container runtime.
@@ -146,7 +146,7 @@ def start_runtime(name: str, profile_name: str, home: Path) -> None:
 
 
 @node.command("delete")
-@click.argument("name", shell_complete=names_in("nodes"))
+@click.argument("name", callback=checked_name, shell_complete=names_in("nodes"))
 @profile_options
 def delete(name: str, profile_name: str, home: Path) -> None:
     """Remove a node and delete its Node object. The node is not drained first.

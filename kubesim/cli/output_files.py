@@ -10,6 +10,7 @@ import click
 
 YAML_SUFFIXES = (".yaml", ".yml")
 MARKDOWN_SUFFIXES = (".md", ".markdown")
+UNSUPPORTED_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".pdf", ".mp4", ".pptx", ".docx")
 # Manifests, plugins and recordings. Steps and glob patterns can read them, so not all inputs are known in advance.
 INPUT_SUFFIXES = (".json", ".py", ".jsonl", ".jsonl.gz")
 
@@ -23,10 +24,42 @@ def check_report_path(path: Path, inputs: Iterable[Path] = (), *, is_markdown: b
         raise click.UsageError(f"{path} exists and is not a report; specify another file")
 
 
+def check_page_path(path: Path, inputs: Iterable[Path]) -> None:
+    """Raises UsageError unless an HTML report can be written to this path."""
+    check_report_path(path, inputs)
+    refuse_unsupported_format(path)
+    if path.suffix.lower() == ".svg":
+        raise click.UsageError(f"{path}: this report is HTML; specify another file, or use `kubesim report`")
+    check_can_write(path, "report")
+
+
+def refuse_unsupported_format(path: Path) -> None:
+    """Raises UsageError if the extension names a format that no report has."""
+    if path.suffix.lower() in UNSUPPORTED_SUFFIXES:
+        raise click.UsageError(
+            f"{path}: a report cannot be a {path.suffix} file; for a PNG, write FILE.html and press Export in it"
+        )
+
+
 def check_trace_path(path: Path) -> None:
-    """Raises UsageError if a recording at this path would overwrite a YAML or Markdown file."""
-    if path.suffix.lower() in (*YAML_SUFFIXES, *MARKDOWN_SUFFIXES) and os.path.isfile(path):
-        raise click.UsageError(f"{path} exists and is not a recording; specify another file")
+    """Raises UsageError if a recording at this path would overwrite a source file, or cannot be written."""
+    check_can_write(path, "trace")
+    if path.suffix.lower() in (*YAML_SUFFIXES, *MARKDOWN_SUFFIXES, ".json", ".py") and os.path.isfile(path):
+        with path.open("rb") as file:
+            first_line = file.readline()
+        if first_line and b'"meta":' not in first_line:
+            raise click.UsageError(f"{path} exists and is not a recording; specify another file")
+
+
+def check_can_write(path: Path, what: str) -> None:
+    """Raises UsageError if the file cannot be written. It changes nothing, because the command may yet fail."""
+    is_new = not os.path.lexists(path)
+    try:
+        path.open("ab").close()
+        if is_new:
+            path.unlink()
+    except OSError as error:
+        raise click.UsageError(f"{path}: cannot write the {what} ({error.strerror or error})") from None
 
 
 def refuse_inputs(path: Path, inputs: Iterable[Path]) -> None:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from kubesim.cli.context_options import kubeconfig_options
 from kubesim.cli.main import INTERRUPTED
+from kubesim.cli.service_options import Number
+from kubesim.cli.visible import visible
 
 if TYPE_CHECKING:
     from kubesim.interop.realcluster.plan import Plan
@@ -43,7 +45,7 @@ def real_options(command: Command) -> Command:
         click.option("--allow-disruption", is_flag=True, help="Allow steps that affect the whole cluster."),
         click.option("--skip-impossible", is_flag=True, help="Skip the steps that the driver does not support."),
         click.option("--any-version", is_flag=True, help="Accept any Kubernetes version."),
-        click.option("--slack", type=click.FloatRange(0), default=0.0, metavar="SECONDS",
+        click.option("--slack", type=Number(0), default=0.0, metavar="SECONDS",
                      help="Allow every expected change to happen this much later (default 0)."),
     )  # fmt: skip
     for decorate in reversed(decorators):
@@ -63,38 +65,43 @@ def until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, int]]) ->
 
 def print_message(text: str) -> None:
     """Prints a message about the run to standard error."""
-    click.echo(text, err=True)
+    click.echo(visible(text), err=True)
 
 
 def show_plan(session: Session, plan: Plan, title: str) -> None:
     """Prints the steps of a dry run."""
+    click.echo(visible("\n".join(plan_lines(session, plan, title))))
+
+
+def plan_lines(session: Session, plan: Plan, title: str) -> Iterator[str]:
+    """Describes what a run would do."""
     import shlex
 
-    click.echo(f"{title}, on context {session.access.context} ({session.access.server}, {session.version.text})")
-    click.echo(f"driver {session.driver.name}; everything runs in a temporary namespace that is deleted at the end")
-    click.echo("volumes that are provisioned for that namespace are deleted too, even with the policy Retain")
+    yield f"{title}, on context {session.access.context} ({session.access.server}, {session.version.text})"
+    yield f"driver {session.driver.name}; everything runs in a temporary namespace that is deleted at the end"
+    yield "volumes that are provisioned for that namespace are deleted too, even with the policy Retain"
     renamed = [f"{ours} is {theirs}" for ours, theirs in plan.nodes.items() if ours != theirs]
     if renamed:
-        click.echo(f"nodes: {', '.join(renamed)}")
+        yield f"nodes: {', '.join(renamed)}"
     for warning in plan.warnings:
-        click.echo(f"warning: {warning}")
+        yield f"warning: {warning}"
     for adaptation in plan.adaptations:
-        click.echo(f"adapted: {adaptation}")
+        yield f"adapted: {adaptation}"
     for need in filter(None, (plan.too_few_nodes, *plan.lacks)):
-        click.echo(f"impossible: this scenario {need}")
+        yield f"impossible: this scenario {need}"
     for why in plan.impossible_setup:
-        click.echo(f"impossible: {why}")
+        yield f"impossible: {why}"
     for pod in plan.static_pods:
-        click.echo(f"written before the clock starts, as root and without admission control: {pod.text}")
+        yield f"written before the clock starts, as root and without admission control: {pod.text}"
     if plan.images:
-        click.echo(f"pulled before the clock starts, unless a node has them: {', '.join(plan.images)}")
+        yield f"pulled before the clock starts, unless a node has them: {', '.join(plan.images)}"
     for step in plan.steps:
         lines = [f"kubectl {line}" for line in step.kubectl]
         for act in step.acts:
             lines += [f"{act.operation.text}: {shlex.join(command)}" for command in act.commands]
         lines += [f"impossible: {why}" for why in step.impossible]
-        click.echo(f"step {step.number}, {step.when}:")
+        yield f"step {step.number}, {step.when}:"
         for line in lines or ["(narration only)"]:
-            click.echo(f"  {line}")
+            yield f"  {line}"
     if plan.disrupts and not session.options.allow_disruption:
-        click.echo("needs --allow-disruption")
+        yield "needs --allow-disruption"

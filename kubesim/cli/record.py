@@ -64,7 +64,8 @@ def record(
     if not attaches and (namespace or seconds is not None or draft is not None):
         raise click.UsageError("-n, --for and --draft require --attach; a scenario runs in a temporary namespace")
     check_trace_path(file)
-    write_trace(file, b"")  # A path that cannot be written is reported before the recording begins.
+    if draft is not None and any((draft / name).exists() for name in ("scenario.yaml", "manifests")):
+        raise click.UsageError(f"{draft} already contains a scenario or manifests; choose another directory")
     if attaches:
         return attach(access, options, namespace or access.namespace, seconds, file, draft)
     loaded = replay.load(scenario or "", force=False)
@@ -82,9 +83,19 @@ def attach(
 
     async def main(sim: Simulation) -> NamespaceRecording:
         ending = sim.loop.create_future()
-        sim.loop.add_signal_handler(signal.SIGINT, end, ending)
+
+        def end_on_ctrl_c() -> None:
+            sim.loop.add_signal_handler(signal.SIGINT, end, ending)  # Until now, Ctrl-C aborts the command.
+
         return await attach_to(
-            sim, access, namespace, print_message, ending, seconds=seconds, any_version=options.any_version
+            sim,
+            access,
+            namespace,
+            print_message,
+            ending,
+            seconds=seconds,
+            any_version=options.any_version,
+            on_start=end_on_ctrl_c,
         )
 
     attached = run_in_wall_time(main)

@@ -8,7 +8,21 @@ from typing import Any
 
 import click
 
+from kubesim.cli.output_files import YAML_SUFFIXES
 from kubesim.serve.errors import ServiceError
+
+
+def rows_of(argument: str, overrides: tuple[str, ...] = (), *, needs_stops: bool = True) -> list[dict[str, Any]]:
+    """The rows of a recording, or of the run of a scenario: a YAML file, a directory or a built-in name."""
+    path = Path(argument)
+    if path.is_dir() or path.suffix in YAML_SUFFIXES or not (path.suffix or path.exists()):
+        return record_scenario(argument, overrides=overrides, needs_stops=needs_stops)
+    if overrides:
+        raise click.UsageError(f"--set needs a scenario, but {argument} is a recording")
+    try:
+        return read(path)
+    except ServiceError as error:
+        raise click.ClickException(str(error)) from None
 
 
 def read(path: Path) -> list[dict[str, Any]]:

@@ -26,7 +26,7 @@ entry on this page. `source <(kubesim completion bash)` enables completion in a 
 
 | exit code | meaning |
 |---|---|
-| 0 | success |
+| 0 | success; also if a reader such as `head` closes the output before the command has finished |
 | 1 | an expectation failed, or something differs |
 | 2 | bad input, or a cluster that cannot be reached |
 | 3 | a bug in kubesim |

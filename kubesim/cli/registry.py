@@ -61,7 +61,7 @@ def change_registry(home: Path, profile_name: str, change: dict[str, Any]) -> No
 @click.option(
     "--behavior",
     metavar="JSON|FILE",
-    help="How its containers behave; `kubesim schema behavior` lists the fields.",
+    help="How its containers behave; `kubesim schema behavior` lists the fields. The browser version takes only JSON.",
 )
 @profile_options
 def publish(image: str, size: str | None, behavior: str | None, profile_name: str, home: Path) -> None:

@@ -64,7 +64,6 @@ def replay(
     loaded = load(scenario, overrides, force=force)
     if trace_file is not None:
         check_trace_path(trace_file)
-        write_trace(trace_file, b"")  # A path that cannot be written is reported before the run.
     return until_interrupted(lambda sim: play(sim, loaded, access, options, trace_file, dry_run=dry_run, quiet=quiet))
 
 
@@ -125,7 +124,7 @@ async def play(
             raise RealClusterError(str(error)) from None
         finally:
             timeline.end_progress()
-            if trace_file is not None:
+            if trace_file is not None and recording.tell():
                 write_trace(trace_file, recording.getvalue())
     timeline.verdicts(result, wall_seconds() - started, is_changed_lesson=loaded.variation.is_changed_lesson)
     if not result.ok and not loaded.variation.may_differ:

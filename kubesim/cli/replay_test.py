@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from importlib.util import find_spec
 from pathlib import Path
 
 import click
@@ -44,6 +45,8 @@ def replay_test(file: Path, until: float | None, pdb: bool) -> None:
         except ScenarioError as error:
             raise click.ClickException(str(error)) from None
         raise SystemExit(replay_failure(failure, until))
+    if find_spec("pytest") is None:
+        raise click.ClickException("pytest is not installed with this kubesim; use the environment of your tests")
     environment = {**os.environ, REPLAY: str(file.resolve())}
     if until is not None:
         environment[UNTIL] = str(until)

@@ -8,11 +8,10 @@ from typing import Any
 
 import click
 
-from kubesim.cli.output_files import YAML_SUFFIXES, check_report_path
-from kubesim.cli.recording_file import record_scenario, seconds_of
+from kubesim.cli.output_files import check_report_path, refuse_unsupported_format
+from kubesim.cli.recording_file import rows_of, seconds_of
 
 FORMS = {".svg": "svg", ".md": "markdown", ".markdown": "markdown"}
-UNSUPPORTED_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".pdf", ".mp4", ".pptx", ".docx")
 
 
 @click.command(short_help="Export a run as HTML, SVG or Markdown.")
@@ -49,6 +48,7 @@ def report(recording: str, page: Path | None, seconds: float | None, output: str
     form = output or (FORMS.get(page.suffix.lower(), "html") if page else "html")
     if page is not None:
         check_report_path(page, [Path(recording)], is_markdown=form == "markdown")
+        refuse_unsupported_format(page)
     if form == "html":
         if page is None:
             raise click.UsageError("specify a file (FILE.html, FILE.svg, FILE.md), or print it with --output markdown")
@@ -63,19 +63,6 @@ def report(recording: str, page: Path | None, seconds: float | None, output: str
         write_page(page, text)
     click.echo(text if page is None else f"{what}: {page}\n", nl=False)
     return 0
-
-
-def rows_of(argument: str) -> list[dict[str, Any]]:
-    """The rows of a recording, or of the run of a scenario."""
-    from kubesim.history.compare.recorded_run import RecordingError, checked_lines
-
-    run = Path(argument)
-    if run.is_dir() or run.suffix in YAML_SUFFIXES or not (run.suffix or run.exists()):
-        return record_scenario(argument)
-    try:
-        return list(checked_lines(run))
-    except RecordingError as error:
-        raise click.ClickException(str(error)) from None
 
 
 def figure_of(rows: list[dict[str, Any]], form: str, seconds: float | None, theme: str) -> tuple[str, str]:
@@ -108,10 +95,6 @@ def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
 
 def write_page(path: Path, text: str) -> None:
     """Writes the report, and turns an I/O error into a message."""
-    if path.suffix.lower() in UNSUPPORTED_SUFFIXES:
-        raise click.UsageError(
-            f"{path}: a report cannot be a {path.suffix} file; for a PNG, write FILE.html and press Export in it"
-        )
     try:
         path.write_text(text, encoding="utf-8")
     except OSError as error:

@@ -18,7 +18,7 @@ import click
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.many_nodes import advise_numpy
-from kubesim.cli.output_files import check_report_path, check_trace_path, refuse_inputs
+from kubesim.cli.output_files import check_page_path, check_trace_path, refuse_inputs
 from kubesim.cli.run_progress import mark_run_done
 from kubesim.cli.timeline import Quiz, Timeline
 from kubesim.cli.trust import load_with_consent
@@ -337,23 +337,20 @@ class OutputFiles(NamedTuple):
     def check(self, scenario: Path) -> None:
         """Checks before the run that the files can be written, and that they are not inputs."""
         if self.report is not None:
-            check_report_path(self.report, [scenario])
+            check_page_path(self.report, [scenario])
         if self.trace is not None:
             refuse_inputs(self.trace, [scenario])
             check_trace_path(self.trace)
-            write_trace(self.trace, b"")
-        if self.report is not None:
-            from kubesim.cli.report import write_page
-
-            write_page(self.report, "")
+        if self.trace is not None and self.report is not None and self.trace.resolve() == self.report.resolve():
+            raise click.UsageError(f"{self.trace} is both the trace and the report; specify another file")
 
     def write(self, recording: io.BytesIO | None) -> None:
         """Writes the recording and the report, also after a failure, when they are most useful."""
-        if recording is None:
+        if recording is None or not recording.tell():
             return
         if self.trace is not None:
             write_trace(self.trace, recording.getvalue())
-        if self.report is not None and recording.tell():
+        if self.report is not None:
             from kubesim.cli.report import write_report  # Most runs have none.
             from kubesim.history.recording import decode_lines
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import codecs
 from pathlib import Path
 
 import click
 
-from kubesim.cli.built_in_names import note_ignored_directory
+from kubesim.cli.built_in_names import directory_argument, note_ignored_directory
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.library_list import list_options, print_library
 from kubesim.cli.service_options import profile_options
@@ -84,18 +85,24 @@ def show(name: str, *, answers: bool) -> None:
         file = path.parent / "answers.md"
         if not file.is_file():
             raise click.ClickException(f"{path.parent} has no answers.md")
-        click.echo(visible(file.read_text(encoding="utf-8")), nl=False)
+        click.echo(printable_text(file), nl=False)
         return
     lesson = path.parent / "lesson.md"
     if lesson.is_file():
-        click.echo(visible(lesson.read_text(encoding="utf-8")))
-    click.echo(visible(path.read_text(encoding="utf-8")), nl=False)
+        click.echo(printable_text(lesson))
+    click.echo(printable_text(path), nl=False)
     if loaded.parameters:  # As comments, so that the output still ends with a valid file.
-        click.echo(f"\n# Change a parameter with: kubesim run {visible(name)} --set NAME=VALUE")
+        click.echo(f"\n# Change a parameter with: kubesim run {visible(quote_path(name))} --set NAME=VALUE")
     width = max(map(len, loaded.parameters), default=0)
     for key, each in loaded.parameters.items():
         title = " ".join(each.title.split())
         click.echo(visible(f"#   {key:<{width}}  {title}: {each.allowed} (default {as_text(each.default)})"))
+
+
+def printable_text(path: Path) -> str:
+    """The text of a file, which an editor on Windows may not have saved as UTF-8."""
+    is_utf16 = path.read_bytes().startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    return visible(path.read_text(encoding="utf-16" if is_utf16 else "utf-8-sig", errors="replace"))
 
 
 @scenarios.command("save")
@@ -124,5 +131,5 @@ def save(folder: Path, profile_name: str, home: Path) -> None:
         raise click.ClickException(f"{folder} cannot be written ({error.strerror})") from None
     click.echo(
         f"{folder / 'scenario.yaml'}: the actions since the cluster started; "
-        f"`kubesim run {quote_path(folder)}` repeats them"
+        f"`kubesim run {directory_argument(folder)}` repeats them"
     )

@@ -44,7 +44,7 @@ def compare(scenario: str, first: str, second: str, seed: int | None, overrides:
     if output == "json":
         print_json(ends)
         return
-    names = [node["name"] for node in ends[0]["nodes"]]
+    names = dict.fromkeys(node["name"] for end in ends for node in end["nodes"])
     rows = [(name, *(cell for end in ends for cell in _cells(end, name))) for name in names]
     print_table(
         ("NODE", *(head for config in (first, second) for head in (f"{Path(config).name}: PODS", "CPU", "MEMORY"))),

@@ -10,7 +10,6 @@ from kubesim.scheduler.explain.preemption import format_preemption
 from kubesim.scheduler.explain.text import join_names
 
 ROWS_MAX = 20
-MIN_FEASIBLE_NODES = 100
 
 Fields = Mapping[str, Any]
 COMPARED = ("chosen", "nominated", "message", "error", "evaluated", "table")
@@ -59,14 +58,19 @@ def _without_table(attempt: Fields) -> list[str]:
     return [*lines, f"{chosen} was chosen." if chosen else f"No node fits: {attempt.get('message', '')}"]
 
 
-def _looked_at(attempt: Fields, table: Fields) -> list[str]:
-    evaluated = attempt.get("evaluated", attempt["nodes"])
-    nodes = attempt["nodes"]
+def _has_stopped_early(attempt: Fields, table: Fields) -> bool:
+    evaluated: int = attempt.get("evaluated", attempt["nodes"])
     # The table also lists the nodes that PreFilter excluded by name, as it does for the Pods of a DaemonSet.
     entries = (*table.get("feasible", ()), *table.get("rejected", ()))
     listed = sum(entry.get("count", len(entry["nodes"])) for entry in entries)
-    if max(evaluated, listed) >= nodes or not attempt.get("feasible") or attempt.get("firstFeasible"):
+    return bool(attempt.get("feasible") and max(evaluated, listed) < attempt["nodes"])
+
+
+def _looked_at(attempt: Fields, table: Fields) -> list[str]:
+    if not _has_stopped_early(attempt, table) or attempt.get("firstFeasible"):
         return []
+    evaluated = attempt["evaluated"]
+    nodes = attempt["nodes"]
     if evaluated == 1 and attempt["feasible"] == 1:
         return [f"The Pod now fits on its nominated node {attempt['chosen']}, so only 1 of {nodes} nodes is evaluated."]
     return [
@@ -98,7 +102,8 @@ def scores_in_lines(table: Fields, chosen: str) -> list[str]:
         hidden += entry.get("count", len(entry["nodes"])) - len(entry["nodes"])
     lines = in_columns([heads, *rows])
     if hidden:
-        lines.append(f"and {pluralize(hidden, 'node')} more (`--output json` lists them)")
+        hint = "" if any("count" in entry for entry in entries) else " (`--output json` lists them)"
+        lines.append(f"and {pluralize(hidden, 'node')} more{hint}")
     alike = [place for place in range(len(weights)) if place not in columns]
     if alike:
         same = ", ".join(f"{[*weights][place]} {entries[0]['weighted'][place]}" for place in alike)
@@ -112,11 +117,16 @@ def in_columns(rows: Sequence[Sequence[str]]) -> list[str]:
     return ["   ".join(f"{cell:<{width}}" for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
 
+def _names_of(entry: Fields) -> str:
+    """The nodes of an entry. It has a `count` if it does not name them all."""
+    if "count" in entry:
+        return f"{', '.join(entry['nodes'][:3])} and {entry['count'] - 3} more"
+    return join_names(entry["nodes"])
+
+
 def _rejection(entry: Fields) -> str:
     count = entry.get("count", len(entry["nodes"]))
-    names = join_names(entry["nodes"][:count])
-    if count > len(entry["nodes"]):
-        names = f"{', '.join(entry['nodes'][:3])} and {count - 3} more"
+    names = _names_of(entry)
     out = f"{names} is filtered out" if count == 1 else f"{names} are filtered out"
     return f"{out} ({entry['plugin']}): {entry['words']}."
 
@@ -128,6 +138,8 @@ def verdict(attempt: Fields, table: Fields) -> str:
         return f"No node fits. kube-scheduler reports: {attempt.get('message', '')}"
     if attempt.get("firstFeasible"):
         return f"{chosen} is chosen: the profile has no Score plugins, so the search stops at the first feasible node."
+    if attempt.get("evaluated") == 1 and _has_stopped_early(attempt, table):  # Its nominated node.
+        return f"{chosen} is chosen without scoring."
     entries = table.get("feasible", ())
     best = table["best"]
     if not entries or "weighted" not in entries[0]:
@@ -142,9 +154,7 @@ def verdict(attempt: Fields, table: Fields) -> str:
         return f"{others} are tied ({total} points); {chosen} was picked at random, based on the seed."
     if len(entries) == 1:
         return f"{chosen} is chosen with {total} points."
-    return (
-        f"{chosen} is chosen with {total} points; next is {join_names(entries[1]['nodes'])} with {entries[1]['total']}."
-    )
+    return f"{chosen} is chosen with {total} points; next is {_names_of(entries[1])} with {entries[1]['total']}."
 
 
 def pods_in_lines(pods: Sequence[Fields]) -> list[str]:

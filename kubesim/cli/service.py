@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from kubesim.cli.completion_items import names_in
-from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
+from kubesim.cli.service_options import checked_name, output_option, print_json, print_table, profile_options
 from kubesim.cli.service_ports import ServicePort, tcp_ports
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
@@ -16,7 +16,9 @@ from kubesim.serve.profiles.profile import existing_profile
 
 
 @click.command(short_help="Open a Service, or list all Services.")
-@click.argument("name", metavar="NAME|list", required=False, shell_complete=names_in("/api/v1/services"))
+@click.argument(
+    "name", metavar="NAME|list", required=False, callback=checked_name, shell_complete=names_in("/api/v1/services")
+)
 @click.option("-n", "--namespace", help="The Service's namespace [default: default; for list: all].")
 @click.option("--all", "everything", is_flag=True, help="Open all Services of the namespace.")
 @click.option("--url", is_flag=True, help="Print the URL instead of opening a browser.")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import math
+import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
@@ -54,6 +55,13 @@ class Duration(click.ParamType[float]):
 
 
 SPEED = Number(SPEED_MIN, SPEED_MAX)
+
+
+def checked_name(_: click.Context, __: click.Parameter, name: str | None) -> str | None:
+    """The callback for the name of an object, which becomes part of a URL."""
+    if name is not None and not re.fullmatch(r"[\w.-]+", name, re.ASCII):
+        raise click.BadParameter(f'"{name}" is not a valid name; use only the name, as `kubectl get` lists it')
+    return name
 
 
 def data_dir_option(command: Command) -> Command:

@@ -62,10 +62,11 @@ def test_only_some_nodes_of_a_large_cluster_are_evaluated_and_listed() -> None:
         "Only 143 of 500 nodes were evaluated: the search stops at 100 feasible nodes (percentageOfNodesToScore); "
         "the search for the next Pod starts where this one stopped."
     )
-    assert "and 80 nodes more (`--output json` lists them)" in found
+    assert "and 80 nodes more" in found
     assert found[-1] == "100 nodes are tied (1 points); n99 was picked at random, based on the seed."
     promised = attempt_in_lines(ATTEMPT | {"nodes": 5, "evaluated": 1, "feasible": 1, "table": {"best": ["c"]}})
     assert promised[0] == "The Pod now fits on its nominated node c, so only 1 of 5 nodes is evaluated."
+    assert promised[-1] == "c is chosen without scoring."
 
 
 def test_an_attempt_with_the_same_result_is_shortened_to_one_line() -> None:
@@ -193,3 +194,11 @@ def test_the_list_is_limited_to_a_namespace_if_one_is_given(call: Call, tmp_path
     assert "default/batch-" in call("explain-schedule", "--trace", trace, "-n", "default").out
     none = call("explain-schedule", "--trace", trace, "-n", "shop")
     assert (none.code, none.out) == (0, 'There are no scheduling attempts in the namespace "shop".\n')
+
+
+def test_nodes_that_a_large_table_does_not_name_are_counted() -> None:
+    others = TABLE["feasible"][1] | {"nodes": [f"n{number}" for number in range(50)], "count": 99}
+    table = TABLE | {"feasible": [TABLE["feasible"][0] | {"nodes": ["c"]}, others], "best": ["c"]}
+    found = attempt_in_lines(ATTEMPT | {"table": table})
+    assert found[-1] == "c is chosen with 390 points; next is n0, n1, n2 and 96 more with 370."
+    assert "and 80 nodes more" in found

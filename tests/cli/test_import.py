@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.serve.profiles.profile import Profile, Settings
 from tests.cli.conftest import Call
 
 CLUSTER = """\
@@ -33,7 +34,7 @@ def test_files_become_a_scenario_that_runs(call: Call, cluster: Path, tmp_path: 
     assert (
         done.out.splitlines()
         == [
-            f"{tmp_path}/mine/scenario.yaml: 1 nodes; 1 in 30-pods.yaml",
+            f"{tmp_path}/mine/scenario.yaml: 1 node; 1 in 30-pods.yaml",
             "  n-1 was not Ready; it is imported as a running node",
         ][:1]
     )
@@ -47,6 +48,8 @@ def test_files_become_a_scenario_that_runs(call: Call, cluster: Path, tmp_path: 
         (["cluster.yaml"], "specify an output directory with -o FOLDER"),
         (["cluster.yaml", "--context", "x", "-o", "y"], "specify files, or a live cluster"),
         (["cluster.yaml", "-o", "y", "-p", "x"], "-p requires --start"),
+        (["cluster.yaml", "-o", "y", "-n", "shop"], "-n requires --context"),
+        (["cluster.yaml", "-o", "y", "--start", "-p", "../x"], "is not a valid profile name"),
         (["nowhere.yaml", "-o", "y"], "nowhere.yaml: cannot read this file (No such file or directory)"),
         (["cluster.yaml", "-o", "cluster.yaml/x"], "cannot be written"),
         (["--context", "nowhere", "--kubeconfig", "none", "-o", "y"], "none"),
@@ -74,3 +77,17 @@ def test_an_invalid_object_is_reported_by_name(call: Call, cluster: Path, tmp_pa
     done = call("import", str(cluster), "-o", str(tmp_path / "mine"))
     assert done.code == 2
     assert "Pod/default/hello is not a valid Kubernetes object" in done.err
+
+
+def test_a_profile_can_be_imported_again_unless_it_has_a_cluster(
+    call: Call, cluster: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path))
+    monkeypatch.setenv("KUBESIM_PROFILE", "copy")
+    monkeypatch.setattr("kubesim.cli.import_cluster.start", lambda *_: 0)
+    assert [call("import", str(cluster), "--start").code for _ in range(2)] == [0, 0]
+    profile = Profile(tmp_path, "copy")
+    profile.save(Settings())
+    profile.state_file.touch()
+    assert 'profile "copy" already has a cluster' in call("import", str(cluster), "--start").err
+    assert (tmp_path / "imported/copy/scenario.yaml").exists()

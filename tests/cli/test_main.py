@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import os
 import re
@@ -9,6 +10,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from types import SimpleNamespace
 from typing import Any
 
 import click
@@ -16,7 +18,9 @@ import pytest
 from click.shell_completion import ShellComplete
 
 from kubesim.cli import run as run_module
+from kubesim.cli.in_tab import attempt
 from kubesim.cli.main import COMMANDS, ESSENTIAL, SUMMARIES, kubesim
+from tests.cli.conftest import Call, Files
 
 PROGRAM = [sys.executable, "-m", "kubesim.cli.main"]
 
@@ -203,3 +207,35 @@ def test_a_broken_pipe_is_not_a_failure() -> None:
     assert process.stderr.read() == ""
     process.stderr.close()
     assert process.wait() == 0
+
+
+def test_a_long_running_command_collects_garbage(call: Call) -> None:
+    call("course", "open", "--help")
+    assert gc.isenabled()
+
+
+def test_help_is_not_taken_for_a_misspelt_shell(call: Call) -> None:
+    assert "--help" in call("help").err
+
+
+def test_a_path_that_the_system_rejects_is_bad_input(call: Call) -> None:
+    assert call("run", "a" * 300).code == 2
+
+
+def test_a_scenario_is_shown_in_any_encoding_that_runs(call: Call, files: Files) -> None:
+    scenario = files.folder / "scenario.yaml"
+    scenario.write_text(scenario.read_text(), encoding="utf-16", newline="\r\n")
+    (files.folder / "lesson.md").write_text("Café", encoding="cp1252")
+    assert call("scenarios", "show", files.scenario).out.startswith("Caf\ufffd\napiVersion: kubesim.dev/v1alpha1\n")
+
+
+def test_the_browser_version_accepts_h_and_refuses_node_join() -> None:
+    assert attempt(["why", "-h"], [], {}, "/home", 80).out.startswith("Usage:")
+    assert "not available in the browser" in attempt(["node", "join", "a"], [], {}, "/home", 80).err
+
+
+def test_replaying_a_test_without_pytest_is_not_a_failed_test(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    failure = SimpleNamespace(test="test_a.py::test_b")
+    monkeypatch.setattr("kubesim.testing.fault_search.failure_file.read_failure", lambda _: failure)
+    monkeypatch.setitem(sys.modules, "pytest", None)
+    assert "pytest is not installed" in call("test", "replay", "failure.json").err

@@ -55,6 +55,7 @@ def without_documentation(path: str, text: str) -> str:
 def test_a_pipe_gets_the_markdown_of_the_contents_of_a_page_or_of_a_section() -> None:
     assert manual().stdout == (ROOT / "docs/README.md").read_text(encoding="utf-8")
     assert manual("etcd").stdout == manual("docs/reference/etcd.md").stdout == read_pages()["reference/etcd"].text
+    assert manual("./docs/why.md").stdout == manual("why").stdout
     section = manual("cli#control-time").stdout
     assert re.findall(r"^#+ (.*)", section, re.MULTILINE) == [
         "Control time", "kubesim clock", "kubesim pause", "kubesim resume", "kubesim step", "kubesim speed",

@@ -92,3 +92,27 @@ def test_existing_files_are_not_overwritten(call: Call, tmp_path: Path) -> None:
     assert 'is not a valid name: use lowercase letters, digits and "-"' in (
         call("new", "scenario", str(tmp_path / "My Lesson")).err
     )
+
+
+def test_only_a_number_with_a_hyphen_is_removed_from_the_name(call: Call, tmp_path: Path) -> None:
+    call("new", "scenario", str(tmp_path / "3tier"))
+    assert 'name: "3tier"' in (tmp_path / "3tier/scenario.yaml").read_text()
+
+
+@pytest.mark.parametrize("name", ["scheduler", "over-the-quota"])
+def test_an_autograder_does_not_copy_a_solution_that_has_the_built_in_name(
+    call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path(name).mkdir()
+    assert call("new", "autograder", "grader", name).code == 0
+    assert f"names=({name})" in Path("grader/run_autograder").read_text()
+    assert not Path("grader", name).exists()
+
+
+def test_an_autograder_does_not_merge_directories_of_the_same_name(call: Call, tmp_path: Path) -> None:
+    labs = [tmp_path / week / "lab" for week in ("week-1", "week-2")]
+    for lab in labs:
+        lab.mkdir(parents=True)
+        (lab / "lab.py").touch()
+    assert "different names" in call("new", "autograder", str(tmp_path / "grader"), *map(str, labs)).err

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
+import signal
 from pathlib import Path
 
 import pytest
 
-from tests.cli.conftest import Call
+from kubesim.cli.real_options import print_message
+from tests.cli.conftest import Call, Files
 
 KUBECONFIG = """\
 current-context: kind-a
@@ -40,6 +43,7 @@ def file(tmp_path: Path) -> str:
         (("replay",), "specify a scenario"),
         (("replay", "node-failure", "--driver", "vagrant"), 'there is no driver "vagrant"'),
         (("replay", "drain", "--trace", "/no/folder/x"), "cannot write the trace"),
+        (("replay", "--slack", "nan"), '"nan" is not a number'),
         (("replay", "--clean-up"), "cannot be reached"),
         (("record", "-o", "never.jsonl"), "specify either --scenario FILE_OR_NAME or --attach"),
         (("record", "--attach", "--scenario", "drain", "-o", "never.jsonl"), "specify either --scenario"),
@@ -81,3 +85,37 @@ def test_an_expired_certificate_is_reported(call: Call, file: str) -> None:
     code, _, err = call("replay", "drain", "--context", "kind-old", "--kubeconfig", file)
     assert code == 2
     assert 'the client certificate of user "old" (context "kind-old") has expired on ' in err
+
+
+@pytest.mark.parametrize("command", ["replay drain --dry-run --trace", "record --scenario drain -o"])
+def test_a_refused_run_keeps_the_earlier_recording(call: Call, file: str, tmp_path: Path, command: str) -> None:
+    recording = tmp_path / "real.jsonl"
+    recording.write_text("earlier")
+    done = call(*command.split(), str(recording), "--driver", "vagrant", "--kubeconfig", file)
+    assert ("there is no driver" in done.err, recording.read_text()) == (True, "earlier")
+
+
+@pytest.fixture
+def ctrl_c_while_connecting(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def connect(_: object) -> None:
+        signal.raise_signal(signal.SIGINT)
+        await asyncio.sleep(5)
+        raise AssertionError("Ctrl-C was ignored")
+
+    monkeypatch.setattr("kubesim.interop.realcluster.namespace_recording.get_server_version", connect)
+
+
+@pytest.mark.usefixtures("ctrl_c_while_connecting")
+def test_ctrl_c_ends_a_recording_that_has_not_begun(call: Call, file: str, tmp_path: Path) -> None:
+    assert call("record", "--attach", "-o", str(tmp_path / "a.jsonl"), "--kubeconfig", file).code == 130
+
+
+@pytest.mark.usefixtures("ctrl_c_while_connecting")
+def test_a_draft_does_not_overwrite_a_scenario(call: Call, file: str, files: Files) -> None:
+    options = ("--draft", str(files.folder), "-o", str(files.folder / "a.jsonl"), "--kubeconfig", file)
+    assert "already contains a scenario" in call("record", "--attach", *options).err
+
+
+def test_a_scenario_cannot_erase_a_warning_with_escape_codes(capsys: pytest.CaptureFixture[str]) -> None:
+    print_message("warning: a\r\x1bc")
+    assert capsys.readouterr().err == "warning: a^M^[c\n"

@@ -67,6 +67,9 @@ def test_the_file_extension_selects_the_report_format(call: Any, tmp_path: Path)
         "run . --report pod.json",
         "run . --trace run.jsonl --report new.YML",
         "run . --trace pod.yaml",
+        "run . --trace pod.json",
+        "run . --trace both --report ./both",
+        "run . --report run.svg",
         "run saved --report ./saved",
         "report . scenario.yaml",
         "report run.jsonl lesson.md --output html",
@@ -91,3 +94,24 @@ def test_report_and_narrate_accept_a_scenario_file(call: Any, files: Any, tmp_pa
     assert call("report", files.scenario, str(tmp_path / "run.md")).code == 0
     assert (tmp_path / "run.md").read_text().startswith("# Mine")
     assert "crash node-1" in call("narrate", files.scenario).out
+    assert "crash node-1" in call("narrate", str(files.folder)).out
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run . --trace old.json --report missing/run.html",
+        "run . --trace new.jsonl --report old.html --mqtt nonsense://",
+        "compare missing.jsonl missing.jsonl --report old.html",
+    ],
+)
+def test_a_command_that_cannot_start_keeps_earlier_results(
+    call: Any, files: Any, monkeypatch: Any, command: str
+) -> None:
+    monkeypatch.chdir(files.folder)
+    for name in ("old.json", "old.html"):
+        Path(name).write_text('{"t": 0, "meta": {}}\n')
+    before = {path: path.read_text() for path in files.folder.iterdir()}
+    done = call(*command.split())
+    assert (done.code, "specify another file" in done.err) == (2, False)
+    assert {path: path.read_text() for path in files.folder.iterdir()} == before

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests.cli.conftest import Call
 
 LESSON = ("scheduler", "compare", "bin-packing-or-spreading")
@@ -26,3 +28,13 @@ def test_a_missing_configuration_file_is_refused(call: Call) -> None:
     assert outcome.code == 2
     assert outcome.err.startswith('Error: there is no file "nowhere.yaml" in the current directory or in ')
     assert call("scheduler", "compare", "no-such", "default", "default").code == 2
+
+
+def test_a_node_that_only_the_second_run_has_is_listed(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    """cluster-autoscaler adds and removes nodes."""
+
+    def play(_scenario: str, config: str, *_: object) -> dict[str, object]:
+        return {"nodes": [{"name": f"node-{config}", "pods": 1, "cpu": 2, "memory": 3}], "pending": [], "skew": 0}
+
+    monkeypatch.setattr("kubesim.cli.scheduler._play", play)
+    assert "node-b - - - 1 2 % 3 %" in " ".join(call("scheduler", "compare", "any", "a", "b").out.split())

@@ -6,12 +6,15 @@ import json
 import os
 import socket
 from collections.abc import Iterator
+from contextvars import copy_context
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from kubesim.cli.main import main
 from kubesim.cli.start import already_running
+from kubesim.serve.control.client import IN_PROCESS
 from kubesim.serve.profiles.profile import Profile, Settings
 
 
@@ -227,3 +230,47 @@ def test_a_second_start_keeps_the_settings_that_the_start_of_the_node_has_stored
     monkeypatch.setattr("kubesim.cli.start.print_minikube_notes", lambda _: None)
     already_running(profile, 4242, None)
     assert profile.settings().off == ()
+
+
+def test_logs_prints_as_many_lines_as_requested(home: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    profile = Profile(home)
+    profile.save(Settings())
+    line = "x" * 99 + "\n"
+    profile.log_file.write_text(line * 600)
+    assert run(capsys, "logs", "-n", "500")[1].count(line) == 500
+
+
+def test_following_the_log_ends_when_the_cluster_is_deleted(
+    home: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    profile = Profile(home)
+    profile.save(Settings())
+    profile.log_file.touch()
+    monkeypatch.setattr("kubesim.cli.logs.Event", lambda: SimpleNamespace(wait=lambda _: profile.log_file.unlink()))
+    assert run(capsys, "logs", "-f") == (0, "", "")
+
+
+def test_minikube_kubectl_exits_with_83_on_a_stopped_cluster(
+    home: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    Profile(home).save(Settings())
+    monkeypatch.setattr("sys.argv", ["minikube"])
+    assert run(capsys, "kubectl", "get", "pods")[0] == 83
+
+
+@pytest.mark.parametrize("command", [("node", "stop", "node 2"), ("node", "delete", "node/a"), ("service", "")])
+def test_a_name_that_cannot_be_part_of_a_url_is_bad_input(
+    home: Path, capsys: pytest.CaptureFixture[str], command: tuple[str, ...]
+) -> None:
+    Profile(home).save(Settings())
+    assert f'"{command[-1]}" is not a valid name' in run(capsys, *command)[2]
+
+
+def test_a_saved_scenario_is_not_taken_for_the_built_in_one(
+    home: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    Profile(home).save(Settings())
+    monkeypatch.chdir(home.parent)
+    context = copy_context()
+    context.run(IN_PROCESS.set, lambda *_: {"files": {"scenario.yaml": ""}})
+    assert "`kubesim run ./drain`" in context.run(run, capsys, "scenarios", "save", "drain")[1]

@@ -43,7 +43,8 @@ def test_start_creates_the_starter_and_only_the_first_text(call: Call) -> None:
 
 @pytest.mark.usefixtures("started")
 def test_a_student_advances_stage_by_stage(call: Call) -> None:
-    code, out, _ = call("lab", "check")
+    code, out, _ = call("lab", "check", "../configmaps")
+    assert "run `kubesim lab hint ../configmaps`" in out
     assert (code, out.splitlines()[:3]) == (1, ["FAIL  1  The first one", "", "Broken rule: missing"])
     assert not Path("stage-2-second.md").exists()
     assert "Call create." not in call("lab", "hint").out
@@ -215,3 +216,7 @@ def test_a_script_of_the_starter_stays_executable(call: Call, lab_directory: Pat
     (lab_directory / "starter" / "main.py").chmod(0o555)
     call("lab", "start", str(lab_directory))
     assert [Path("configmaps", name).stat().st_mode & 0o700 for name in ("main.py", "api.py")] == [0o700, 0o600]
+
+
+def test_start_beside_the_lab_itself_asks_for_a_directory(lab_directory: Path, call: Call) -> None:
+    assert "is the lab itself" in call("lab", "start", str(lab_directory), str(lab_directory)).err

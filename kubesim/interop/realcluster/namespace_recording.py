@@ -53,7 +53,7 @@ class NamespaceRecording:
 
 async def attach(
     sim: Simulation, access: Access, namespace: str, tell: Tell, ending: asyncio.Future[None], *,
-    seconds: float | None, any_version: bool,
+    seconds: float | None, any_version: bool, on_start: Callable[[], None] = lambda: None,
 ) -> NamespaceRecording:  # fmt: skip
     """Records until `ending` is done, or for a number of seconds of cluster time."""
     transport = HttpTransport(access)
@@ -70,6 +70,7 @@ async def attach(
         async with Tasks("attached") as tasks:
             tasks.spawn(stage.observer.run(), "observer")
             await stage.observer.wait_synced()
+            on_start()
             tell(f'recording namespace "{namespace}" of context "{access.context}"; press Ctrl-C to stop')
             await record(sim, stage, attached, ending, seconds)
     finally:
