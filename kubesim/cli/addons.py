@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from urllib.parse import quote
 
 import click
 
@@ -70,7 +71,7 @@ def enable(name: str, profile_name: str, home: Path) -> None:
     """
     if note_addon(name):
         return
-    ask(existing_profile(home, profile_name), "POST", f"addons/{name}/enable")
+    ask(existing_profile(home, profile_name), "POST", f"addons/{quote(name, safe='')}/enable")
     click.echo(f"addon {name} is enabled")
     if name in AFTER_ENABLING:
         click.echo(AFTER_ENABLING[name], err=True)
@@ -88,7 +89,7 @@ def disable(name: str, profile_name: str, home: Path) -> None:
     """
     if note_addon(name):
         return
-    ask(existing_profile(home, profile_name), "POST", f"addons/{name}/disable")
+    ask(existing_profile(home, profile_name), "POST", f"addons/{quote(name, safe='')}/disable")
     click.echo(f"addon {name} is disabled")
     if name in AFTER_DISABLING:
         click.echo(AFTER_DISABLING[name], err=True)

@@ -37,4 +37,12 @@ def classroom_settings(url: str | None, student: str | None) -> dict[str, str]:
 
         if why := try_post(address):
             click.echo(visible(f"Warning: cannot reach the classroom {address} ({why}); retrying."), err=True)
-    return {"mqtt": url, "student": student or f"{getpass.getuser()}@{platform.node().partition('.')[0]}"}
+    return {"mqtt": url, "student": student or f"{login_name()}@{platform.node().partition('.')[0]}"}
+
+
+def login_name() -> str:
+    """The user's name. In a container, a user ID may have none."""
+    try:
+        return getpass.getuser()
+    except (KeyError, OSError):
+        return "student"

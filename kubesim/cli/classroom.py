@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 SETTLE_SECONDS = 1.5  # The time to receive a broker's retained messages.
 REFRESH_SECONDS = 0.5
+CONNECT_SECONDS_MAX = 15
+POLL_SECONDS = 0.05
 HEADS = ("CLUSTER", "BUS", "NODES", "PODS", "DATE", "SPEED", "GOALS", "HINTS", "IDLE", "TROUBLE")
 
 
@@ -96,8 +98,14 @@ async def gather(address: BrokerAddress, roster: Roster) -> None:
     from kubesim.serve.bridge.classroom_listener import listen
     from kubesim.serve.bridge.posting import POST_SECONDS
 
-    failures: list[str] = [""]
+    failures: list[str] = []  # "" for a successful connection.
     listening = asyncio.create_task(listen(address, roster, failures.append))
+    for _ in range(round(CONNECT_SECONDS_MAX / POLL_SECONDS)):
+        if failures:
+            break
+        await asyncio.sleep(POLL_SECONDS)
+    else:
+        failures.append("no response")
     await asyncio.sleep(SETTLE_SECONDS + (POST_SECONDS if address.is_teacher else 0))
     listening.cancel()
     await asyncio.gather(listening, return_exceptions=True)

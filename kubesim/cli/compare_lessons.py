@@ -48,6 +48,10 @@ def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, re
     """Compares these lessons, or all. Returns 1 if one differs without a known reason."""
     chosen = [load(name.strip(), force=request.recorded) for name in names]
     lessons = {each.scenario.metadata.name: each for each in chosen} or comparable_lessons(recorded=request.recorded)
+    for each in chosen:
+        name = each.scenario.metadata.name
+        if not each.path.samefile(lessons[name].path):
+            raise ComparisonError(f'{each.path} and {lessons[name].path} are both named "{name}"; rename one of them')
     with output_directory(request.keep) as directory:
         results = lesson_results(request, lessons, rules, directory, print_message)
     show_results(results, report=report, output=output)

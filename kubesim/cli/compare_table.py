@@ -145,7 +145,9 @@ def rendered(item: Item, verdict: str, report: Report) -> list[Text]:
     finding = item.finding
     pairs = report.pairs
     head = verdict if not finding.seconds or verdict == "varies" else f"{verdict} by {abs(finding.seconds):.1f} s"
-    text = Text.assemble((f"{head:<{VERDICT_WIDTH}}", STYLES[verdict]), (finding.object, "bold"), f"  {finding.what}")
+    text = Text.assemble(
+        (f"{head} ".ljust(VERDICT_WIDTH), STYLES[verdict]), (finding.object, "bold"), f"  {finding.what}"
+    )
     if pairs > 1 and verdict == "varies":
         text.append(f"  ({finding.verdict} in {item.pairs} of {pairs} pairs)", style="dim")
     if item.known in report.known:

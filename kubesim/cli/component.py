@@ -6,6 +6,7 @@ import signal
 import socket
 import sys
 from collections.abc import Callable
+from ipaddress import IPv4Interface, ip_address, ip_interface
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -67,6 +68,20 @@ def elected_options(command: Command) -> Command:
         help="Use leader election: acquire the Lease before starting.",
     )
     return process_options(elect(command))
+
+
+def address_option(name: str, parse: Callable[[str], object], **settings: Any) -> Callable[[Command], Command]:
+    """An option whose comma-separated addresses are validated by `parse`."""
+
+    def check(_: click.Context, __: click.Parameter, text: str) -> str:
+        try:
+            for word in split_commas(text):
+                parse(word)
+        except ValueError as error:
+            raise click.BadParameter(str(error)) from None
+        return text
+
+    return click.option(name, callback=check, **settings)
 
 
 @component.command("scheduler")
@@ -144,8 +159,12 @@ def controller_manager(
     metavar="NAME",
     help="The node name [default: the hostname]; may be repeated.",
 )
-@click.option("--node-ip", default="", metavar="ADDRESS", help="The node's address [default: 192.168.49.N].")
-@click.option("--pod-cidr", default="", metavar="CIDR", help="The node's Pod CIDR [default: 10.244.N.0/24].")
+@address_option(
+    "--node-ip", ip_address, default="", metavar="ADDRESS", help="The node's address [default: 192.168.49.N]."
+)
+@address_option(
+    "--pod-cidr", IPv4Interface, default="", metavar="CIDR", help="The node's Pod CIDR [default: 10.244.N.0/24]."
+)
 @click.option("--node-labels", default="", metavar="KEY=VALUE,…", help="Labels of the node.")
 @click.option(
     "--register-with-taints", "taints", default="", metavar="KEY=VALUE:EFFECT,…", help="Taints of a new node."
@@ -170,6 +189,8 @@ def kubelet(access: Access, any_version: bool, names: tuple[str, ...], behavior:
     """
     from kubesim.interop.realcluster import components
 
+    if len(names) > 1 and node["pod_cidr"]:
+        raise click.UsageError("nodes cannot share a --pod-cidr; specify only one --node-name")
     configs = [configuration_of(name, node) for name in names or (socket.gethostname().lower(),)]
 
     def install(sim: Simulation, host: Host, transport: Transport, _: Tell) -> None:
@@ -187,11 +208,14 @@ def kubelet(access: Access, any_version: bool, names: tuple[str, ...], behavior:
 @component.command("proxy")
 @process_options
 @click.option("--node-name", "name", default="", metavar="NAME", help="The node name [default: the hostname].")
-@click.option("--node-ip", default="", metavar="ADDRESS", help="The node's address [default: 192.168.49.N].")
+@address_option(
+    "--node-ip", ip_address, default="", metavar="ADDRESS", help="The node's address [default: 192.168.49.N]."
+)
 @click.option("--proxy-mode", "mode", type=click.Choice(["iptables", "ipvs", "nftables"]), default="iptables",
               show_default=True, help="The proxy mode; Kubernetes 1.35 deprecated ipvs, use nftables.")  # fmt: skip
-@click.option(
+@address_option(
     "--cluster-cidr",
+    ip_interface,
     default="10.244.0.0/16",
     show_default=True,
     metavar="CIDR",
@@ -276,6 +300,7 @@ def read_bytes(file: Path) -> bytes:
 
 def configuration_of(name: str, node: dict[str, str]) -> NodeConfig:
     """The configuration of the node with that name."""
+    from kubesim.api import quantity
     from kubesim.interop.realcluster.components import taint_of
     from kubesim.kubelet import NodeConfig
 
@@ -284,6 +309,11 @@ def configuration_of(name: str, node: dict[str, str]) -> NodeConfig:
     changes["taints"] = tuple(taint_of(text) for text in split_commas(node["taints"]))
     if capacity := parse_key_values(node["capacity"], "--capacity"):
         changes["capacity"] = {**NodeConfig(name).capacity, **capacity}
+    for amount in capacity.values():
+        try:
+            quantity.parse(amount)
+        except ValueError:
+            raise click.UsageError(f'--capacity: "{amount}" is not a quantity, such as 4 or 8Gi') from None
     return NodeConfig(name, **changes)
 
 

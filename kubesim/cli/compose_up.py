@@ -7,7 +7,7 @@ import asyncio
 import click
 
 from kubesim.api.conditions import condition
-from kubesim.api.errors import ApiError
+from kubesim.api.errors import ApiError, InvalidError, TransportError
 from kubesim.api.resources import JOBS, PODS, resource_of
 from kubesim.api.stored import Object
 from kubesim.api.views import Pod
@@ -21,8 +21,9 @@ from kubesim.client.kubeconfig import access_of, load
 from kubesim.interop.compose import Conversion
 from kubesim.interop.compose.objects.project_files import needs_server_side_apply
 from kubesim.kubectl import Kubectl
+from kubesim.serve.courses.hints import with_profile_flag
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile
 from kubesim.sim import Simulation
 
 NAMESPACE = "default"
@@ -43,19 +44,29 @@ def run(profile: Profile, conversion: Conversion) -> int:
     async def main(_: Simulation) -> int:
         transport = HttpTransport(access_of(load(own_kubeconfig(profile))))
         try:
-            return await bring_up(Client(transport, "kubesim-compose"), conversion)
+            return await bring_up(Client(transport, "kubesim-compose"), conversion, profile.name)
         except ApiError as error:
             raise ServiceError(error.message) from None
+        except TransportError as error:
+            raise ServiceError(f'the API server of profile "{profile.name}" cannot be reached: {error}') from None
         finally:
             await transport.close()
 
     return until_interrupted(main)
 
 
-async def bring_up(client: Client, conversion: Conversion) -> int:
+async def bring_up(client: Client, conversion: Conversion, profile_name: str = DEFAULT_NAME) -> int:
     """Applies the objects, waits until they are ready and prints how to reach them."""
     for each in conversion.objects:
-        click.echo(await apply(client, each))
+        try:
+            click.echo(await apply(client, each))
+        except InvalidError as error:
+            if each["kind"] != "Job" or "field is immutable" not in error.message:
+                raise
+            name = each["metadata"]["name"]
+            await Kubectl(client, namespace=NAMESPACE).run(f"delete job {name}")
+            click.echo(f"job.batch/{name} deleted, because a Job's template cannot be changed")
+            click.echo(await apply(client, each))
     workloads = [Readiness(each) for each in conversion.objects if each["kind"] in WORKLOADS]
     click.echo(f"waiting up to {WAIT_SECONDS_MAX} s for the services to become ready", err=True)
     for _ in range(round(WAIT_SECONDS_MAX / POLL_SECONDS)):
@@ -68,7 +79,8 @@ async def bring_up(client: Client, conversion: Conversion) -> int:
         if workload.is_ready:
             click.echo(f"{workload.name} is {'complete' if workload.resource == JOBS else 'ready'}")
         else:
-            click.echo(f"{workload.name} is not ready; `kubesim why {workload.name}` explains why", err=True)
+            why = with_profile_flag(f"kubesim why {workload.resource.kind.lower()}/{workload.name}", profile_name)
+            click.echo(f"{workload.name} is not ready; `{why}` explains why", err=True)
     for service, command in conversion.port_forwards:
         click.echo(f"to reach {service}: {command}")
     return 0 if all(each.is_ready for each in workloads) else FAILED

@@ -108,12 +108,14 @@ def start(
     """
     from kubesim.cli.bus_options import classroom_settings
     from kubesim.lessons.course import is_scenario
+    from kubesim.serve.courses.progress import load_progress
 
     learned = with_consent(progress_in(home, name, step))
     if mqtt and is_scenario(learned.at):
         raise click.UsageError(f"{learned.at} has no cluster that could join a classroom; specify an exercise as STEP")
     profile = Profile(home, profile_name)
     changes_course = current_course_directory(home) != learned.catalog.directory
+    changes_course |= load_progress(home, learned.catalog).course != learned.course
     can_continue = has_work_at(profile, learned) and (changes_course or profile.pid() is None)
     if in_dashboard and is_scenario(learned.at):
         serve_lesson(profile, learned, replace=replace)
@@ -367,7 +369,8 @@ def finish(profile: Profile, path: Path, seconds: float) -> bool:
     if not solved:
         way = "reset` restarts the exercise" if any(goal["lost"] for goal in goals) else "hint` gives a hint"
         exercise.print_for_profile(profile, f"Not yet. `kubesim exercise {way}; `kubesim course next --skip` skips it.")
-        exercise.print_other_causes(profile, goals, seconds)
+        if not any(goal.get("temporary") for goal in goals):
+            exercise.print_other_causes(profile, goals, seconds)
         return False
     with as_service_error():
         spec = load_exercise(path, consent_for(path)).spec

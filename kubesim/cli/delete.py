@@ -10,6 +10,7 @@ import click
 
 from kubesim.cli.service_options import each_profile
 from kubesim.cli.visible import visible
+from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import daemon, kubeconfig
 from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile, all_profiles
 
@@ -39,6 +40,8 @@ def delete(profile: Profile) -> None:
     others = sorted(all_profiles(profile.home), key=lambda each: each.name != DEFAULT_NAME)
     running = {each.name: str(each.folder) for each in others if each.pid() is not None}
     removal = kubeconfig.remove(Path(written), profile.name, str(profile.folder), running) if written else None
+    if profile.exists():
+        raise ServiceError(f'"{profile.name}" is stopped, but {profile.folder} cannot be deleted')
     click.echo(f'"{profile.name}" is deleted')
     if removal is None:
         return

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import signal
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +15,7 @@ from kubesim.cli.etcd_options import check_packages
 from kubesim.cli.main import FAILED, INTERRUPTED
 from kubesim.cli.service_options import output_option, print_json, print_table, profile_options
 from kubesim.serve.control.client import ask
-from kubesim.serve.profiles.profile import existing_profile
+from kubesim.serve.profiles.profile import existing_profile, write_atomically
 from kubesim.system.processes import quote_path
 
 # -- etcd snapshot -------------------------------------------------------------------------------------
@@ -53,8 +54,10 @@ def save(file: Path, endpoint: str) -> None:
     from kubesim.etcd.grpc.client import GrpcClient
     from kubesim.sim.real_time import run_in_wall_time
 
+    if endpoint.startswith("https://"):
+        raise click.UsageError("--endpoint: TLS is not supported; use `etcdctl snapshot save`")
     host, _, port = endpoint.removeprefix("http://").rpartition(":")
-    if not host or not port.isdigit():
+    if not host or not port.isdecimal() or int(port) > 65535:
         raise click.UsageError(f'--endpoint: "{endpoint}" is not of the form HOST:PORT')
 
     async def fetch(_: object) -> bytes:
@@ -68,10 +71,8 @@ def save(file: Path, endpoint: str) -> None:
         content = run_in_wall_time(fetch)
     except EtcdError as error:
         raise click.ClickException(f"cannot get a snapshot from the etcd at {endpoint}: {error}") from None
-    temporary = file.with_name(f"{file.name}.part")
     try:
-        temporary.write_bytes(content)
-        temporary.replace(file)
+        write_atomically(file, content)  # Only its owner can read it, because it contains the Secrets.
     except OSError as error:
         raise click.ClickException(f"{file} cannot be written ({error.strerror})") from None
     click.echo(f"Snapshot saved at {file}")
@@ -247,10 +248,10 @@ def get(key: str, output: str, profile_name: str, home: Path, **wanted: Any) -> 
 
 def format_value(value: str) -> str:
     """Formats a value, indented if it is JSON like the API server's values."""
-    try:
-        return printable(json.dumps(json.loads(value), indent=2, ensure_ascii=False))
-    except ValueError:
-        return printable(value)
+    if value.startswith(("{", "[")):
+        with suppress(ValueError):
+            value = json.dumps(json.loads(value), indent=2, ensure_ascii=False)
+    return printable(value)
 
 
 def printable(text: str) -> str:

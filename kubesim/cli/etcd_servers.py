@@ -31,7 +31,7 @@ def is_address(url: str) -> bool:
     """Whether it has a scheme, a host, a port, and nothing else."""
     try:
         found = urlsplit(url)
-        return found.scheme in ("http", "https") and url == f"{found.scheme}://{found.netloc}" and bool(found.port)
+        return url in (f"http://{found.netloc}", f"https://{found.netloc}") and bool(found.hostname and found.port)
     except ValueError:  # The port is invalid.
         return False
 
@@ -64,7 +64,8 @@ def check_etcd_servers(profile: Profile, changes: dict[str, Any]) -> None:
     settings = profile.readable_settings()
     if (changes["etcd_certfile"] is None) != (changes["etcd_keyfile"] is None):
         raise ServiceError("a certificate needs its key: specify both --etcd-certfile and --etcd-keyfile")
-    if not changes["etcd_servers"]:
+    servers = settings.etcd_servers if changes["etcd_servers"] is None else changes["etcd_servers"]
+    if not servers:
         if any(changes[name] for name in FILES) and not settings.etcd_servers:
             raise ServiceError("--etcd-cafile and --etcd-certfile require --etcd-servers")
         return

@@ -307,7 +307,7 @@ def reset(profile_name: str, home: Path) -> None:
     settings = exercise_settings(profile)
     from kubesim.serve.profiles import daemon
 
-    needs_setup = settings.exercise_scripts
+    needs_setup = settings.exercise_scripts or is_file_edited(profile)
     if settings.course:
         from kubesim.serve.courses.step_files import is_edited
 
@@ -322,6 +322,14 @@ def reset(profile_name: str, home: Path) -> None:
 
     course = settings.course and msgspec.structs.replace(settings.course, version="")
     begin(profile, current_exercise(profile), Path(settings.exercise_files), course)
+
+
+def is_file_edited(profile: Profile) -> bool:
+    """Whether the exercise's file was changed or removed since its start. Loading it would slow down every reset."""
+    try:
+        return Path(profile.settings().exercise).stat().st_mtime > profile.exercise_file.stat().st_mtime
+    except OSError:
+        return True
 
 
 @exercise.command("test")
@@ -340,6 +348,7 @@ def test_(name: str) -> int:
     from kubesim.cluster import NotReachedError
     from kubesim.lessons.exercise import find_exercise, load_exercise, read_task
     from kubesim.lessons.scenario import ScenarioError
+    from kubesim.sim import SimulationError
 
     try:
         path = find_exercise(name)
@@ -347,7 +356,7 @@ def test_(name: str) -> int:
         if read_task(path) is not None:
             raise ScenarioError(f"{path}: only an exercise.yaml has a solution that can be tested")
         return 0 if try_solutions(load_exercise(path, consent_for(path))) else 1
-    except (NotReachedError, ScenarioError) as error:
+    except (NotReachedError, ScenarioError, SimulationError) as error:
         raise click.ClickException(str(error)) from None
 
 

@@ -73,16 +73,17 @@ def replace_cluster(profile: Profile, exercise: Exercise | Task | None, settings
 
 def resume_cluster(profile: Profile) -> None:
     """Starts a stopped cluster with its stored objects, and points kubectl at it."""
+    path = kubeconfig.target(None)
     lock = profile.lock()
     if lock is None:
         raise ServiceError(f'profile "{profile.name}" is being started by another command')
     settings = profile.settings()
-    profile.save(msgspec.structs.replace(settings, port=chosen_port(None, settings.port)))
+    profile.save(msgspec.structs.replace(settings, port=chosen_port(None, settings.port), kubeconfig=str(path)))
     ready = daemon.launch(profile, lock, lambda: None, show_progress)
     hide_progress()
     for note in ready["found"]:
         click.echo(note, err=True)
-    write_kubeconfig(profile, ready["port"], kubeconfig.target(None))
+    write_kubeconfig(profile, ready["port"], path)
 
 
 def confirm_scripts(told: str, scripts: list[str]) -> None:
@@ -94,8 +95,8 @@ def confirm_scripts(told: str, scripts: list[str]) -> None:
     told = f"{told} on this machine, with your permissions: {named}."
     if not sys.stdin.isatty():
         raise ServiceError(f"{told} Read them, then allow them with --allow-scripts")
-    click.echo(told)
-    if not click.confirm("Run them?"):
+    click.echo(told, err=True)
+    if not click.confirm("Run them?", err=True):
         raise ServiceError("nothing was started")
 
 

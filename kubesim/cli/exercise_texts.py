@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import shutil
+import textwrap
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
@@ -13,11 +15,31 @@ import click
 
 from kubesim.cli.visible import visible
 from kubesim.lessons.exercise import Exercise, Task
-from kubesim.lessons.exercise.schema import SHELL_BLOCK, Value
+from kubesim.lessons.exercise.schema import ExerciseSpec, Value
 from kubesim.lessons.exercise.script import ScriptEnvironment
 from kubesim.lessons.exercise.task import CONTEXT
 from kubesim.serve.courses.hints import with_profile_flag
 from kubesim.system.processes import quote_path
+
+# A fenced block, an indented block, or a table.
+VERBATIM = re.compile(r"(^ *```[^`\n]*\n(?s:.*?)^ *```$|(?<=\n\n)(?: {4}.*\n?)+|(?:^\|.*\|$\n?)+)", re.MULTILINE)
+FENCE = re.compile(r"^ *```.*$", re.MULTILINE)
+BEFORE_LIST_ITEM = re.compile(r"\n(?= *(?:[-*]|\d\d?\.) )")
+READS_FILES = re.compile(r" (-[fk]|--(filename|kustomize|[\w-]+-file|cert))[ =]")
+SUBSCRIPT = re.compile(r"(\w+)\[(?!\d+\])([^\]]+)\]")
+LIST_KEYS = {"conditions": "type", "addresses": "type", "taints": "key", "tolerations": "key"}  # Otherwise the name.
+MAPS = (
+    "labels",
+    "annotations",
+    "data",
+    "selector",
+    "matchLabels",
+    "nodeSelector",
+    "limits",
+    "requests",
+    "hard",
+    "used",
+)
 
 
 class Texts(NamedTuple):
@@ -49,26 +71,17 @@ class Texts(NamedTuple):
     def _print(self, text: str, first: str = "") -> None:
         if self.is_markdown:
             print_markdown(first + text)
-            return
-        # Commands begin in the first column and are never wrapped, so that they can be pasted.
-        for number, part in enumerate(SHELL_BLOCK.split(text)):
-            if number and part.strip():
-                click.echo()
-            if number % 2:
-                click.secho(visible(part.rstrip()), fg="cyan")
-            elif part.strip():
-                print_prose(part, first)
+        else:
+            print_prose(text, first)
 
 
 def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
     """The texts for the student's current step."""
     if isinstance(found, Exercise):
         spec = found.spec
-        folder = [f"cd {quote_path(found.start.folder)}"] if any(" -f " in line for line in spec.solution) else []
-        written = (write_command(name, parts) for name, parts in spec.files.items())
-        commands = (*folder, *(f"kubectl {line}" for line in spec.solution), *written, *map(str.strip, spec.scripts))
+        commands = solution_commands(spec, found.start.folder)
         own = partial(with_profile_flag, profile=profile)
-        return Texts(own(spec.question), tuple(map(own, spec.hints)), tuple(map(own, commands)), spec.because)
+        return Texts(own(spec.question), tuple(map(own, spec.hints)), tuple(map(own, commands)), own(spec.because))
     steps = found.open_steps(step) or found.steps
     solutions = [f"## {each.title}\n\n{each.solution}" for each in steps if each.solution]
     hints = tuple(hint for each in steps for hint in each.hints)
@@ -99,6 +112,18 @@ def location_notes(found: Exercise | Task, files: Path, folder: Path) -> Iterato
         yield (f"The task uses the context {contexts[0]}: run `export KUBECONFIG={kubeconfig}` to get it.")
 
 
+def solution_commands(spec: ExerciseSpec, folder: Path) -> list[str]:
+    """The solution for a shell. Its kubectl commands read files in `folder`; the rest uses the student's directory."""
+    commands = [f"kubectl {line}" for line in spec.solution]
+    if any(map(READS_FILES.search, commands)):
+        commands = [f"cd {quote_path(folder)}", *commands, "cd -"]
+    for name, parts in spec.files.items():
+        if directory := name.rpartition("/")[0]:
+            commands.append(f"mkdir -p {directory}")
+        commands.append(write_command(name, parts))
+    return [*commands, *map(str.strip, spec.scripts)]
+
+
 def write_command(name: str, parts: list[str | Value]) -> str:
     """A shell command that writes a file of the solution."""
     if all(isinstance(part, str) for part in parts):
@@ -106,21 +131,46 @@ def write_command(name: str, parts: list[str | Value]) -> str:
     asked = [
         f"echo {shlex.quote(part)}"
         if isinstance(part, str)
-        else f"kubectl get {part.get} -n {part.namespace} -o jsonpath='{{.{part.field}}}{{\"\\n\"}}'"
+        else f"kubectl get {part.get} -n {part.namespace} -o jsonpath='{{.{as_jsonpath(part.field)}}}{{\"\\n\"}}'"
         for part in parts
     ]
     return f"{asked[0]} > {name}" if len(asked) == 1 else f"{{ {'; '.join(asked)}; }} > {name}"
 
 
+def as_jsonpath(field: str) -> str:
+    """Converts subscripts such as `containers[web]`, which kubectl lacks. A number is always taken for an index."""
+
+    def convert(found: re.Match[str]) -> str:
+        name, key = found.groups()
+        if name in MAPS:
+            return f"{name}." + key.replace(".", r"\.")
+        return f'{name}[?(@.{LIST_KEYS.get(name, "name")}=="{key}")]'
+
+    return SUBSCRIPT.sub(convert, field)
+
+
 def print_prose(text: str, first: str = "") -> None:
-    """Prints text wrapped to the terminal's width. An empty line starts a new paragraph."""
+    """Prints paragraphs and lists wrapped to the terminal's width. `first` is the prefix of the first line.
+
+    Code begins in the first column and is never wrapped, so that it can be pasted.
+    """
     from kubesim.cli.terminal import Terminal, prose_width, wrapped
 
     width = prose_width(Terminal())
-    for number, paragraph in enumerate(text.strip().split("\n\n")):
-        if number:
-            click.echo()
-        click.echo("\n".join(wrapped(" ".join(paragraph.split()), width, first, " " * len(first))))
+    indent = " " * len(first)
+    lines: list[str] = []
+    for number, part in enumerate(VERBATIM.split(text)):
+        if number % 2:
+            if first and not lines:
+                lines.append(first.rstrip())
+            code = textwrap.dedent(FENCE.sub("", part)).strip("\n")
+            lines += [click.style(visible(code), fg="cyan"), ""]
+            continue
+        for paragraph in filter(str.strip, part.split("\n\n")):
+            for item in BEFORE_LIST_ITEM.split(paragraph.strip()):
+                lines += wrapped(" ".join(item.split()), width, indent if lines else first, indent)
+            lines.append("")
+    click.echo("\n".join(lines[:-1]))
 
 
 def print_markdown(text: str) -> None:

@@ -64,6 +64,10 @@ def explain_schedule(
         raise click.UsageError("use either --trace or --scenario, not both")
     if scenario is None and (seed is not None or overrides):
         raise click.UsageError("--seed and --set require --scenario")
+    if pod is not None and "/" in pod:  # NAMESPACE/NAME as in the list, or pod/NAME as in kubectl.
+        prefix, _, pod = pod.partition("/")
+        if prefix not in ("po", "pod", "pods"):
+            namespace = prefix
     if trace_file is None and scenario is None:
         answer = _of_cluster(home, profile_name, namespace or "default", pod, attempt)
     else:
@@ -107,9 +111,9 @@ def _of_lines(lines: list[Fields], where: str, namespace: str, pod: str | None, 
         known = [name for name in attempts.all_pods() if name.startswith(f"{namespace}/")]
         hint = f"; available: {_few([name.partition('/')[2] for name in known])}" if known else ""
         raise ServiceError(f'{where} has no Pod "{pod}" in the namespace "{namespace}"{hint}')
-    if not len(attempts):
-        raise ServiceError(f"{where} contains no scheduling attempts; `kubesim run NAME --trace FILE` writes them")
     story = attempts.story(key)
+    if not len(attempts) and not story.get("gates"):
+        raise ServiceError(f"{where} contains no scheduling attempts; `kubesim run NAME --trace FILE` writes them")
     tried = [one["attempt"] for one in story["attempts"]]
     if attempt is not None and tried and attempt not in tried:
         raise ServiceError(f'the Pod "{pod}" has no attempt {attempt}; the last is {max(tried)}')
@@ -125,7 +129,10 @@ def _untried(story: Fields, pod: str) -> str:
             "they are removed from spec.schedulingGates."
         )
     if story["node"]:
-        return f'The Pod "{pod}" is on {story["node"]}, but this scheduler did not place it there.'
+        return (
+            f'The Pod "{pod}" is on {story["node"]}, but no scheduling attempt is recorded: '
+            "it was created with a nodeName, another scheduler placed it, or it is older than the history."
+        )
     return f'The Pod "{pod}" has no scheduling attempt yet; its schedulerName is "{story["scheduler"]}".'
 
 

@@ -137,6 +137,8 @@ def grade(
       kubesim grade scheduler store --students handed-in/ --gradescope results/
       kubesim grade tasks/* --agent "./my-agent --quiet" --parallel 4 --output json
     """
+    if gradescope is not None:
+        create_directory(gradescope)
     try:
         if labs := labs_named(names):
             from kubesim.cli.grade_labs import LabOptions, grade_labs
@@ -166,6 +168,14 @@ def grade(
     return 0 if all(each.solved for each in grades) else 1
 
 
+def create_directory(directory: Path) -> None:
+    """Creates the directory for the results before the grading, whose results an error would lose."""
+    try:
+        directory.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise click.ClickException(f"cannot write {directory}: {error.strerror}") from None
+
+
 def labs_named(names: Sequence[str]) -> list[Path]:
     """The lab.py of each name or directory, or nothing if the names are those of exercises."""
     from kubesim.lessons.scenario.library import files_in
@@ -181,13 +191,18 @@ def labs_named(names: Sequence[str]) -> list[Path]:
 
 def lab_file(name: str, built_in: Mapping[str, Path]) -> Path | None:
     """The lab.py of a built-in lab or a directory. An exercise or a course may have the name of a lab."""
-    from kubesim.lessons.exercise.formats import READERS
-    from kubesim.lessons.exercise.library import FILE
-
-    if any(os.path.isfile(Path(name, file)) for file in (FILE, *READERS, "course.yaml")):
+    if is_exercise_directory(name) or os.path.isfile(Path(name, "course.yaml")):
         return None
     own = Path(name, "lab.py")
     return built_in.get(name) or (own if os.path.isfile(own) else None)
+
+
+def is_exercise_directory(name: str) -> bool:
+    """Whether it contains an exercise. A directory with an exercise's name may contain submissions instead."""
+    from kubesim.lessons.exercise.formats import READERS
+    from kubesim.lessons.exercise.library import FILE
+
+    return any(os.path.isfile(Path(name, file)) for file in (FILE, *READERS))
 
 
 def grade_exercises(
@@ -208,7 +223,11 @@ def grade_exercises(
         raise click.UsageError("specify either --students DIR or --agent COMMAND, or --submission DIR for one student")
     if work.agents and work.gradescope:
         raise click.UsageError("--gradescope needs --students or --submission")
+    if work.times > 1 and not work.agents:
+        click.echo("Warning: --times applies only to agents; each submission is graded once.", err=True)
     for command in work.agents:
+        if not command.strip():
+            raise click.UsageError("--agent needs a command")
         try:
             split_command(command)
         except ValueError as error:
@@ -239,14 +258,14 @@ def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
     for name in names:
         if catalog := own_course(name):
             found += exercises_of_course(catalog)
-        elif (Path(name).exists() and not Path(name, "course.yaml").exists()) or f"exercise/{name}" in library:
+        elif os.path.isfile(name) or is_exercise_directory(name) or f"exercise/{name}" in library:
             found.append(exercise_named(name))
         else:
             steps = LIBRARY.read_course(name).steps if name in LIBRARY.courses() else [name, f"practice/{name}"]
             paths = [str(library[step]) for step in steps if step in library and not is_scenario(step)]
             found += map(exercise_named, paths or [name])
     exercises = list({path_of(each): each for each in found}.values())
-    for name in course_names(names):
+    for name in (each.name for each in exercises):
         files = [str(path_of(each)) for each in exercises if each.name == name]
         if len(files) > 1:
             raise ServiceError(f'{" and ".join(files)} are both named "{name}"; grade them separately')

@@ -5,13 +5,18 @@ from __future__ import annotations
 import gzip
 import json
 import re
+import shutil
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from kubesim.cli.compare_table import rendered
+from kubesim.history.compare.findings import Finding
 from kubesim.history.compare.lesson_results import LessonResult, is_success, verdict_of
-from kubesim.history.compare.runs import Report
+from kubesim.history.compare.runs import Item, Report
 from kubesim.interop.comparison.recordings import shipped_recordings
+from kubesim.lessons.scenario import library
 from tests.cli.conftest import Call
 
 DOCS = Path(__file__).parents[2] / "docs" / "reference" / "comparisons.md"
@@ -112,3 +117,13 @@ def test_the_documented_results_are_those_of_the_recordings(call: Call) -> None:
     )
     documented = {name: status for status, names in rows for name in names.split(", ")}
     assert {name: result["status"] for name, result in lessons.items()} == documented
+
+
+def test_a_copy_with_the_same_name_does_not_replace_a_lesson(call: Call, tmp_path: Path) -> None:
+    copy = shutil.copytree(library()["quota"].parent, tmp_path / "mine")
+    assert 'both named "quota"' in call("compare", "lessons", str(copy), "quota", "--recorded").err
+
+
+def test_a_long_delay_is_separated_from_its_object() -> None:
+    item = Item(Finding("earlier", "time", 1, "Pod/a", "deleted", "", "", -300), 1)
+    assert "300.0 s Pod/a" in rendered(item, "earlier", Mock(pairs=1, known=(), names="AB"))[0].plain

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.api.errors import ConflictError
+from kubesim.serve.control.components import switch
 from tests.cli.conftest import Call
 
 KUBECONFIG = """\
@@ -44,6 +46,11 @@ def test_an_unreachable_cluster_is_reported_in_one_sentence(call: Call, file: st
             "/no/key does not contain a PEM-encoded RSA private key",
         ),
         (("kubelet", "--node-labels", "a"), '--node-labels: "a" has no value; write KEY=VALUE'),
+        (("kubelet", "--capacity", "memory=8GB"), '--capacity: "8GB" is not a quantity'),
+        (("kubelet", "--pod-cidr", "10.0"), "Invalid value for '--pod-cidr'"),
+        (("kubelet", "--node-ip", "abc"), "Invalid value for '--node-ip'"),
+        (("proxy", "--cluster-cidr", "x"), "Invalid value for '--cluster-cidr'"),
+        (("kubelet", "--node-name=a", "--node-name=b", "--pod-cidr=10.1.0.0/24"), "only one --node-name"),
         (("kubelet", "--register-with-taints", "a"), '"a" is not a valid taint; write key=value:effect'),
     ],
 )
@@ -62,3 +69,11 @@ def test_a_missing_kubeconfig_is_rejected(call: Call) -> None:
 def test_the_nodes_flag_is_rejected_without_kubelets(call: Call, tmp_path: Path) -> None:
     code, _, err = call("start", "--data-dir", str(tmp_path), "--without", "kubelet", "--nodes", "2")
     assert (code, err) == (2, "Error: a cluster without kubelets has no nodes; remove --nodes\n")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_start_reports_a_powered_off_node_and_no_wait_for_a_running_leader(cluster) -> None:
+    cluster.faults.crash("node-1")
+    with pytest.raises(ConflictError, match="node-1 is powered off"):
+        await switch(cluster, None, "kubelet", "start", {"node": "node-1"})
+    assert (await switch(cluster, None, "scheduler", "start", {}))["lease_seconds"] == 0

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 import yaml
 
+from kubesim.api.errors import TransportError
+from kubesim.cli import compose_up
+from kubesim.serve.errors import ServiceError
 from tests.cli.conftest import Call
 
 
@@ -36,3 +40,11 @@ def test_an_error_has_its_line_and_no_escape_sequences(call: Call, tmp_path: Pat
     path.write_text('services:\n  web: {image: x, depends_on: ["\\e[2Jdb"]}')
     told = f'Error: {path}, line 2: services.web.depends_on: there is no service "^[[2Jdb"\n'
     assert call("compose", "convert", str(path)) == (2, "", told)
+
+
+def test_up_reports_a_stopped_api_server(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("own_kubeconfig", "load", "access_of", "HttpTransport"):
+        monkeypatch.setattr(compose_up, name, lambda _: AsyncMock())
+    monkeypatch.setattr(compose_up, "bring_up", Mock(side_effect=TransportError("refused", definite=True)))
+    with pytest.raises(ServiceError, match="refused"):
+        compose_up.run(Mock(), Mock())

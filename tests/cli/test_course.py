@@ -31,7 +31,7 @@ from kubesim.lessons.scenario.library import experiments
 from kubesim.serve.courses.hints import give_hint, hints_given, with_profile_flag
 from kubesim.serve.courses.progress import load_progress
 from kubesim.serve.courses.task_run import TaskRun
-from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.profiles.profile import Profile, Settings
 from tests.cli.conftest import Call
 from tests.serve.tiny_experiment import tiny as tiny
 
@@ -232,3 +232,13 @@ def test_every_step_of_a_task_is_set_up_and_begins_without_hints(tmp_path: Path,
     run.check()
     run.check()
     assert ([call.args[0].name for call in script.call_args_list], hints_given(profile)) == (["b", "c"], 0)
+
+
+def test_a_student_returns_from_another_built_in_course_to_the_running_step(
+    call: Call, home: Path, monkeypatch
+) -> None:
+    Profile(home, "exercise").save(Settings(exercise=str(file_of("practice/image"))))
+    (home / "course.txt").write_text("lesson/node-failure\ncontrol-plane\n")
+    monkeypatch.setattr(Profile, "pid", lambda _: 0)
+    monkeypatch.setattr("kubesim.cli.course.start_step", Mock())
+    assert "still running with your work" in call("course", "start", "first-class").out

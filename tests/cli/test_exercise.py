@@ -3,14 +3,22 @@
 from __future__ import annotations
 
 import json
+import os
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from kubesim.cli import exercise_cluster
+from kubesim.cli.course import finish
+from kubesim.cli.exercise import exercise_named
+from kubesim.cli.exercise_texts import Texts, texts_of, write_command
 from kubesim.lessons.course import files
-from kubesim.lessons.exercise import exercises, find_exercise
+from kubesim.lessons.exercise import Result, exercises, find_exercise
+from kubesim.lessons.exercise.schema import Value
 from kubesim.lessons.scenario import find_scenario
 from kubesim.serve.profiles.profile import Profile, Settings
+from kubesim.sim import SimulationError
 from tests.cli.conftest import Call
 
 
@@ -77,3 +85,65 @@ def test_a_number_in_place_of_the_text_of_a_file_needs_quotes(call: Call, tmp_pa
     assert (
         "answer.txt: expected text, found the number 8080; put it in quotes" in call("exercise", "test", str(path)).err
     )
+
+
+def test_code_and_lists_keep_their_lines_and_a_hint_has_one_number(capsys) -> None:
+    text = "Use\nthis:\n```yaml\nspec:\n\n  a: 1\n```\nThen:\n- one\n  more\n- two\n\n    ls\n    pwd\n\n| a |\n| b |\n"
+    Texts("", (text, "```sh\nls\n```"), (), "").print_hints(2)
+    assert capsys.readouterr().out == (
+        "1. Use this:\n\nspec:\n\n  a: 1\n\n   Then:\n   - one more\n   - two\n\nls\npwd\n\n| a |\n| b |\n2.\nls\n"
+    )
+
+
+@pytest.mark.parametrize("line", ["apply -f a.yaml", "apply -k .", "create cm a --from-file=a", "apply --filename=a"])
+def test_the_solution_reads_the_exercises_files_and_writes_in_the_students_directory(line: str) -> None:
+    found = exercise_named("killed-at-work")
+    changes = {"solution": [line], "files": {"web/a.txt": ["1"]}, "because": "kubesim explain-schedule web"}
+    texts = texts_of(found._replace(spec=found.spec.model_copy(update=changes)), 0, "exercise")
+    assert texts.commands[1:] == (f"kubectl {line}", "cd -", "mkdir -p web", "cat > web/a.txt <<'END'\n1\nEND")
+    assert texts.because == "kubesim explain-schedule -p exercise web"
+
+
+@pytest.mark.parametrize(
+    ("field", "path"),
+    [
+        ("spec.containers[0].image", ".spec.containers[0].image"),
+        ("spec.containers[web].image", '.spec.containers[?(@.name=="web")].image'),
+        ("status.conditions[Ready].status", '.status.conditions[?(@.type=="Ready")].status'),
+        ("metadata.labels[a.io/b]", r".metadata.labels.a\.io/b"),
+    ],
+)
+def test_the_solution_reads_a_value_with_valid_jsonpath(field: str, path: str) -> None:
+    assert f"{{{path}}}" in write_command("a.txt", [Value(get="pod/a", field=field)])
+
+
+def test_a_reset_keeps_the_cluster_if_the_exercise_has_become_invalid(call: Call, home: Path, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.serve.profiles.daemon.reset_exercise_cluster", reset := Mock(return_value=False))
+    profile = Profile(home, "exercise")
+    profile.save_exercise(Settings(exercise=str(home / "exercise.yaml")))
+    profile.begin_exercise()
+    os.utime(profile.exercise_file, (0, 0))
+    (home / "exercise.yaml").write_text("kind: Exercise")
+    assert (call("exercise", "reset").code, reset.called) == (2, False)
+
+
+def test_a_resumed_cluster_stores_which_kubeconfig_has_its_credentials(home: Path, monkeypatch) -> None:
+    monkeypatch.setenv("KUBECONFIG", str(home / "new"))
+    monkeypatch.setattr(Profile, "lock", lambda _: -1)
+    monkeypatch.setattr(exercise_cluster.daemon, "launch", lambda *_: {"found": [], "port": 0})
+    monkeypatch.setattr(exercise_cluster, "write_kubeconfig", Mock())
+    exercise_cluster.resume_cluster(Profile(home))
+    assert Profile(home).settings().kubeconfig == str(home / "new")
+
+
+def test_a_course_does_not_advise_waiting_after_a_temporary_fix(home: Path, monkeypatch) -> None:
+    goals = [Result("Runs", holds=False, temporary=True)._asdict()]
+    monkeypatch.setattr("kubesim.cli.exercise.goals_now", lambda _: goals)
+    monkeypatch.setattr("kubesim.cli.exercise.print_other_causes", advice := Mock())
+    assert not finish(Profile(home), home, 0)
+    assert not advice.called
+
+
+def test_a_solution_that_cannot_finish_is_the_authors_error(call: Call, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.cli.exercise.try_solutions", Mock(side_effect=SimulationError("livelock")))
+    assert call("exercise", "test", "killed-at-work") == (2, "", "Error: livelock\n")

@@ -174,7 +174,8 @@ def test_files_that_are_not_recordings_are_rejected(call: Call, tmp_path: Path) 
          "scheduling gates "
          "(example.com/quota) until they are removed from spec.schedulingGates"),
         ("schedulerName: theirs", 'has no scheduling attempt yet; its schedulerName is "theirs"'),
-        ("nodeName: node-1", "is on node-1, but this scheduler did not place it there"),
+        ("nodeName: node-1", "is on node-1, but no scheduling attempt is recorded: it was created with a nodeName, "
+         "another scheduler placed it, or it is older than the history"),
     ],
 )  # fmt: skip
 def test_a_pod_without_attempts_says_why(call: Call, files: Files, spec: str, sentence: str) -> None:
@@ -202,3 +203,14 @@ def test_nodes_that_a_large_table_does_not_name_are_counted() -> None:
     found = attempt_in_lines(ATTEMPT | {"table": table})
     assert found[-1] == "c is chosen with 390 points; next is n0, n1, n2 and 96 more with 370."
     assert "and 80 nodes more" in found
+
+
+@pytest.mark.parametrize("pod", ["shop/web", "pod/web -n shop"])
+def test_a_pod_can_be_named_as_in_the_list_or_as_in_kubectl(call: Call, pod: str, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.cli.explain_schedule._of_cluster", lambda *asked: asked[2:4])
+    assert json.loads(call("explain-schedule", *pod.split(), "-o", "json").out) == ["shop", "web"]
+
+
+def test_the_only_pod_of_a_scenario_can_be_without_attempts(call: Call, files: Files) -> None:
+    files.change("pod.yaml", "spec:", "spec:\n  schedulingGates: [{name: a}]")
+    assert "scheduling gates" in call("explain-schedule", "hello", "--scenario", files.scenario).out

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 from pathlib import Path
 from threading import Barrier
 from unittest.mock import Mock
@@ -9,6 +10,8 @@ from unittest.mock import Mock
 import pytest
 
 from kubesim.cli.exercise import exercise_named
+from kubesim.cli.exercise_cluster import confirm_scripts
+from kubesim.cli.grade import exercises_named
 from kubesim.cli.grade_report import print_csv, print_grades
 from kubesim.grading import attempts
 from kubesim.grading.attempts import Grade, GradingAttempt
@@ -151,3 +154,34 @@ def test_a_task_is_graded_with_its_contexts_and_setup_errors_after_its_pods_had_
         ["skip", "exercise"],
         "setup.sh failed",
     )
+
+
+def test_the_question_about_scripts_is_not_part_of_a_redirected_csv(monkeypatch, capsys) -> None:
+    monkeypatch.setattr("sys.stdin", io.StringIO("y\n"))
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    confirm_scripts("This runs scripts", ["solve.sh"])
+    out, err = capsys.readouterr()
+    assert (out, "solve.sh.\nRun them?" in err) == ("", True)
+
+
+def test_submissions_may_be_in_a_directory_that_is_named_after_the_course(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name in ("pod", "control-plane"):
+        Path(name).mkdir()
+    assert [each.name for each in exercises_named(["pod", "control-plane"])][:2] == ["pod", "change-the-spec"]
+
+
+def test_two_exercises_with_one_name_are_not_merged(call: Call, tmp_path: Path) -> None:
+    call("new", "exercise", own := str(tmp_path / "impatient-probe"))
+    assert "grade them separately" in call("grade", own, "impatient-probe", "--students", str(tmp_path)).err
+
+
+def test_options_that_cannot_work_are_reported_before_grading(call: Call, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.cli.grade.run", run := Mock(return_value=[]))
+    (tmp_path / "ana").mkdir()
+    (tmp_path / "file").touch()
+    command = ("grade", "impatient-probe", f"--students={tmp_path}")
+    assert call(*command, f"--gradescope={tmp_path}/file/results").code == 2
+    assert call("grade", "impatient-probe", "--agent=").code == 2
+    assert not run.called
+    assert "--times applies only to agents" in call(*command, "--times=3").err

@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
+from collections import defaultdict
 from pathlib import Path
+from unittest.mock import Mock
 
+import click
 import pytest
 
+from kubesim.cli.bus_options import classroom_settings
+from kubesim.cli.classroom import gather
+from kubesim.cli.etcd_servers import check_etcd_servers, is_address
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile, Settings
 from tests.cli.conftest import Call
 
 NO_BROKER = '"http://x" is not a broker URL; use mqtt://HOST:1883/classroom, or mqtts:// for TLS'
@@ -57,3 +66,22 @@ def test_an_audit_log_that_cannot_be_written_is_refused_and_leaves_no_profile(ca
     code, _, err = call("start", "--data-dir", str(tmp_path), "--audit-log", "/no/dir/log")
     assert (code, "the audit log /no/dir/log cannot be written" in err) == (2, True)
     assert list(tmp_path.iterdir()) == []
+
+
+async def test_a_broker_that_never_responds_is_not_an_empty_classroom(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kubesim.serve.bridge.classroom_listener.listen", lambda *_: asyncio.sleep(3600))
+    with pytest.raises(click.UsageError, match="no response"):
+        await gather(Mock(is_teacher=False), Mock())
+
+
+def test_a_user_without_a_login_name_gets_a_default_name(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("getpass.getuser", Mock(side_effect=KeyError))
+    assert classroom_settings("", None)["student"].startswith("student@")
+
+
+def test_a_stored_external_etcd_also_excludes_the_options_of_the_built_in_one(tmp_path: Path) -> None:
+    Profile(tmp_path).save(Settings(etcd_servers="http://etcd.invalid:2379"))
+    check_etcd_servers(Profile(tmp_path), defaultdict(lambda: None, etcd_members=3, etcd_servers=""))
+    with pytest.raises(ServiceError, match="remove --etcd-members"):
+        check_etcd_servers(Profile(tmp_path), defaultdict(lambda: None, etcd_members=3))
+    assert not is_address("http://:2379")

@@ -9,13 +9,17 @@ from collections.abc import Iterator
 from contextvars import copy_context
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
+from kubesim.cli.etcd import format_value
 from kubesim.cli.main import main
 from kubesim.cli.start import already_running
 from kubesim.serve.control.client import IN_PROCESS
 from kubesim.serve.profiles.profile import Profile, Settings
+from kubesim.system import IS_WINDOWS
+from tests.cli.conftest import Call
 
 
 @pytest.fixture
@@ -274,3 +278,27 @@ def test_a_saved_scenario_is_not_taken_for_the_built_in_one(
     context = copy_context()
     context.run(IN_PROCESS.set, lambda *_: {"files": {"scenario.yaml": ""}})
     assert "`kubesim run ./drain`" in context.run(run, capsys, "scenarios", "save", "drain")[1]
+
+
+def test_a_snapshot_is_private_and_needs_an_endpoint_without_tls(call: Call, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.etcd.grpc.client.GrpcClient", lambda *_: Mock(snapshot=AsyncMock(return_value=b"")))
+    save = ("etcd", "snapshot", "save", str(tmp_path / "a.db"), "--endpoint")
+    assert [call(*save, each).code for each in ("https://a:1", "a:99999", "http://a:1")] == [2, 2, 0]
+    assert IS_WINDOWS or (tmp_path / "a.db").stat().st_mode & 0o777 == 0o600
+
+
+def test_a_value_of_etcd_that_looks_like_a_number_is_printed_unchanged() -> None:
+    assert (format_value("1.10"), format_value('{"a":1}')) == ("1.10", '{\n  "a": 1\n}')
+
+
+def test_delete_reports_a_directory_that_remains(call: Call, tmp_path: Path, monkeypatch) -> None:
+    Profile(tmp_path).save(Settings())
+    monkeypatch.setattr(Profile, "remove", Mock())
+    assert call("delete", "--data-dir", str(tmp_path))[:2] == (2, "")
+
+
+def test_the_name_of_an_addon_is_escaped_in_the_request(call: Call, tmp_path: Path, monkeypatch) -> None:
+    Profile(tmp_path).save(Settings())
+    monkeypatch.setattr("kubesim.cli.addons.ask", ask := Mock())
+    call("addons", "enable", "metrics server", "--data-dir", str(tmp_path))
+    assert ask.call_args.args[2] == "addons/metrics%20server/enable"

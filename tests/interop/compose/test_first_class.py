@@ -62,3 +62,11 @@ async def test_up_does_not_report_a_crashing_update_as_ready(cluster, load, caps
     for seconds, code in ((9999, 0), (2, 1)):
         assert await bring_up(cluster.client, convert(load(text % (seconds, mode)))) == code
         assert ("web is ready" in capsys.readouterr().out) == (code == 0)
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_up_replaces_a_corrected_job_and_names_the_profile_in_its_advice(cluster, load, capsys):
+    text = "services: {seed: {image: busybox, command: '%s', restart: 'no'}}"
+    assert await bring_up(cluster.client, convert(load(text % "false")), "shop") == 1
+    assert "`kubesim why -p shop job/seed`" in capsys.readouterr().err
+    assert await bring_up(cluster.client, convert(load(text % "true"))) == 0

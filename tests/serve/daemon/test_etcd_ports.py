@@ -26,6 +26,7 @@ async def test_the_control_endpoint_shows_what_is_stored(cluster: SimCluster) ->
     names = stored_keys(cluster, {"key": "/registry/minions/", "prefix": True, "keys_only": True, "limit": 2})
     assert [kv["key"] for kv in names["kvs"]] == ["/registry/minions/node-1", "/registry/minions/node-2"]
     assert (names["count"], names["kvs"][0]["value"]) == (3, "")
+    assert stored_keys(cluster, {"key": "", "prefix": True, "limit": 1})["kvs"]
     assert stored_keys(cluster, {"key": NAMESPACE, "revision": 1})["kvs"] == []
     with pytest.raises(BadRequestError, match="future revision"):
         stored_keys(cluster, {"key": NAMESPACE, "revision": 10**6})
