@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import subprocess
 import sys
 from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from msgspec import to_builtins
@@ -268,3 +270,18 @@ def test_a_response_that_arrives_while_the_screen_closes_is_ignored(service: Ser
     apps[0].on_refused(top_app.Refused("pause", "the service does not answer"))
     apps[0].draw()
     assert handled == []
+
+
+def test_garbage_is_collected_while_the_screen_is_open(call, monkeypatch):
+    for name in ("cli.top.command.sys", "serve.profiles.profile.existing_profile", "serve.control.client.ask"):
+        monkeypatch.setattr(f"kubesim.{name}", Mock())
+    monkeypatch.setattr(top_app, "Top", lambda *_: Mock(run=lambda: sys.stdout.write(str(gc.isenabled()))))
+    assert call("top").out == "True"
+
+
+def test_p_powers_on_a_stopped_control_plane_host():
+    screen = Mock()
+    screen.query_one().key = "scheduler"
+    screen._story.now.whole.off = ["control-plane"]
+    Top.action_power(screen)
+    screen._act.assert_called_once_with("fault", {"restart": "control-plane"})

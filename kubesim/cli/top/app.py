@@ -231,6 +231,8 @@ class Top(App[None]):
         off = self._story.now.whole.off
         if key.startswith("Node "):
             self._act(f"nodes/{short(key)}/{'start' if key in off else 'stop'}")
+        elif key in PROCESSES and "control-plane" in off:
+            self._act("fault", {"restart": "control-plane"})
         elif key in PROCESSES:
             self._act("fault", {"restart" if key in off else "crash": key})
         else:

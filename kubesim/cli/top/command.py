@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -36,4 +37,5 @@ def top(profile_name: str, home: Path) -> None:
     from kubesim.serve.profiles.profile import existing_profile
 
     service = partial(ask, existing_profile(home, profile_name), "POST")
+    gc.enable()  # This is a long-running process.
     Top(service, service("dashboard/news")).run()

@@ -52,11 +52,14 @@ def rows(picture: Picture, seconds: float, chosen: str) -> Iterator[Row]:
         ready = workload.ready
         wanted = workload.wanted
         state = "waiting" if ready < wanted else "running"
-        yield Row(key, joined(sign(state), f" {key.partition(' ')[0]} {short(key)}  ", quiet(f"{ready} of {wanted}")))
+        yield Row(key, joined(sign(state), f" {key.partition(' ')[0]} {label(key)}  ", quiet(f"{ready} of {wanted}")))
     for key, endpoints in picture.services.items():
         state = "running" if endpoints else "failed"
         count = pluralize(endpoints, "endpoint") if endpoints else "no endpoints"
-        yield Row(key, joined(sign(state), f" Service {short(key)}  ", quiet(count)))
+        if picture.shown[key].get("isExternalName"):
+            state = "running"
+            count = "ExternalName"
+        yield Row(key, joined(sign(state), f" Service {label(key)}  ", quiet(count)))
     yield heading("Control plane")
     for name in PROCESSES:
         is_off = name in picture.whole.off or "control-plane" in picture.whole.off
@@ -89,7 +92,12 @@ def signs(states: list[str]) -> Iterator[Content]:
 def pod_rows(pods: Mapping[str, Pod]) -> Iterator[Row]:
     """A line for each Pod."""
     for key, pod in pods.items():
-        yield Row(key, joined("  ", sign(pod.sign), f" {pod.letter} {short(key)}  ", quiet(pod.word)))
+        yield Row(key, joined("  ", sign(pod.sign), f" {pod.letter} {label(key)}  ", quiet(pod.word)))
+
+
+def label(key: str) -> str:
+    """An object's name, with its namespace unless that is `default`."""
+    return key.partition(" ")[2].removeprefix("default/")
 
 
 def heading(text: str) -> Row:

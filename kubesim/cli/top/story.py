@@ -78,7 +78,7 @@ class Story:
     def moment_of(self, number: int) -> str:
         """The time of a line, for a `why` request about that moment."""
         seconds = min(self.lines[number]["seconds"] + 1e-6, self.clock["seconds"])
-        return f"{UNIX_EPOCH + timedelta(seconds=self._began + seconds):%H:%M:%S.%f}"
+        return (UNIX_EPOCH + timedelta(seconds=self._began + seconds)).isoformat()
 
     def time_of(self, seconds: float) -> str:
         """The cluster's time of day."""

@@ -82,8 +82,10 @@ class Workload(Part, frozen=True):
     wanted: int
 
 
-class Service(Part, frozen=True):
+class Service(Part, frozen=True, omit_defaults=True):
     """A Service. Its Pods are listed in `Slice` entries, so that a change to one Pod does not repeat thousands."""
+
+    is_external_name: bool = False
 
 
 class Slice(Part, frozen=True):

@@ -102,7 +102,8 @@ class PictureBuilder:
                 del self._objects[key]
             (self._node if kind == "Node" else self._pod)(key)
         elif kind == "Service":
-            self._put(key, None if obj is None else Service())
+            is_external_name = (change.object.get("spec") or {}).get("type") == "ExternalName"
+            self._put(key, None if obj is None else Service(is_external_name))
         elif kind == "EndpointSlice":
             new = None if obj is None else slice_of(obj)
             if isinstance(old := self._put(key, new), Slice):
