@@ -18,6 +18,7 @@ from kubesim.cli.main import FAILED
 from kubesim.cli.output_files import check_report_path
 from kubesim.cli.visible import visible
 from kubesim.extras import install_advice
+from kubesim.plurals import pluralize
 
 if TYPE_CHECKING:
     from kubesim.lessons.scenario import Loaded
@@ -29,13 +30,24 @@ SEEDS = 100
 
 def parse_vary(_: click.Context, __: click.Parameter, values: Sequence[str]) -> dict[str, tuple[str, ...]]:
     """Parses `nodes=3,5` into a name and its values."""
-    found = {}
+    found: dict[str, tuple[str, ...]] = {}
     for value in values:
         name, equals, choices = value.partition("=")
         if not name or not equals or not choices:
             raise click.BadParameter(f"{value!r} is not of the form NAME=VALUE,VALUE")
-        found[name] = tuple(choices.split(","))
+        found[name] = (*found.get(name, ()), *split_values(choices))
     return found
+
+
+def split_values(text: str) -> list[str]:
+    """Splits at the commas that are not inside a YAML list or mapping."""
+    values: list[str] = []
+    for part in text.split(","):
+        if values and sum(map(values[-1].count, "[{")) > sum(map(values[-1].count, "]}")):
+            values[-1] += f",{part}"
+        else:
+            values.append(part)
+    return values
 
 
 @click.command(short_help="Run a scenario or a test with many seeds.")
@@ -128,7 +140,9 @@ def plan_runs(
     if is_test(target) and untrusted:
         raise click.UsageError(f"{target} is a test and runs Python on this machine; --untrusted forbids that")
     experiment = None
-    if not is_test(target):
+    if is_test(target):
+        check_test_settings(vary)
+    else:
         try:
             experiment, vary = load_variants(target, vary, untrusted=untrusted)
         except ScenarioError as error:
@@ -138,6 +152,20 @@ def plan_runs(
     if seeds is None:
         seeds = 1 if experiment else SEEDS
     return list(plan(range(first, first + seeds), vary)), experiment is not None
+
+
+def check_test_settings(vary: Mapping[str, Sequence[str]]) -> None:
+    """Raises a UsageError for a value that is not YAML, which would end pytest with an internal error."""
+    from yaml import YAMLError
+
+    from kubesim.testing.sweep_runs import as_environment
+
+    for name, values in vary.items():
+        for value in values:
+            try:
+                as_environment(0, {name: value})
+            except (YAMLError, ValueError):
+                raise click.UsageError(f'--vary {name}: "{value}" is not valid YAML') from None
 
 
 def load_variants(
@@ -217,6 +245,8 @@ def run_all(target: str, chunks: Iterator[Chunk], jobs: int, dask: str | None) -
         for outcomes in results:
             yield from outcomes
     except ModuleNotFoundError as error:
+        if error.name == "pytest":
+            raise click.ClickException(f"a sweep of a test needs {install_advice('testing')}") from None
         if error.name != "distributed":
             raise
         raise click.ClickException(f"--dask needs {install_advice('dask')}") from None
@@ -235,7 +265,7 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path, *, is_exp
     skips = [outcome for outcome in outcomes if outcome.skipped]
     verb, noun = ("rejected", "rejection") if is_experiment else ("skipped or xfailed", "skip or xfail")
     skipped = f", {len(skips)} {verb}" if skips else ""
-    click.echo(f"{target}: {len(outcomes)} runs, {failed} failed{skipped}; the results are in {results}")
+    click.echo(f"{target}: {pluralize(len(outcomes), 'run')}, {failed} failed{skipped}; the results are in {results}")
     if skips:
         click.echo(f"\nfirst {noun}: {visible(skips[0].skipped)}\n  {reproduce_command(target, skips[0])}")
     for cause in causes[:CAUSES_MAX]:
@@ -275,6 +305,7 @@ def draw(path: Path, outcomes: Sequence[Outcome], figure: str | None) -> None:
     default = next((list(outcome.goals) for outcome in outcomes if outcome.goals), [first])
     names = [figure] if figure else default
     try:
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(plot(outcomes, *names), encoding="utf-8")
     except (ValueError, OSError) as error:
         raise click.ClickException(str(error)) from None

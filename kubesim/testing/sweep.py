@@ -47,7 +47,11 @@ def play_scenario(target: str, planned: Planned) -> Outcome:
         for entry in result.judged
         if entry.verdict is Verdict.MET and entry.at_seconds is not None
     }
-    failure = "" if loaded.variation.may_differ else "\n".join(failed)
+    if loaded.variation.may_differ:
+        note = f"with {' '.join(overrides_of(planned))}, a result differs from the lesson and is not counted as failed"
+        warnings = tuple(f"{note}: {entry.text}" for entry in result.judged if entry.verdict is not Verdict.MET)
+        return Outcome(seed=planned.seed, settings=planned.settings, figures=met, warnings=warnings)
+    failure = "\n".join(failed)
     return Outcome(seed=planned.seed, settings=planned.settings, failure=failure, figures=met)
 
 

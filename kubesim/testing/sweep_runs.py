@@ -51,7 +51,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     figures: Mapping[str, float] = {}
     skipped: str = ""  # The message of a skip or an expected failure. Such a run has neither passed nor failed.
     goals: Mapping[str, Goal] = {}  # By figure. Missing one is no failure.
-    warnings: tuple[str, ...] = ()  # About the file of an experiment.
+    warnings: tuple[str, ...] = ()  # About the file of an experiment, or a lesson's changed results.
 
     @property
     def meets_goals(self) -> bool:

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from kubesim.cli.sweep import sweep
+from kubesim.cli.sweep import parse_vary, sweep
 from kubesim.testing.sweep import play
 from kubesim.testing.sweep_plot import plot
 from kubesim.testing.sweep_results import causes_of, read_results, summaries_of
@@ -256,3 +256,29 @@ def test_the_sources_of_a_test_may_be_above_the_working_directory(runner, monkey
     assert "../app.py" in source_files("../app.py")
     Path("../pyproject.toml").touch()
     assert "../app.py" in source_files("test_it.py")
+
+
+def test_vary_keeps_lists_whole_and_joins_repeated_names():
+    found = parse_vary(None, None, ["a=[x,y],[],{k: [1,2], l: 3}", "b=1,", "b=2"])
+    assert found == {"a": ("[x,y]", "[]", "{k: [1,2], l: 3}"), "b": ("1", "", "2")}
+
+
+@pytest.mark.parametrize(
+    ("option", "error"),
+    [("--vary=without=[a", "is not valid YAML"), ("--seeds=1", "`testing` extra")],
+)
+def test_a_sweep_that_cannot_work_fails_before_the_first_run(tmp_path, monkeypatch, option, error):
+    monkeypatch.chdir(tmp_path)
+    with monkeypatch.context() as patch:
+        patch.setitem(sys.modules, "pytest", None)
+        assert error in CliRunner().invoke(sweep, ["test_a.py", "--jobs=1", option]).stderr
+
+
+def test_a_sweep_of_a_lessons_parameter_names_the_unmet_expectations(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    result = CliRunner().invoke(
+        sweep, ["node-failure", "--seeds=1", "--jobs=1", "--vary=replicas=4", "--plot=new/a.svg"]
+    )
+    assert "differs from the lesson" in result.stderr
+    assert "1 run, 0 failed" in result.stdout
+    assert (tmp_path / "new" / "a.svg").exists()
