@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import json
 import os
 import posixpath
@@ -49,6 +50,7 @@ def shell(script: str | None, folder: Path | None, profile_name: str, home: Path
       kubesim shell --files manifests/
       kubesim shell -c 'kubectl get pods -w | head -3'
     """
+    gc.enable()  # This is a long-running process.
     with asyncio.Runner(loop_factory=EventLoop) as runner:
         return runner.run(run_shell(existing_profile(home, profile_name), script, folder))
 
@@ -62,9 +64,11 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
     editor = partial(edit, current_mode()) if is_terminal else None
     profile_shell = ProfileShell(profile, ["ssh", "exercise check", "exercise hint", *COMMANDS], editor)
     student = profile_shell.shell
+    exercise = profile.settings().exercise
     try:
-        student.restore(before := load_saved_home(path))
-    except ValueError:
+        before = load_saved_home(path)
+        student.restore(home_for(exercise, profile_shell.exercise_paths, before))
+    except (ValueError, KeyError, AttributeError):
         raise ServiceError(f"{path} is damaged; move it away to start with an empty home directory") from None
     try:
         for name, data in files_in(folder) if folder else ():
@@ -80,7 +84,8 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
         return await relay_terminal(student, script, is_terminal=is_terminal)
     finally:
         if profile.exists():
-            write_atomically(path, json.dumps(merge_homes(before, student.save(), load_saved_home(path))).encode())
+            after = {**student.save(), "exercise": exercise}
+            write_atomically(path, json.dumps(merge_homes(before, after, load_saved_home(path))).encode())
         with suppress(ServiceError):  # The cluster may have stopped.
             profile_shell.hand_in()
 
@@ -133,6 +138,16 @@ def files_in(folder: Path) -> Iterator[tuple[str, bytes]]:
 def load_saved_home(path: Path) -> Any:
     """The files that earlier shells saved."""
     return json.loads(path.read_bytes()) if path.exists() else {"files": {}, "history": []}
+
+
+def home_for(exercise: str, paths: list[str], saved: dict[str, Any]) -> dict[str, Any]:
+    """The saved home directory, without what another exercise has left at `paths` and in the kubeconfig."""
+    from kubesim.kubectl.shell.student import HOME
+
+    if saved.get("exercise", exercise) == exercise:
+        return saved
+    stale = {".kube/config", *(path.removeprefix(f"{HOME}/") for path in paths)}
+    return saved | {"files": {name: file for name, file in saved["files"].items() if name not in stale}}
 
 
 def merge_homes(before: dict[str, Any], after: dict[str, Any], meanwhile: dict[str, Any]) -> dict[str, Any]:

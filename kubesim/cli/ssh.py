@@ -21,6 +21,7 @@ from kubesim.serve.profiles.profile import Profile, existing_profile
 from kubesim.serve.workspace.ssh_arguments import is_meant_as_node
 from kubesim.system.terminal import raw_terminal, read_stdin
 
+ROOT_SHELLS = ("sudo", "sudo -i", "sudo -s", "sudo su", "sudo su -")  # The user is already root.
 PAUSED = "The clock is paused: a command that takes time waits until you run `kubesim step` or `kubesim resume`."
 
 
@@ -52,12 +53,16 @@ def ssh(node: str | None, command: tuple[str, ...], profile_name: str, home: Pat
       kubesim ssh -n node-2 -- crictl ps -a
       kubesim ssh node-2 'journalctl -u kubelet | tail -5'
     """
-    profile = existing_profile(home, profile_name)
+    profile = Profile(home, profile_name)
     if node is None and command and not is_minikube() and is_meant_as_node(command[0], profile.settings().nodes):
         node = command[0]
         command = command[1:]
     command = command[command[:1] == ("--",) :]
-    command = command[command[:1] == ("sudo",) :]  # The user is already root.
+    if command and command[0].startswith("-"):
+        raise click.UsageError(f"{command[0]} is not a command; the options -p and -n come before the node's name")
+    if " ".join(command) in ROOT_SHELLS:
+        command = ()
+    existing_profile(home, profile_name)  # Reports a missing profile, unless the cause is a misplaced -p.
     node = node or next(iter(profile.settings().nodes), "node-1")
     path = f"nodes/{quote(node, safe='')}/ssh"
     ask(profile, "GET", path)  # Reports an unknown or powered-off node.

@@ -217,12 +217,7 @@ def require_odd(_: click.Context, __: click.Parameter, members: int | None) -> i
     type=SizeType(),
     help="The memory limit for the cluster's history (default 256MB).",
 )
-@click.option(
-    "--scheduler-config",
-    metavar="FILE",
-    type=click.Path(),
-    help="A KubeSchedulerConfiguration file.",
-)
+@click.option("--scheduler-config", metavar="FILE", type=click.Path(), help="A KubeSchedulerConfiguration file.")
 @click.option(
     "--scenario",
     metavar="FILE_OR_NAME",
@@ -407,11 +402,7 @@ def chosen_settings(profile: Profile, changes: dict[str, Any], minikube_node: st
             del changes["etcd_members"]
             click.echo(f'The etcd of profile "{profile.name}" keeps its {settings.etcd_members} members.', err=True)
         if wanted is not None and wanted != len(settings.nodes):
-            click.echo(
-                f'Profile "{profile.name}" already has {len(settings.nodes)} nodes; `kubesim node add` and '
-                "`kubesim node delete` change that.",
-                err=True,
-            )
+            warn_of_kept_nodes(profile)
     elif names is not None:
         settings = msgspec.structs.replace(settings, nodes=names)
     elif wanted is not None or minikube_node:
@@ -487,9 +478,8 @@ def prepare(profile: Profile) -> None:
 def already_running(profile: Profile, pid: int, kubeconfig_file: Path | None) -> int:
     """A second start keeps the cluster, and points kubectl at it again."""
     settings = profile.settings()
-    path = (
-        kubeconfig.target(kubeconfig_file) if kubeconfig_file or not settings.kubeconfig else Path(settings.kubeconfig)
-    )
+    is_chosen = kubeconfig_file or kubeconfig.listed_files() or not settings.kubeconfig
+    path = kubeconfig.target(kubeconfig_file) if is_chosen else Path(settings.kubeconfig)
     click.echo(f'Profile "{profile.name}" is already running (process {pid}).')
     if settings.minikube_node in settings.off:  # As in minikube, `start` restores the control plane.
         from kubesim.serve.control.client import ask
@@ -508,8 +498,13 @@ def warn_of_ignored_options(profile: Profile, changes: dict[str, Any]) -> None:
     names = {"history_bytes": "history", "scenario_overrides": "set"}
     settings = profile.settings()
     present = msgspec.structs.asdict(settings) | {"nodes": len(settings.nodes), "speed": None}  # `speed` may change it.
+    if set(changes["addons"] or ()) <= set(settings.addons):
+        present["addons"] = changes["addons"]
     other = [name for name, value in changes.items() if value not in (None, present.get(name))]
     given = [f"--{names.get(name, name).replace('_', '-')}" for name in other]
+    if "--nodes" in given:
+        given.remove("--nodes")
+        warn_of_kept_nodes(profile)
     if "--scenario" in given or "--set" in given:
         advice = f"`kubesim delete -p {profile.name}` removes this one, or -p NAME creates another"
         click.echo(f"Ignored {', '.join(given)}: a scenario needs a new cluster; {advice}.", err=True)
@@ -518,6 +513,13 @@ def warn_of_ignored_options(profile: Profile, changes: dict[str, Any]) -> None:
             f"Ignored {', '.join(given)}: this only applies at startup; run `kubesim stop -p {profile.name}` first.",
             err=True,
         )
+
+
+def warn_of_kept_nodes(profile: Profile) -> None:
+    """Prints that --nodes has no effect on an existing cluster."""
+    advice = "`kubesim node add` and `kubesim node delete` change that"
+    nodes = pluralize(len(profile.settings().nodes), "node")
+    click.echo(f'Profile "{profile.name}" already has {nodes}; {advice}.', err=True)
 
 
 def discard_damage(profile: Profile) -> None:
@@ -577,10 +579,8 @@ def run_in_foreground(profile: Profile, settings: Settings, path: Path) -> int:
     prepare(profile)
 
     def tell(message: dict[str, Any]) -> None:
-        if "progress" in message:
-            show_progress(message["progress"])
-        else:
-            hide_progress()
+        show_progress(message.get("progress", ""))
+        if "ready" in message:
             report(profile, settings, path, message["ready"])
 
     ended_by = run_service(profile, settings, tell, sys.stderr)
@@ -589,12 +589,11 @@ def run_in_foreground(profile: Profile, settings: Settings, path: Path) -> int:
 
 
 def show_progress(text: str) -> None:
-    """Updates the progress line, on a terminal only."""
+    """Updates the progress line, on a terminal only. An empty text clears it."""
     if sys.stderr.isatty():
         click.echo(f"\r\x1b[K{text}", nl=False, err=True)
 
 
 def hide_progress() -> None:
     """Clears the progress line."""
-    if sys.stderr.isatty():
-        click.echo("\r\x1b[K", nl=False, err=True)
+    show_progress("")

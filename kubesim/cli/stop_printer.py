@@ -21,6 +21,7 @@ from kubesim.presentation.stops.sentences import escape_markdown
 from kubesim.presentation.stops.storyboard import Stop
 
 UPDATE_SECONDS = 0.25  # Of virtual time.
+REPEATED = ("evicting pod", "error when evicting", "Waiting for ")  # By `drain` and `rollout status`; printed once.
 
 
 def warn_about(loaded: Loaded, omission: Omission) -> None:
@@ -126,7 +127,8 @@ class StopPrinter:
                 self._output.clear()
                 self._timeline.show_action(line)
             elif is_command_output(line):
-                if self._output.setdefault(line.text, line.seconds) == line.seconds:  # drain repeats itself.
+                is_first = self._output.setdefault(line.text, line.seconds) == line.seconds
+                if is_first or not line.text.startswith(REPEATED):
                     self._timeline.show_action(line)
             elif is_report and escape_markdown(line.text) not in shown:
                 self._timeline.show_action(line)

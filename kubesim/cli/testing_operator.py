@@ -125,9 +125,6 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
     from kubesim.testing.fault_search.failure_file import COMMAND
 
     with searching(**options) as search:
-        baseline = search.play((), {})
-        if not baseline.reason and not baseline.run.seen.writes:
-            raise click.ClickException(f"{NO_WRITES}\n{baseline.run.story}")
         try:
             has_failed = search.find([{}]) is not None
         except KeyboardInterrupt:
@@ -186,6 +183,9 @@ def searching(
         if search.notice:
             click.echo(visible(with_option_names(search.notice)), err=True)
         with collecting_rarely():
+            baseline = search.play((), {})
+            if not baseline.reason and not baseline.run.seen.writes:
+                raise click.ClickException(f"{NO_WRITES}\n{baseline.run.story}")
             yield search
     except MistakeError as error:
         raise click.ClickException(with_option_names(error.args[0])) from None

@@ -286,7 +286,10 @@ def lay_out_line(line: Line, width: int) -> tuple[str, str, str]:
     The cause follows the text, or goes below it if it does not fit. An obvious cause is omitted.
     """
     is_wide = width >= COLUMNS_MIN
-    actor = f"{line.actor:<{ACTOR_WIDTH}} " if is_wide else f"{line.actor}: " if line.actor else "  "
+    name = visible(line.actor)
+    actor = f"{name}: " if name else "  "
+    if is_wide:
+        actor = f"{name:<{ACTOR_WIDTH}} "
     rest = " " * (ACTOR_WIDTH + 1 if is_wide else 2)
     room = width - ACTOR_COLUMN
     below = f"\n{' ' * ACTOR_COLUMN}"

@@ -12,6 +12,7 @@ from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.main import FAILED
 from kubesim.cli.recording_file import seconds_of
 from kubesim.cli.service_options import output_option, print_json, profile_options
+from kubesim.cli.visible import visible
 from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.profile import existing_profile
 
@@ -82,8 +83,8 @@ def show(answer: dict[str, Any]) -> None:
     """Prints a line per hop with its rules below it, and then the verdict."""
     width = max(len(hop["at"]) for hop in answer["hops"])
     for number, hop in enumerate(answer["hops"], 1):
-        click.echo(f"{number:>2}  {hop['at']:<{width}}  {hop['kind']:<9}  {hop['text']}")
+        click.echo(f"{number:>2}  {hop['at']:<{width}}  {hop['kind']:<9}  {visible(hop['text'])}")
         for line in hop["details"]:
-            click.echo(f"    {'':<{width}}  {'':<9}    {line}")
+            click.echo(f"    {'':<{width}}  {'':<9}    {visible(line)}")
     click.echo()
-    click.echo(click.style(answer["verdict"], fg="green" if answer["arrived"] else "red"))
+    click.echo(click.style(visible(answer["verdict"]), fg="green" if answer["arrived"] else "red"))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +11,7 @@ import click
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.service_ports import ServicePort, tcp_ports
 from kubesim.serve.control.client import ask
+from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import existing_profile
 
 ALLOCATORS = ("metallb", "cloud-load-balancers")
@@ -37,11 +39,21 @@ def tunnel(profile_name: str, home: Path) -> None:
         click.echo("addon metallb is enabled, so that LoadBalancer Services get an external IP", err=True)
     click.echo("External IPs work only inside the cluster; use the addresses below. Ctrl-C closes them.", err=True)
 
+    services = ask(profile, "GET", "/api/v1/services")["items"]
+
     def current_ports() -> list[ServicePort]:
-        services = ask(profile, "GET", "/api/v1/services")["items"]
+        with suppress(ServiceError):  # Services keep working while the control plane is down.
+            services[:] = ask(profile, "GET", "/api/v1/services")["items"]
         return [port for service in services if is_external(service) for port in tcp_ports(service)]
 
-    run_tunnels(profile, current_ports, lambda port, url: click.echo(f"{port.text}: {url}"), same_ports=True)
+    run_tunnels(profile, current_ports, announce, same_ports=True)
+
+
+def announce(port: ServicePort, url: str) -> None:
+    """Prints the local URL of a port."""
+    if port == ServicePort(*INGRESS_CONTROLLER, 443):
+        url = url.replace("http:", "https:")
+    click.echo(f"{port.text}: {url}")
 
 
 def is_external(service: dict[str, Any]) -> bool:

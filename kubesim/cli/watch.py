@@ -9,9 +9,10 @@ import click
 
 from kubesim.cli.narration_options import line_printer, tell_option
 from kubesim.cli.service_options import profile_options
-from kubesim.serve.errors import ServiceError
+from kubesim.serve.errors import ServiceError, StoppedError
 
 ASK_SECONDS = 0.3
+RETRY_SECONDS = 30.0  # A cluster does not respond while it stops, or while its exercise is reset.
 
 
 @click.command(short_help="Narrate a running cluster live.")
@@ -30,22 +31,26 @@ def watch(tell: str, profile_name: str, home: Path, output: str) -> None:
       kubesim watch --tell components
     """
     from kubesim.serve.control.client import ask
-    from kubesim.serve.profiles.daemon import wait_until_gone
     from kubesim.serve.profiles.profile import existing_profile
+    from kubesim.sim.clock import wall_seconds
 
     profile = existing_profile(home, profile_name)
     show = line_printer(output, of_day=True)
     number = ask(profile, "POST", "watch", {"tell": tell})["next"]
     click.echo(f'Watching "{profile.name}"; press Ctrl-C to stop.', err=True)
+    answered = wall_seconds()
     while True:
         Event().wait(ASK_SECONDS)
         try:
             answer = ask(profile, "POST", "watch", {"tell": tell, "after": number})
-        except ServiceError:
-            if not wait_until_gone(profile):
-                raise
+        except StoppedError:
             click.echo(f'"{profile.name}" has stopped.', err=True)
             return
+        except ServiceError:
+            if wall_seconds() - answered >= RETRY_SECONDS:
+                raise
+            continue
+        answered = wall_seconds()
         number = answer["next"]
         if answer["missed"]:
             click.echo(f"({answer['missed']} lines were skipped because they arrived too fast)", err=True)

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 import click
 
 from kubesim.cli.service_options import print_table
+from kubesim.cli.visible import visible
 from kubesim.plurals import pluralize
 from kubesim.what_if import Answer, Capacity, Move, NotRunning
 
@@ -25,12 +26,12 @@ def print_answer(answer: Answer) -> None:
         if move.why:
             reasons.setdefault(move.why, []).append(move.successor or move.pod)
     for why, pods in reasons.items():
-        click.echo(f"\n{pluralize(len(pods), 'Pod')}: {why}\n  {', '.join(pods)}")
+        click.echo(f"\n{pluralize(len(pods), 'Pod')}: {visible(why)}\n  {', '.join(pods)}")
     for each in answer.blocked:
         end = "never succeeded" if each.seconds is None else f"succeeded after {each.seconds:.0f} s"
-        click.echo(f"\nrefused: {each.pod} ({end})\n  {each.message}")
+        click.echo(f"\nrefused: {each.pod} ({end})\n  {visible(each.message)}")
     for note in answer.notes:
-        click.echo(f"\n{note}")
+        click.echo(f"\n{visible(note)}")
     print_not_running(answer.not_running)
     click.echo(f"\n{summary(answer)}")
 
@@ -44,7 +45,7 @@ def print_not_running(found: Sequence[NotRunning]) -> None:
     if found:
         click.echo("\nThese Pods were not running before the change, so the result does not hold for them:")
     for reason, names in names_by_reason.items():
-        click.echo(f"  {', '.join(names)}\n    {reason}")
+        click.echo(f"  {', '.join(names)}\n    {visible(reason)}")
 
 
 def row(move: Move) -> tuple[str, ...]:
@@ -83,4 +84,4 @@ def print_capacity(found: Capacity) -> None:
     if found.by_node:
         print_table(("NODE", "INSTANCES"), [(node, str(number)) for node, number in found.by_node.items()])
     if found.limit:
-        click.echo(f"limited by: {found.limit}")
+        click.echo(f"limited by: {visible(found.limit)}")

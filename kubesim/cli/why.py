@@ -20,7 +20,7 @@ from kubesim.cli.why_printer import show
 from kubesim.serve.errors import ServiceError
 
 # The part of a command that -p follows. `ssh` sends everything after the name of the node to its shell.
-COMMAND = re.compile(r"(?<=`)kubesim (?:ssh|(?:node|component|addons|why) [^`]*)")
+COMMAND = re.compile(r"(?<=`)kubesim (?:ssh|resume|step|(?:node|component|addons|why) [^`]*)")
 
 Body = dict[str, Any]
 
@@ -132,13 +132,15 @@ def add_commands(overview: dict[str, Any], options: dict[str, str]) -> None:
 
 
 def add_profile(answer: dict[str, Any], profile_name: str) -> None:
-    """Makes the kubesim commands in the remedies address the cluster that was asked."""
+    """Makes the kubesim commands in the remedies and notes address the cluster that was asked."""
 
     def addressed(remedy: str) -> str:
         return COMMAND.sub(lambda match: f"{match[0]} -p {profile_name}", remedy)
 
     for problem in answer.get("problems", ()):
         problem["remedy"] = addressed(problem.get("remedy", ""))
+    for key in answer.keys() & {"notes", "limits"}:
+        answer[key] = list(map(addressed, answer[key]))
     for part in (answer, answer.get("summary", {})):
         for place, remedy in enumerate(part.get("remedies", ())):
             part["remedies"][place] = addressed(remedy)

@@ -44,6 +44,7 @@ class ProfileShell:
         self._profile = profile
         self._handed_in: set[str] = set()
         files = ask(profile, "POST", "exercise/files")["files"]
+        self.exercise_paths: list[str] = list(files)  # What the exercise provides or checks.
         authority, certificate, key = (
             (profile.folder / name).read_bytes() for name in ("ca.crt", "admin.crt", "admin.key")
         )

@@ -224,3 +224,8 @@ def test_a_wrong_moment_is_only_a_warning_when_the_moments_are_listed(call, scen
     assert (done.code, "pod_ready pod" in done.out) == (0, True)
     assert re.match(r'Warning: .*line 13: .*did you mean .*"job.outcome.completions-reached"', done.err)
     assert call("run", path).code == 2
+
+
+def test_a_line_that_a_program_repeats_is_printed_each_time(call, scenario):
+    step = "    - at: 10s\n      kubectl: exec a -- sh -c 'echo tick; sleep 1; echo tick'\n"
+    assert call("run", str(scenario(step))).out.count("  tick\n") == 2

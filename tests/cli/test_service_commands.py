@@ -15,8 +15,12 @@ import pytest
 
 from kubesim.cli.etcd import format_value
 from kubesim.cli.main import main
+from kubesim.cli.shell import run_shell
 from kubesim.cli.start import already_running
+from kubesim.cli.why import add_profile
 from kubesim.serve.control.client import IN_PROCESS
+from kubesim.serve.control.why import PAUSED
+from kubesim.serve.errors import ServiceError, StoppedError
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.system import IS_WINDOWS
 from tests.cli.conftest import Call
@@ -122,8 +126,12 @@ def test_a_second_start_reports_that_the_cluster_is_already_running(
     try:
         told = 'Profile "kubesim" is already running (process 4242).\n'
         assert run(capsys, "start") == (0, told, "")
-        ignored = "Ignored --nodes: this only applies at startup; run `kubesim stop -p kubesim` first.\n"
-        assert run(capsys, "start", "--nodes", "5") == (0, told, ignored)
+        ignored = "Ignored --cpus: this only applies at startup; run `kubesim stop -p kubesim` first.\n"
+        assert run(capsys, "start", "--cpus", "5") == (0, told, ignored)
+        assert "`kubesim node add`" in run(capsys, "start", "--nodes", "5")[2]
+        profile.save(Settings(addons=("dns", "ingress")))
+        assert run(capsys, "start", "--addons", "ingress") == (0, told, "")
+        assert "Ignored --addons" in run(capsys, "start", "--addons", "metallb")[2]
         assert (
             "`kubesim delete -p kubesim`" in run(capsys, "start", "--scenario", "placement", "--set", "replicas=2")[2]
         )
@@ -302,3 +310,87 @@ def test_the_name_of_an_addon_is_escaped_in_the_request(call: Call, tmp_path: Pa
     monkeypatch.setattr("kubesim.cli.addons.ask", ask := Mock())
     call("addons", "enable", "metrics server", "--data-dir", str(tmp_path))
     assert ask.call_args.args[2] == "addons/metrics%20server/enable"
+
+
+@pytest.fixture
+def stored(home: Path) -> Profile:
+    profile = Profile(home)
+    profile.save(Settings(port=1, kubeconfig=str(home / "first")))
+    for name in ("ca.crt", "admin.crt", "admin.key"):
+        (profile.folder / name).touch()
+    return profile
+
+
+def test_a_second_start_writes_the_file_of_the_kubeconfig_variable(stored, home, call, monkeypatch):
+    monkeypatch.setattr(Profile, "pid", lambda _: 4242)
+    call("start")
+    assert (home / "first").exists()
+    monkeypatch.setenv("KUBECONFIG", str(home / "second"))
+    call("start")
+    assert "current-context: kubesim" in (home / "second").read_text()
+
+
+def test_ssh_passes_sudo_to_the_node_and_rejects_an_option_after_its_name(stored, call, monkeypatch):
+    relay = AsyncMock(return_value=0)
+    monkeypatch.setattr("kubesim.cli.ssh.ask", Mock(return_value={"mode": "running"}))
+    monkeypatch.setattr("kubesim.cli.ssh.relay_session", relay)
+    call("ssh", "node-1", "sudo", "-E", "id")
+    assert relay.call_args.args[1].endswith("command=sudo+-E+id")
+    call("ssh", "node-1", "--", "sudo", "-i")
+    assert relay.call_args.args[1].endswith("command=bash")
+    stored.remove()
+    assert "before the node's name" in call("ssh", "node-1", "-p", "exercise").err
+
+
+@pytest.mark.usefixtures("stored")
+def test_a_tunnel_keeps_its_ports_while_the_api_server_is_down(call, monkeypatch):
+    service = {
+        "metadata": {"namespace": "ingress-nginx", "name": "ingress-nginx-controller"},
+        "spec": {"type": "NodePort", "ports": [{"port": 443, "protocol": "TCP"}]},
+    }
+    answers = [{"addons": []}, {}, {"items": []}, {"items": [service]}, ServiceError("down")]
+    monkeypatch.setattr("kubesim.cli.tunnel.ask", Mock(side_effect=answers))
+
+    def poll_twice(_profile, ports, announce, **_):
+        for port in (*ports(), *ports()):
+            announce(port, "http://127.0.0.1:443")
+
+    monkeypatch.setattr("kubesim.cli.service_tunnel.run_tunnels", poll_twice)
+    assert call("tunnel").out.count("https://127.0.0.1:443") == 2
+
+
+def test_watch_continues_after_an_exercise_is_reset(stored, call, monkeypatch):
+    idle = {"next": 7, "missed": 0, "lines": []}
+    ask = Mock(side_effect=[idle, ServiceError("refused"), idle, StoppedError("stopped")])
+    monkeypatch.setattr("kubesim.serve.control.client.ask", ask)
+    monkeypatch.setattr("kubesim.cli.watch.ASK_SECONDS", 0)
+    assert call("watch").err.endswith(f'"{stored.name}" has stopped.\n')
+    assert ask.call_count == 4
+    monkeypatch.setattr("kubesim.cli.watch.RETRY_SECONDS", 0)
+    ask.side_effect = [idle, ServiceError("refused")]
+    assert call("watch").code == 2
+
+
+async def test_the_shell_keeps_no_answer_or_context_of_an_earlier_exercise(stored, monkeypatch):
+    shells = []
+
+    async def work(student, text, **_):
+        shells.append(student)
+        for name in ("app.yaml", "answer.txt", "notes.txt", ".kube/config") if text else ():
+            student.write(name, text.encode())
+
+    monkeypatch.setattr("kubesim.cli.shell.relay_terminal", work)
+    monkeypatch.setattr("kubesim.serve.host_shell.HttpTransport", Mock())
+    monkeypatch.setattr("kubesim.serve.host_shell.ask", lambda *_: {"files": {"app.yaml": "given", "answer.txt": None}})
+    for exercise, text in (("first", "old"), ("first", ""), ("second", ""), ("second", "")):
+        stored.save(Settings(exercise=exercise))
+        await run_shell(stored, text, None)
+    assert [each.read("app.yaml") for each in shells] == ["old", "old", "given", "given"]
+    files = shells[-1].save()["files"]
+    assert [name for name in files if files[name]["data"] == files["notes.txt"]["data"]] == ["notes.txt"]
+
+
+def test_the_commands_in_the_notes_of_why_name_the_profile_too() -> None:
+    answer = {"notes": [PAUSED]}
+    add_profile(answer, "shop")
+    assert "`kubesim resume -p shop` or `kubesim step -p shop`" in answer["notes"][0]

@@ -89,6 +89,10 @@ def test_a_finding_is_reported_with_the_last_output_and_replayed_until_it_is_fix
     fixed = invoke("test", "replay", file)
     assert fixed.exit_code == 0
     assert "search again with a higher --seconds or --runs" in fixed.stdout
+    Path("mine.py").write_text(
+        OPERATOR.replace('print("starting")', "urllib.request.urlopen(url).close(); time.sleep(1e5)")
+    )
+    assert "the operator made no writes" in invoke("test", "replay", file).stderr
 
 
 def test_an_interrupted_search_reports_its_findings(monkeypatch: pytest.MonkeyPatch) -> None:

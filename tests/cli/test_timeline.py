@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import io
 import re
+from types import SimpleNamespace
 
 import pytest
 
+from kubesim.cli import trace_packet
 from kubesim.cli.terminal import wrapped
 from kubesim.cli.timeline import ACTOR_COLUMN, ACTOR_WIDTH, Timeline, lay_out_line
 from kubesim.cli.visible import visible
+from kubesim.cli.what_if_table import print_not_running
 from kubesim.lessons.scenario import Line
 
 ESCAPE = "\x1b"
@@ -94,3 +97,11 @@ def test_a_line_that_covers_a_period_shows_its_duration() -> None:
 def test_terminal_control_sequences_are_escaped() -> None:
     assert visible("a\tb \x1b]0;title\x07 \x9b31m\r") == "a\tb ^[]0;title^G ^?31m^M"
     assert wrapped("says \x1b[31mred", 80) == ["says ^[[31mred"]
+
+
+def test_control_characters_in_actors_responses_and_reasons_are_escaped(capsys: pytest.CaptureFixture[str]) -> None:
+    text = f"{ESCAPE}]0;title"
+    hop = {"at": "a", "kind": "response", "text": text, "details": [text]}
+    trace_packet.show({"hops": [hop], "verdict": text, "arrived": True})
+    print_not_running([SimpleNamespace(pod="a", state="Pending", why=text)])
+    assert ESCAPE not in capsys.readouterr().out + "".join(lay_out_line(Line(0, text, "writes"), 100))
