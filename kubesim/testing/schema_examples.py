@@ -62,6 +62,6 @@ def numbers_of(schema: Object) -> list[float]:
     least = schema.get("minimum", most - step if most <= 0 else 0)
     first = least // step + 1 if schema.get("exclusiveMinimum") else -(-least // step)
     factors = {int(start) + offset for start in (first, max(first, -1)) for offset in range(NUMBERS_MAX + 1)}
-    numbers = [factor * step for factor in sorted(factors)]
+    numbers: list[float] = [factor * step for factor in sorted(factors)]
     allowed = [each for each in numbers if each < most or (each == most and not schema.get("exclusiveMaximum"))]
     return allowed or [(least + most) / 2]
