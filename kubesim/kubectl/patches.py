@@ -41,6 +41,8 @@ def _of_maps(original: Any, modified: Object, current: Object, node: Node | None
     original = original if isinstance(original, dict) else {}
     patch: Object = {name: None for name in original if name not in modified}
     for name, value in modified.items():
+        if node is None and value is None and name in original and original[name] is None:
+            continue  # In a custom object, only a new null removes a field.
         present = current.get(name)
         child = node.child(name) if node is not None else None
         strategies = child.patch_strategies if child is not None else ()

@@ -15,9 +15,10 @@ from kubesim.api.session import STDERR
 from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED, Options
 from kubesim.kubectl.builder import Info, named, read
-from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import Terminal
+from kubesim.kubectl.writing import check_built_in
 
 DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
 CONTAINER_LISTS = {"containers": "", "ephemeralContainers": " (ephem)", "initContainers": " (init)"}
@@ -33,9 +34,10 @@ async def targets(session: Session, words: Sequence[str]) -> list[Info]:
 
 
 async def pods_of(session: Session, info: Info, doing: str) -> list[Object]:
-    """The Pod itself, or the Pods that an object selects, longest Ready first. Waits until there is one."""
+    """The Pod itself, or the Pods that an object selects, best candidate first. Waits until there is one."""
     if info.resource == PODS:
         return [info.object]
+    check_built_in(info.resource)
     kind = info.resource.kind
     chosen = info.object.get("spec", {}).get("selector")
     in_go = f"*{info.resource.version}.{kind}"
@@ -47,7 +49,8 @@ async def pods_of(session: Session, info: Info, doing: str) -> list[Object]:
         )
     options = Options(str(label_selector(chosen) if kind in WORKLOADS else equality_selector(chosen)))
     if pods := (await session.client.list(PODS, info.namespace, options)).items:
-        return sorted((each.object for each in pods), key=_rank)
+        for_logs = session.command.verb.name == "logs"
+        return sorted((each.object for each in pods), key=lambda pod: _rank(pod, for_logs=for_logs))
     try:
         async with asyncio.timeout(session.command.seconds("pod-running-timeout")):
             return [await first_pod(session, info.namespace, options, lambda _: True)]
@@ -55,18 +58,21 @@ async def pods_of(session: Session, info: Info, doing: str) -> list[Object]:
         raise KubectlError("timed out waiting for the condition") from None
 
 
-def _rank(pod: Object) -> tuple[bool, int, bool, bool, str, str]:
+def _rank(pod: Object, *, for_logs: bool) -> tuple[bool, int, bool, bool, str, int, str]:
+    """The sort key. Finished and restarted Pods have useful logs, but are the last choice for a connection."""
     status = pod["status"]
     metadata = pod["metadata"]
     ready = [each for each in status.get("conditions", ()) if (each["type"], each["status"]) == ("Ready", "True")]
     since = "".join(each.get("lastTransitionTime") or "" for each in ready)
-    phase = {"Running": 0, "Unknown": 1, "Pending": 2}.get(status["phase"], 0)
+    phase = {"Running": 0, "Unknown": 1, "Pending": 2}.get(status["phase"], 0 if for_logs else 2)
+    restarts = max((each.get("restartCount", 0) for each in status.get("containerStatuses", ())), default=0)
     return (
         "nodeName" not in pod["spec"],
         phase,
         not ready,
         "deletionTimestamp" in metadata,
         since,
+        -restarts if for_logs else restarts,
         metadata["creationTimestamp"],
     )
 
@@ -94,7 +100,11 @@ def container_of(session: Session, pod: Object, name: str, terminal: Terminal | 
     names = ", ".join(
         each["name"] + mark for field, mark in CONTAINER_LISTS.items() for each in pod["spec"].get(field, ())
     )
-    name = name or pod["metadata"].get("annotations", {}).get(DEFAULT_CONTAINER, "")
+    if not name:
+        name = pod["metadata"].get("annotations", {}).get(DEFAULT_CONTAINER, "")
+        if name and name not in known and session.command.verb.name == "logs":
+            session.err(f"Default container name {quoted(name)} not found in pod {pod['metadata']['name']}\n")
+            name = ""
     if not name:
         name = next(iter(known))
         if len(known) > 1 and not session.command.switch("quiet") and not session.command.switch("all-pods"):

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import AsyncExitStack, closing
 from functools import partial
+from ipaddress import ip_address
 
 from kubesim.api import session as channels
 from kubesim.api.stored import Object
@@ -17,6 +18,7 @@ from kubesim.kubectl.describe.lines import host_and_port
 from kubesim.kubectl.errors import FAILURES, KubectlError, quoted
 from kubesim.kubectl.pods import containers_of, pods_of, targets
 from kubesim.kubectl.session import Session
+from kubesim.kubectl.writing import error_prefix
 
 PORT_MAX = 65535
 
@@ -31,14 +33,32 @@ async def port_forward(session: Session) -> None:
     pairs = [ports_of(word, info.object, pod) for word in command.arguments[1:]]
     if (phase := pod["status"]["phase"]) != "Running":
         raise KubectlError(f"unable to forward port because pod is not running. Current status={phase}")
+    addresses = _addresses(session)
+    # Each local connection opens a separate stream, so this one only reports a missing permission or node at once.
+    with error_prefix(session, "error upgrading connection: unable to upgrade connection:"):
+        stream = await session.client.connect(pod["metadata"]["name"], "portforward", info.namespace, port=pairs[0][1])
+    stream.close()
     lost = asyncio.Event()
     async with AsyncExitStack() as ports:
-        opened = [await Forward(session, pod, *pair, lost).open(ports) for pair in pairs]
+        opened = [await Forward(session, pod, *pair, lost).open(addresses, ports) for pair in pairs]
         if not any(opened):
             asked = " ".join(f"{{{local} {remote}}}" for local, remote in pairs)
             raise KubectlError(f"unable to listen on any of the requested ports: [{asked}]")
         await lost.wait()
     raise KubectlError("lost connection to pod")
+
+
+def _addresses(session: Session) -> list[str]:
+    """The IP addresses of --address. The operating system would take an empty one to mean all interfaces."""
+    if not (words := session.command.values("address")):
+        raise KubectlError("you must specify at least 1 address")
+    addresses = []
+    for word in words:
+        try:
+            addresses += ["127.0.0.1", "::1"] if word == "localhost" else [str(ip_address(word))]
+        except ValueError:
+            raise KubectlError(f"{word} is not a valid IP") from None
+    return addresses
 
 
 def ports_of(word: str, target: Object, pod: Object) -> tuple[int, int]:
@@ -89,11 +109,10 @@ class Forward:
         namespace = pod["metadata"]["namespace"]
         self._connect = partial(session.client.connect, name, "portforward", namespace, port=remote)
 
-    async def open(self, ports: AsyncExitStack) -> bool:
-        """Listens on every address of --address. Returns whether at least one succeeded."""
+    async def open(self, addresses: list[str], ports: AsyncExitStack) -> bool:
+        """Listens on every address. Returns whether at least one succeeded."""
         session = self._session
         problems = []
-        addresses = ",".join(session.command.values("address")).replace("localhost", "127.0.0.1,::1").split(",")
         for address in addresses:
             try:
                 self._local = await ports.enter_async_context(

@@ -53,7 +53,8 @@ class ProcessTerminal(Terminal):
 
     def __init__(self, environment: Mapping[str, str]) -> None:
         super().__init__()
-        self.environment = {"KUBECONFIG": os.path.expanduser("~/.kube/config"), **environment}
+        kubeconfig = environment.get("KUBECONFIG") or os.path.expanduser("~/.kube/config")
+        self.environment = {**environment, "KUBECONFIG": kubeconfig}
         self.is_tty = os.isatty(0)
 
     def write(self, channel: int, data: bytes) -> None:

@@ -16,11 +16,12 @@ from kubesim.api.services import DEPLOYMENT_REVISION, LAST_APPLIED, RESTARTED_AT
 from kubesim.api.stored import Object
 from kubesim.api.wire import JSON_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.kubectl.builder import Info, continue_on_error, has_files, select
+from kubesim.kubectl.command import is_number
 from kubesim.kubectl.errors import FAILURES, KubectlError
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.wait import deadline, in_time, until
-from kubesim.kubectl.writing import CHANGE_CAUSE, annotated, annotations_of, error_prefix, is_local_only, typed
+from kubesim.kubectl.writing import CHANGE_CAUSE, annotated, annotations_of, check_built_in, error_prefix, is_local_only
 from kubesim.sim.clock import format_seconds
 
 ROLLED_OUT = (DEPLOYMENTS, DAEMON_SETS, STATEFUL_SETS)
@@ -40,8 +41,8 @@ async def _workloads(session: Session, *, reads: bool = True) -> list[Info]:
     if (command.number("revision") or 0) < 0:
         raise KubectlError(f"revision must be a positive integer: {command.flag('revision')}")
     infos = await select(session, command.arguments, all_by_default=True, reads=reads)
-    for info in (info for info in infos if info.resource.custom):
-        typed(info.resource, info.object)  # Raises an error for this kind.
+    for info in infos:
+        check_built_in(info.resource)
     if not (infos or session.failures or command.words[1] in ("history", "undo")):
         session.err(f"No resources found in {session.namespace} namespace.\n")
     return infos
@@ -264,11 +265,11 @@ async def _revisions(session: Session, info: Info, tool: str) -> dict[int, Objec
         why = f"no visitor method exists for {{{row.group} {row.kind}}}"
         raise KubectlError(f'error retrieving {tool.split()[0]} for "{_kind(info)}", {why}')
     keeper = REPLICA_SETS if info.resource == DEPLOYMENTS else CONTROLLER_REVISIONS
-    found = {
-        int(item.object.get("revision", annotations_of(item.object).get(DEPLOYMENT_REVISION, 0))): item.object
-        for item in (await session.client.list(keeper, info.namespace)).items
-        if (controller_of(item.object) or {}).get("uid") == info.object["metadata"]["uid"]
-    }
+    found = {}
+    for item in (await session.client.list(keeper, info.namespace)).items:
+        number = str(item.object.get("revision", annotations_of(item.object).get(DEPLOYMENT_REVISION, 0)))
+        if is_number(number) and (controller_of(item.object) or {}).get("uid") == info.object["metadata"]["uid"]:
+            found[int(number)] = item.object
     return dict(sorted(found.items()))
 
 

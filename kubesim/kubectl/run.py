@@ -49,9 +49,10 @@ async def run(session: Session) -> None:
     if command.switch("expose"):
         spec = {"ports": _ports(command, {}), "selector": pod["metadata"]["labels"]}
         service = new(SERVICES, command.arguments[0], {"labels": labels_in(command.flag("labels"))}, spec=spec)
-        made.append(await send_new(session, service))
-        printer.print(made[-1], "created")
-        session.out("---\n" if printer.format == "yaml" else "")
+        with continue_on_error(session, Info(SERVICES, session.namespace, command.arguments[0])):
+            made.append(await send_new(session, service))
+            printer.print(made[-1], "created")
+            session.out("---\n" if printer.format == "yaml" else "")
     if not attaches:
         printer.print(made[0], "created")
         return
@@ -97,7 +98,9 @@ def _pod(command: Command) -> Object:
         ports=command.flag("port") and [{"containerPort": _number(command.flag("port"))}],
         **{"command" if command.switch("command") else "args": words},
         env=[
-            omit_empty(name=key, value=value) for key, value in pairs(command.values("env"), "invalid env: {}").items()
+            omit_empty(name=key, value=value)
+            for word in command.values("env")
+            for key, value in pairs([word], "invalid env: {}").items()
         ],
         imagePullPolicy=command.flag("image-pull-policy"),
         securityContext=omit_empty(privileged=command.switch("privileged")),
@@ -190,7 +193,7 @@ def _service(command: Command, info: Info) -> Object:
         selector=selector,
         clusterIP=command.flag("cluster-ip"),
         type=command.flag("type"),
-        externalIPs=command.values("external-ip")[-1:],
+        externalIPs=command.flag("external-ip") and [command.flag("external-ip")],
         sessionAffinity=command.flag("session-affinity"),
         loadBalancerIP=command.flag("type") == "LoadBalancer" and command.flag("load-balancer-ip"),
     )

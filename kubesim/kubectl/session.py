@@ -143,6 +143,8 @@ class Session:
                 self.terminal.read_file(named)
             except FileNotFoundError:
                 raise KubectlError(f"stat {named}: no such file or directory") from None
+            except OSError:
+                pass  # Loading the kubeconfig reports it.
         return login_of(self.config, posixpath.dirname("".join(self.config_paths[:1])), self.command, self.terminal)
 
     @cached_property
@@ -154,7 +156,10 @@ class Session:
 
     def now_ns(self) -> int:
         """The current time for computing ages, as Unix time in nanoseconds."""
-        return self.way.connection().now_ns() if self.program.make_connection else int(wall_now().timestamp() * 1e9)
+        try:
+            return self.way.connection().now_ns()
+        except KubectlError:  # There is no cluster to connect to.
+            return int(wall_now().timestamp() * 1e9)
 
     async def open(self, url: str, accept: str = JSON_TYPE, method: str = "GET", body: bytes | None = None) -> Reply:
         """Sends a request for a path, which may include a query."""

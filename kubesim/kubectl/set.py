@@ -15,8 +15,8 @@ from kubesim.api.regexp.limited import matching_names
 from kubesim.api.resources import CONFIG_MAPS, SECRETS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH
-from kubesim.kubectl.builder import NOTHING_NAMED, Info, continue_on_error, has_files, resource_for
-from kubesim.kubectl.errors import KubectlError, quoted
+from kubesim.kubectl.builder import NOTHING_NAMED, Info, continue_on_error, has_files, named, resource_for
+from kubesim.kubectl.errors import FAILURES, KubectlError, quoted
 from kubesim.kubectl.patches import two_way
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
@@ -46,7 +46,10 @@ async def _update(
 ) -> None:
     """Updates every object. Most subcommands print nothing for an unchanged object."""
     printer = Printer(session, is_typed=True)
-    for info in await objects_to_change(session, names):
+    infos = await objects_to_change(session, names)
+    if session.failures and what != "selector":  # If one object cannot be read, none is changed.
+        return
+    for info in infos:
         with continue_on_error(session, info):
             before = typed(info.resource, info.object)
             obj = with_cause(session, change(info._replace(object=before)))
@@ -102,6 +105,8 @@ async def image(session: Session) -> None:
     if not names and not has_files(session):
         raise KubectlError(NOTHING_NAMED)
     if not images:
+        if not session.is_step:  # A step keeps the clearer message below.
+            await named(session, names)  # An image without `CONTAINER=` is reported as an invalid resource.
         raise KubectlError("at least one image update is required")
     if "*" in images and len(images) > 1:
         raise KubectlError(
@@ -178,8 +183,11 @@ async def subject(session: Session) -> None:
     def change(info: Info) -> Object:
         if "roleRef" not in info.object:
             raise _refusal(info, "setting subjects is only supported for RoleBinding/ClusterRoleBinding")
-        present = info.object.get("subjects", [])
-        return {**info.object, "subjects": present + [each for each in added if each not in present]}
+        subjects = list(info.object.get("subjects", ()))
+        for each in added:
+            if each not in subjects:
+                subjects.append(each)
+        return {**info.object, "subjects": subjects}
 
     await _update(session, session.command.arguments, change, "subjects", "subjects to rolebinding:")
 
@@ -212,6 +220,8 @@ async def env(session: Session) -> None:
         )
         return
     for info in await objects_to_change(session, names):
+        if not any(field(info.object, f"{path}.containers") for path in POD_SPECS):
+            continue
         for container in containers(info):
             session.say(f"# {info.resource.kind} {info.name}, container {container['name']}")
             for variable in container.get("env", ()):
@@ -258,37 +268,57 @@ async def _references(session: Session, kind: str, name: str) -> dict[str, Objec
 def _changed_env(
     session: Session, info: Info, container: Object, added: dict[str, Object], removed: list[str]
 ) -> list[Object]:
-    present = {each["name"]: each for each in container.get("env", ()) if each["name"] not in removed}
-    for name, variable in present.items():
-        if added.get(name, variable) != variable and not session.command.switch("overwrite"):
-            raise _refusal(
-                info, f"'{name}' already has a value ({variable.get('value', '')}), and --overwrite is false"
-            )
-    return list((present | added).values())
+    changed = []
+    remaining = dict(added)
+    for variable in container.get("env", ()):  # A name may repeat, and refer to its earlier value.
+        name = variable["name"]
+        value = variable.get("value", "")
+        if added.get(name, variable).get("value", "") != value and not session.command.switch("overwrite"):
+            raise _refusal(info, f"'{name}' already has a value ({value}), and --overwrite is false")
+        if name in remaining:
+            changed.append(remaining.pop(name))
+        elif name not in added and name not in removed:
+            changed.append(variable)
+    return [*changed, *remaining.values()]
 
 
 async def _line_of(session: Session, info: Info, container: Object, variable: Object) -> str:
     """One variable for --list; with --resolve, a reference is looked up."""
     name = variable["name"]
-    resolves = session.command.switch("resolve")
-    kind = next(iter(variable.get("valueFrom", ())), "")
-    source = field(variable, f"valueFrom.{kind}")
-    value = variable.get("value", "")
-    origin = ""
+    if not variable.get("valueFrom"):
+        return f"{name}={variable.get('value', '')}"
+    kind, source = next(iter(variable["valueFrom"].items()))
+    if session.command.switch("resolve"):
+        try:
+            return f"{name}={await _resolve(session, info, container, kind, source)}"
+        except FAILURES as error:
+            session.err(f"error retrieving reference for {name}: {error}\n")
+    origin = "invalid valueFrom"
     if kind in REFERENCES:
         origin = f"{REFERENCES[kind].singular} {source['name']}, key {source['key']}"
-        value = None
-        with continue_on_error(session, info):
-            holder = await session.send("get", REFERENCES[kind], session.namespace, source["name"]) if resolves else {}
-            value = holder.get("data", {}).get(source["key"])
-        if value and kind == "secretKeyRef":
-            value = b64decode(value).decode(errors="surrogateescape")
     elif kind == "fieldRef":
-        path = source["fieldPath"]
-        origin = f"field path {path}"
-        value = field(info.object, path) if path.startswith("metadata.") else None
+        origin = f"field path {source['fieldPath']}"
     elif kind == "resourceFieldRef":
-        amount = quantity.milli(field(container, f"resources.{source['resource']}") or 0)
         origin = f"resource field {source.get('containerName', '')}/{source['resource']}".replace(" /", " ")
-        value = -(-amount // (quantity.milli(source.get("divisor", 0)) or 1000))
-    return f"# {name} from {origin}" if origin and (value is None or not resolves) else f"{name}={value}"
+    return f"# {name} from {origin}"
+
+
+async def _resolve(session: Session, info: Info, container: Object, kind: str, source: Object) -> str:
+    if kind in REFERENCES:
+        is_secret = kind == "secretKeyRef"
+        holder = await session.send("get", REFERENCES[kind], session.namespace, source["name"])
+        value: str | None = holder.get("data", {}).get(source["key"])
+        if value is None:
+            what = "secret" if is_secret else "config map"
+            raise KubectlError(f"key {source['key']} not found in {what} {source['name']}")
+        return b64decode(value).decode(errors="surrogateescape") if is_secret else value
+    if kind == "fieldRef":
+        path, _, key = source["fieldPath"].removesuffix("']").partition("['")
+        if not path.startswith("metadata."):
+            raise KubectlError(f"unsupported fieldPath: {path}")
+        found = field(info.object, path) or ""
+        return str(found.get(key, "") if isinstance(found, dict) else found)
+    if kind == "resourceFieldRef":
+        amount = quantity.milli(field(container, f"resources.{source['resource']}") or 0)
+        return str(-(-amount // (quantity.milli(source.get("divisor", 0)) or 1000)))
+    raise KubectlError("invalid valueFrom")

@@ -87,6 +87,11 @@ async def attach_when_started(session: Session, namespace: str, name: str, conta
 
     pod = await first_pod(session, namespace, Options(field_selector=f"metadata.name={name}"), has_started)
     if "running" in state(pod):
+        if session.command.verb.name == "run":  # Attaching shows only new output.
+            try:
+                await read_log(session, pod, {"container": container})
+            except FAILURES as error:
+                session.err(f"warning: couldn't fetch pre-attach logs: {error}\n")
         try:
             return await _attach(session, pod, container)
         except FAILURES as error:

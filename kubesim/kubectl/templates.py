@@ -101,6 +101,8 @@ def sort_order(objects: Sequence[Object], path: str) -> list[int]:
     found = [values_at(obj, path)[:1] for obj in objects]
     if objects and not any(found):
         raise KubectlError(f"couldn't find any field with path {quoted(path)} in the list of objects")
+    if len(objects) == 1:  # Nothing is compared, so the field may have any type.
+        return [0]
     return sorted(range(len(objects)), key=lambda at: [_rank(value) for value in found[at] if value is not None])
 
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 from urllib.parse import urlencode
 
+from kubesim.api.durations import go_duration
 from kubesim.api.quantity import NANO, milli, parse, value
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
@@ -16,8 +17,10 @@ from kubesim.kubectl.builder import discover, selectors
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.printing import Columns
 from kubesim.kubectl.session import Session
+from kubesim.sim.clock import parse_timestamp
 
 METRICS = "metrics.k8s.io"
+METRICS_DELAY_SECONDS = 120
 CPU = "CPU(cores)"
 MEMORY = "MEMORY(bytes)"
 
@@ -74,8 +77,7 @@ async def pods(session: Session) -> None:
     apart = command.switch("containers")
     measured = await _measured(session, "pods" if everywhere else f"namespaces/{session.namespace}/pods", "selector")
     if not measured:
-        if (await session.client.list(PODS, session.namespace, selectors(session))).items:
-            raise KubectlError("metrics not available yet")
+        await _verify_empty_metrics(session)
         session.err("No resources found\n" if everywhere else f"No resources found in {session.namespace} namespace.\n")
         return
     rows = [[*["NAMESPACE"] * everywhere, *["POD"] * apart, "NAME", CPU, MEMORY]]
@@ -87,6 +89,17 @@ async def pods(session: Session) -> None:
         blank = [""] * (len(rows[0]) - 2)
         rows += [[*blank, "________", "________"], [*blank, *usage_of(measured).cells()]]
     _print(session, rows)
+
+
+async def _verify_empty_metrics(session: Session) -> None:
+    """Raises an error if there are Pods, although there are no metrics."""
+    found = (await session.client.list(PODS, session.namespace, selectors(session))).items
+    for pod in found:
+        age = session.now_ns() / NANO - parse_timestamp(pod.object["metadata"]["creationTimestamp"])
+        if age > METRICS_DELAY_SECONDS:
+            raise KubectlError(f"Metrics not available for pod {pod.namespace}/{pod.name}, age: {go_duration(age)}")
+    if found:
+        raise KubectlError("metrics not available yet")
 
 
 async def _measured(session: Session, path: str, selector_word: str) -> list[Object]:

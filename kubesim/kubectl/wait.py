@@ -14,7 +14,7 @@ from functools import partial
 from msgspec.structs import replace
 
 from kubesim.api.errors import ExpiredError, NotFoundError, TransportError, not_found
-from kubesim.api.go_text import go_text
+from kubesim.api.go_text import go_text, go_type
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.api.wire import BOOKMARK, DELETED, Options
@@ -99,7 +99,11 @@ def _condition(word: str) -> Holds:
 
 def has_condition(name: str, status: str, obj: Object) -> bool:
     """Whether a condition has a status, both in lower case. Conditions from an older generation are ignored."""
-    for condition in field(obj, "status.conditions") or ():
+    conditions = field(obj, "status.conditions") or []
+    if not isinstance(conditions, list):
+        found = f"{go_text(conditions)} is of the type {go_type(conditions)}"
+        raise KubectlError(f".status.conditions accessor error: {found}, expected []interface{{}}")
+    for condition in conditions:
         if str(field(condition, "type")).lower() == name:
             observed = condition.get("observedGeneration", obj["status"].get("observedGeneration"))
             is_stale = isinstance(observed, int) and observed < obj["metadata"].get("generation", 0)

@@ -112,7 +112,7 @@ def with_cause(session: Session, obj: Object) -> Object:
     if not command.switch("record"):
         return obj
     flags = [f"--{name}={value}" for name, values in command.flags.items() for value in values if name != "token"]
-    return annotated(obj, CHANGE_CAUSE, " ".join(["kubectl", *command.words, *flags]))
+    return annotated(obj, CHANGE_CAUSE, " ".join(["kubectl", *command.words, *command.rest, *flags]))
 
 
 async def record(session: Session, info: Info) -> None:
@@ -132,13 +132,18 @@ def omit_empty(**fields: Any) -> Object:
     return {name: list(value) if isinstance(value, tuple) else value for name, value in fields.items() if value}
 
 
-def typed(resource: Resource, obj: Object) -> Object:
-    """An object as its Go struct prints it: with `resources: {}` and the other fields that are never left out."""
+def check_built_in(resource: Resource) -> None:
+    """Rejects a custom resource, for a verb that needs the kind's Go struct."""
     if resource.custom:
         raise KubectlError(
             f'no kind "{resource.kind}" is registered for version "{resource.api_version}" '
             'in scheme "pkg/scheme/scheme.go:28"'
         )
+
+
+def typed(resource: Resource, obj: Object) -> Object:
+    """An object as its Go struct prints it: with `resources: {}` and the other fields that are never left out."""
+    check_built_in(resource)
     try:
         return dict(_with_zeros(Schema.load().prune(resource, obj), Schema.load().node(resource)))
     except DecodeError as error:

@@ -12,6 +12,7 @@ import pytest
 
 from kubesim.api.session import STDIN, session_pair
 from kubesim.cluster import SimCluster
+from kubesim.kubectl.process import ProcessTerminal
 from kubesim.kubectl.shell import Console, StudentShell
 
 
@@ -70,6 +71,7 @@ async def test_a_terminal_has_history_completion_and_interrupts(cluster: SimClus
 async def test_with_exec_it_all_keys_go_to_the_container(cluster: SimCluster) -> None:
     async with terminal(await with_web(cluster)) as press:
         assert (await press("kubectl exec -it web -- bash\r")).endswith("root@web:/# ")
+        assert await press("") == ""
         await press("sleep 100\r")
         assert await press("\x03") == "^C\nroot@web:/# "
         assert await press("exit 4\r") == "exit 4\nexit\ncommand terminated with exit code 4\n~ $ "
@@ -131,3 +133,30 @@ async def test_the_shell_cannot_access_files_of_the_host(cluster: SimCluster, tm
     assert (tmp_path / "mine").read_text() == "mine"
     told = await shell.run(f"k config set users.kubesim.tokenFile {tmp_path}/mine; k get pods")
     assert 'cannot have "tokenFile"' in told.stderr
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_port_forward_checks_addresses_and_permissions_before_it_listens(cluster: SimCluster) -> None:
+    shell = await with_web(cluster)
+    await shell.run("k create role a --verb=get --resource=pods; k create rolebinding a --role=a --user=ann")
+    for flag, error in (("--address=", "at least 1 address"), ("--address=a", "valid IP"), ("--as=ann", "forbidden")):
+        ended = await shell.run(f"timeout 1 kubectl port-forward web 80 {flag}")
+        assert (ended.stdout, error in ended.stderr) == ("", True)
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_an_empty_kubeconfig_variable_means_the_default_file(cluster: SimCluster) -> None:
+    shell = StudentShell(cluster.kubectl)
+    await shell.run("KUBECONFIG= kubectl config set-context --current --namespace=shop")
+    assert "namespace: shop" in shell.read(".kube/config")
+    assert ProcessTerminal({"KUBECONFIG": ""}).environment == ProcessTerminal({}).environment
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_saved_file_replaces_one_of_another_type(cluster: SimCluster) -> None:
+    for script in ("mv .kube/config mine; ln -s ../mine .kube/config", "rm -r .kube; touch .kube", "chmod 500 .kube"):
+        first = StudentShell(cluster.kubectl)
+        await first.run(script)
+        second = StudentShell(cluster.kubectl)
+        second.restore(first.save())
+        assert second.save() == first.save()

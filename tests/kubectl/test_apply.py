@@ -11,6 +11,7 @@ from kubesim.api.resources import CONFIG_MAPS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import KubectlError, ManifestError, RefusedError
+from kubesim.kubectl.patches import three_way
 
 CONFIG = """\
 apiVersion: v1
@@ -149,3 +150,12 @@ async def test_a_second_apply_keeps_the_annotations_of_others(cluster: SimCluste
     assert sorted(stored.object["metadata"]["annotations"]) == [
         "kubectl.kubernetes.io/last-applied-configuration", "theirs",
     ]  # fmt: skip
+
+
+def test_a_null_in_a_custom_object_removes_only_a_value_that_was_applied() -> None:
+    def widget(**spec: Any) -> Object:
+        return {"apiVersion": "x.io/v1", "kind": "Widget", "spec": spec}
+
+    assert three_way(widget(a=None), widget(a=None), widget()) == {}
+    assert three_way(widget(a=None), widget(a=None), widget(a=1)) == {}
+    assert three_way(widget(a=1), widget(a=None), widget(a=1)) == {"spec": {"a": None}}

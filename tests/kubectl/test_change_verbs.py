@@ -177,3 +177,49 @@ async def test_an_invalid_command_gets_a_one_line_error(cluster: SimCluster, lin
     with pytest.raises(KubectlError, match=words) as caught:
         await cluster.kubectl.run(line)
     assert "\n" not in str(caught.value)
+
+
+VARIABLES = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: a, labels: {app.io/name: web}}
+spec:
+  containers:
+  - name: a
+    env:
+    - {name: P, value: a}
+    - {name: P, value: "$(P):b"}
+    - {name: L, valueFrom: {fieldRef: {fieldPath: "metadata.labels['app.io/name']"}}}
+    - {name: C, valueFrom: {configMapKeyRef: {name: kube-root-ca.crt, key: none}}}
+    - {name: S, valueFrom: {secretKeyRef: {name: none, key: none}}}
+"""
+# Commands in order, each with its exit code and a part of its output.
+UNUSUAL_COMMANDS = (
+    ("set env --local -f - X=1 -o jsonpath={..env[*].value}", 0, "a $(P):b 1"),
+    ("set env --local -f - --list --resolve", 0, "L=web\n"),
+    ("set env --local -f - --list --resolve", 0, "reference for C: key none not found in config map kube-root-ca.crt"),
+    ("set env deploy/web svc/kubernetes --list", 0, "# Deployment web"),
+    ("set image deploy/web nginx:1.27", 1, "no need to specify a resource type"),
+    ("set image deploy/web deploy/none nginx=httpd", 1, '"none" not found'),
+    ("get deploy/web -o jsonpath={..image}", 0, "nginx:1.26"),
+    ("create rolebinding a --role=a", 0, "created"),
+    ("set subject rolebinding/a --user=b --user=b -o jsonpath=[{.subjects[*].name}]", 0, "[b]"),
+    ("run kubernetes --image=a --port=80 --expose", 1, "pod/kubernetes created"),
+    ("run a --image=a --env=A=1 --env=A=2 --dry-run=client -o jsonpath={..value}", 0, "1 2"),
+    ("run a --image=a --record --dry-run=client -o json -- sleep 1", 0, "kubectl run a sleep 1 --image=a"),
+    ("run a --image=a --dry-run --kubeconfig=none", 0, "created (dry run)"),
+    ("expose deploy/web --port=80 --external-ip=", 0, "exposed"),
+    ("get deploy --sort-by=.metadata.labels -o name", 0, "deployment.apps/web"),
+    ("get deploy -n default --kubeconfig=.", 1, "error loading config file"),
+    ("annotate rs --all --overwrite deployment.kubernetes.io/revision=v1", 0, "annotated"),
+    ("rollout history deploy/web", 0, "No rollout history found."),
+)
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_unusual_forms_of_commands_have_the_results_of_the_real_kubectl(cluster: SimCluster, web: str) -> None:
+    await cluster.kubectl(web)
+    await cluster.run_for(1)
+    for line, code, expected in UNUSUAL_COMMANDS:
+        output = await cluster.kubectl(line, stdin=VARIABLES, check=False)
+        assert (output.code, expected in repr(output)) == (code, True), (line, output)

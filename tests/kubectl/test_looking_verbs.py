@@ -13,15 +13,20 @@ from random import Random
 
 import pytest
 
+from kubesim.addons import Addons
 from kubesim.api.errors import InvalidError
-from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CRON_JOBS, JOBS
+from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CRON_JOBS, JOBS, SERVICES, Resource
 from kubesim.cluster import SimCluster
+from kubesim.kubectl import KubectlError
+from kubesim.kubectl.builder import Info
 from kubesim.kubectl.command import parse_words
 from kubesim.kubectl.cp import unpack
+from kubesim.kubectl.pods import pods_of
 from kubesim.kubectl.printing import aligned
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.shell import StudentShell
 from kubesim.kubectl.terminal import Terminal
+from kubesim.kubectl.wait import has_condition
 from tests.kubectl.random_objects import KINDS, LEAST, create_random
 
 
@@ -124,3 +129,49 @@ async def test_the_server_defaults_and_validates_fields_that_describe_relies_on(
     for row, spec, words in ((JOBS, job, "spec.selector.matchLabels"), (CRON_JOBS, cron, "will be auto-generated")):
         with pytest.raises(InvalidError, match=words):
             await cluster.client.create(row, {"metadata": {"name": "b"}, "spec": spec}, "default")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_run_prints_the_output_from_before_it_attached(cluster: SimCluster) -> None:
+    line = "run a --image=busybox --restart=Never -qi -- sh -c 'echo one; sleep 3; echo two'"
+    assert await cluster.kubectl(line) == "one\ntwo\n"
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_logs_ignores_a_default_container_that_does_not_exist(cluster: SimCluster) -> None:
+    await cluster.kubectl("run a --image=nginx --annotations=kubectl.kubernetes.io/default-container=b")
+    await cluster.kubectl("wait pod/a --for=condition=Ready")
+    assert (await cluster.kubectl("logs a")).stderr == 'Default container name "b" not found in pod a\n'
+
+
+async def test_exec_prefers_a_running_pod_and_logs_the_one_with_most_restarts() -> None:
+    async with SimCluster(0, without=("scheduler", "controller-manager")) as cluster:
+        await cluster.kubectl("create serviceaccount default")
+        service = (await cluster.kubectl("create service clusterip web --tcp=80")).objects[0]
+        for name, phase, restarts in (("a", "Failed", 0), ("b", "Running", 1), ("c", "Running", 5)):
+            await cluster.kubectl(f"run {name} --image=nginx --labels=app=web")
+            status = {"phase": phase, "containerStatuses": [{"name": name, "restartCount": restarts}]}
+            await cluster.kubectl(f"patch pod {name} --subresource=status -p '{json.dumps({'status': status})}'")
+        for verb, order in (("exec", "bca"), ("logs", "cba")):
+            session = Session(cluster.kubectl, parse_words([verb]), Terminal())
+            pods = await pods_of(session, Info(SERVICES, "default", "web", service), "")
+            assert "".join(pod["metadata"]["name"] for pod in pods) == order
+        custom = Info(Resource("x.io", "v1", "Job", "jobs", True, custom=True), "default", "a", {"spec": 1})
+        with pytest.raises(KubectlError, match='no kind "Job" is registered'):
+            await pods_of(session, custom, "")
+
+
+async def test_top_names_a_pod_that_still_has_no_metrics_after_two_minutes() -> None:
+    async with SimCluster(1) as cluster:
+        await Addons(cluster).enable("metrics-server")
+        await cluster.kubectl("run a --image=busybox --restart=Never -- true")
+        await cluster.run_for(100)
+        assert (await cluster.kubectl("top pods", check=False)).stderr == "error: metrics not available yet\n"
+        await cluster.run_for(30)
+        with pytest.raises(KubectlError, match="Metrics not available for pod default/a, age: 2m10"):
+            await cluster.kubectl("top pods")
+
+
+def test_conditions_that_are_not_a_list_are_an_error() -> None:
+    with pytest.raises(KubectlError, match="accessor error: 3 is of the type int64"):
+        has_condition("ready", "true", {"status": {"conditions": 3}})

@@ -35,7 +35,8 @@ class Console(Terminal):
 
     def __init__(self, shell: Shell, localhost: Localhost, keys: Keys) -> None:
         super().__init__()
-        self.environment = {"KUBECONFIG": f"{shell.home()}/.kube/config"} | shell.environment_variables()
+        variables = shell.environment_variables()
+        self.environment = {**variables, "KUBECONFIG": variables.get("KUBECONFIG") or f"{shell.home()}/.kube/config"}
         self.is_input_redirected = shell.streams.get(0, 0) != 0
         self.is_tty = shell.is_terminal and not self.is_input_redirected
         self._shell = shell

@@ -180,6 +180,9 @@ class StudentShell:
             raise ValueError("this is not a saved shell state") from None
         for name, file in files.items():
             path = absolute_from(HOME, name)
+            stays_directory = name.endswith("/") and self._files.is_directory(path)
+            if self._files.exists(path) and not stays_directory:
+                self._files.remove(path)  # It may have another type.
             if is_link(file):
                 self._files.link(path, file.data.decode(errors="replace"))
                 continue
@@ -233,7 +236,7 @@ class Keyboard:
                 continue
             if INTERRUPT in frame.data:
                 terminal.clear_queue()
-            if self._keys and frame.channel == STDIN:
+            if self._keys and frame.channel == STDIN and frame.data:
                 self._keys[-1].put_nowait(frame.data)
                 continue
             for piece in filter(None, re.split(rb"(\t)", frame.data)):
