@@ -50,3 +50,22 @@ test("a window marks the highest value that it still covers", () => {
     ["highest: 9", "highest: 5"],
   );
 });
+
+/** The texts of a quota's card, which has room for five Pods. @param {any[]} states */
+function cardWords(states, missingPods = 0) {
+  const pod = { suffix: "", caption: "", colour: 1 };
+  const pods = states.map((state, index) => ({ ...pod, key: `Pod ${index}`, letter: state, state }));
+  const cards = [{ key: "web", title: "web", pods, missingPods }];
+  const { shapes } = drawChart({ title: "", layout: "quota", cards }, { now: 0, messages: [], isNarrow: false });
+  return allShapes(shapes).map(({ children }) => children);
+}
+
+test("a full card shows a failing Pod before ready or completed ones", () => {
+  for (const state of ["ready", "completed"])
+    assert.ok(cardWords([...Array(6).fill(state), "stopped"]).includes("stopped"), state);
+});
+
+test("a card counts the missing Pods if their places do not fit", () => {
+  const isCounted = [2, 5].map((count) => cardWords(Array(count).fill("ready"), 3).includes("3 missing"));
+  assert.deepEqual(isCounted, [false, true]);
+});

@@ -5,6 +5,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { drawCluster } from "../../kubesim/web/page/figures/figure_cluster.js";
+import { drawControlLoop } from "../../kubesim/web/page/figures/figure_control_loop.js";
+import { drawDependencies } from "../../kubesim/web/page/figures/figure_dependencies.js";
+import { drawKubelet } from "../../kubesim/web/page/figures/figure_kubelet.js";
 import { drawRequest } from "../../kubesim/web/page/figures/figure_request.js";
 import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/web/page/figures/figure_shapes.js";
 import { messages, pod, timer } from "../../kubesim/web/page/figures/figure_symbols.js";
@@ -51,6 +54,42 @@ test("a request does not show the response to the previous one", () => {
     wordsOf(drawRequest({ gates: [], number: 2, ...state }, scene).shapes).includes("200 OK"),
   );
   assert.deepEqual(shown, [false, true]);
+});
+
+/** The texts of a control loop after a request and a watch event. @param {any} state */
+function loopWords(state) {
+  const stored = { replicas: 3, pods: [], hidden: 0 };
+  const running = { stored, cached: stored, status: "running", reconcile: { desired: 3, actual: 1, action: "" } };
+  const sent = [request("create", "act"), request("added", "watch")].map((each) => ({ ...each, progress: 1 }));
+  const { shapes } = drawControlLoop({ ...running, ...state }, { now: 0, isNarrow: false, messages: sent });
+  return wordsOf(shapes).filter((words) => ["create", "added", "refused"].includes(words));
+}
+
+test("an earlier request does not hide that a controller's requests are refused", () => {
+  assert.deepEqual(loopWords({}), ["create", "added"]);
+  assert.deepEqual(loopWords({ isRefused: true }), ["refused", "added"]);
+});
+
+test("a stopped controller shows no earlier request or watch event", () => {
+  assert.deepEqual(loopWords({ status: "stopped", reconcile: null }), []);
+});
+
+test("the axis of the kubelet shows the same times as the page's clock", () => {
+  const groups = [{ key: "api", title: "", lanes: [] }];
+  for (const [begin, time] of Object.entries({ 600: "11:00", 86400: "24h01m00s" })) {
+    const now = Number(begin);
+    const { shapes } = drawKubelet({ groups, begin: now, end: now + 300 }, { now, isNarrow: false, messages: [] });
+    assert.ok(wordsOf(shapes).includes(time), time);
+  }
+});
+
+test("a failed node keeps its whole name if that fits beside its note", () => {
+  for (const note of ["", "powered off"]) {
+    const items = [{ key: "node", shape: "node", row: "nodes", name: "minikube-m02", note }];
+    const state = { topic: "images", items, links: [], places: {} };
+    const { shapes } = drawDependencies(state, { now: 0, isNarrow: false, messages: [] });
+    assert.ok(Number(allShapes(shapes).find(({ key }) => key === "name")?.fit) > 150, note);
+  }
 });
 
 test("a stop without changes is over at once", () => {

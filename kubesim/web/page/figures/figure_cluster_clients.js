@@ -46,8 +46,9 @@ function clientRow({ route, results, failure }, index, { clients: area, client: 
   const top = area.y + index * height;
   const [wordsY, resultsY] = isNarrow ? [top + 12, top + 36] : [top + height / 2, top + height / 2];
   const fit = (isNarrow ? area.width / 2 : left) - 1.5 * padding;
-  const failed = results.filter((each) => each.failure).length;
-  const verdict = failure ? `${failed} × ${failure}` : `${results.length} answered`;
+  const failed = results.filter((each) => each.failure);
+  const separator = failed.every((each) => each.failure === failure) ? "×" : "failed, last:";
+  const verdict = failure ? `${failed.length} ${separator} ${failure}` : `${results.length} answered`;
   const squares = results.map(({ letter = "", colour = 0, failure: reason }, place) => {
     const [fill, ink] = reason ? ["ground", `pod-${colour}`] : [`pod-${colour}`, "ground"];
     const sign = reason ? "cross" : "tick";

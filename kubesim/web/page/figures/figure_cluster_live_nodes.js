@@ -6,10 +6,10 @@
 /** @import { Pod, Point, Shapes } from "./figure_types.js" */
 
 import { isSlim } from "./figure_cluster_layout.js";
-import { failureNote, fitsWithSymbol, noteLine, running, timerNote } from "./figure_cluster_notes.js";
+import { failureNote, firstDue, fitsWithSymbol, noteLine, running, timerNote } from "./figure_cluster_notes.js";
 import { CAPTION_COLOURS, staleBadge } from "./figure_cluster_pods.js";
 import { card, MIDDLE, region, text, widthOf } from "./figure_shapes.js";
-import { pod } from "./figure_symbols.js";
+import { isHealthy, pod } from "./figure_symbols.js";
 
 /**
  * @typedef {object} Arrangement
@@ -55,10 +55,9 @@ function withoutNames(node, wanted, { request }, layout) {
   const views = node.pods.flatMap((view) => view ?? []);
   const total = views.length + (node.hiddenPods ?? 0);
   const free = total > capacity || node.hiddenPods ? capacity - 1 : capacity;
-  const important = views.filter(
-    ({ key, state }) => state !== "ready" || [request?.sender, request?.target].includes(key),
-  );
-  const chosen = [...new Set([...important, ...views])].slice(0, free);
+  const ofRequest = views.filter(({ key }) => [request?.sender, request?.target].includes(key));
+  const unhealthy = views.filter((view) => !isHealthy(view));
+  const chosen = [...new Set([...ofRequest, ...unhealthy, ...views])].slice(0, free);
   const places = node.pods.length > free ? views.filter((view) => chosen.includes(view)) : node.pods;
   const pods = places.flatMap((view, index) => (view ? { view, centre: centreIn(room, index, step, step) } : []));
   const hidden = { count: total - pods.length, centre: centreIn(room, places.length, step, step) };
@@ -90,12 +89,11 @@ function nodeNotes(node, { nodes, font, padding }, now) {
   const notes = [];
   if (node.machine !== "running") notes.push(failureNote(node.machine));
   else if (node.link.state === "noHeartbeats") notes.push(failureNote("no heartbeats"));
-  const timers = Object.values(node.details).flatMap(({ timer }) => running(timer, now) ?? []);
-  const [eviction] = timers.filter(({ label }) => label === EVICTION).sort((a, b) => a.due - b.due);
-  const timer = running(node.timer, now) ?? eviction;
+  const tolerating = Object.values(node.details).filter(({ timer }) => timer?.label === EVICTION);
+  const timer = running(node.timer, now) ?? firstDue(tolerating, now);
   const countdown = timerNote(timer, now);
   const isCutOff = notes.length > 0 && node.link.state === "broken";
-  if (countdown) {
+  if (timer && countdown) {
     const { words, brief = "" } = countdown;
     const choices = WAITS[timer.label]?.map((each) => each.replace("#", brief)) ?? [words, brief];
     notes.push({ ...countdown, words: fitting(choices), brief: undefined });
@@ -114,10 +112,11 @@ function nodeNotes(node, { nodes, font, padding }, now) {
 }
 
 /** What the Pods' rows would say. @param {Node} node @param {number} now @returns {Note[]} */
-function podNotes({ problem, details }, now) {
+function podNotes({ problem, pods, details }, now) {
   if (!problem) return [];
-  const detail = Object.values(details).find(({ timer }) => running(timer, now) && timer?.label !== EVICTION);
-  const countdown = timerNote(detail?.timer, now);
+  const failing = pods.flatMap((view) => (view && problem.endsWith(`: ${view.caption}`) ? details[view.letter] : []));
+  const retrying = failing.filter(({ timer }) => timer?.label !== EVICTION);
+  const countdown = timerNote(firstDue(retrying, now), now);
   return [{ words: problem, colour: "failed" }, ...(countdown ? [countdown] : [])];
 }
 

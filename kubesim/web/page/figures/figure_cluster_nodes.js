@@ -4,7 +4,15 @@
 /** @import { Area, Layout, Node, State } from "./figure_cluster_types.js" */
 
 import { bottomOf, isSlim, middleOf, NOTES_MAX } from "./figure_cluster_layout.js";
-import { failureNote, fitsWithSymbol, noteLine, restartNote, running, timerNote } from "./figure_cluster_notes.js";
+import {
+  failureNote,
+  firstDue,
+  fitsWithSymbol,
+  noteLine,
+  restartNote,
+  running,
+  timerNote,
+} from "./figure_cluster_notes.js";
 import { otherNodes, STATUS_COLOURS, stripedBar } from "./figure_nodes.js";
 import { box, END, label, MIDDLE, OFF, text, title, widthOf } from "./figure_shapes.js";
 import { badge, timer as timerRing } from "./figure_symbols.js";
@@ -26,10 +34,12 @@ export function zoneFrames(state, layout) {
   ]);
 }
 
-/** A zone's name and a tally of its Pods, if all are drawn. Like the scheduler, it ignores terminating Pods. @param {Area & {name: string}} zone @param {State} state @param {Layout} layout */
+/** A zone's name and a tally of its Pods, if all are drawn. Like the scheduler, it ignores terminating and completed Pods. @param {Area & {name: string}} zone @param {State} state @param {Layout} layout */
 function zoneCaption(zone, { nodes, otherNodes: summary }, { font, line, padding, isNarrow }) {
   const members = nodes.filter((node) => node.zone === zone.name);
-  const pods = members.flatMap((node) => node.pods).filter((view) => view && view.state !== "terminating");
+  const pods = members
+    .flatMap((node) => node.pods)
+    .filter((view) => view && !["terminating", "completed"].includes(view.state));
   const name = `zone ${zone.name}`;
   const unit = pods.length === 1 ? "Pod" : "Pods";
   const words = isNarrow ? name : `${name}: ${pods.length} ${unit}`;
@@ -111,8 +121,7 @@ export function nodeContents(node, state, layout, now, notes = notesOf(node, lay
 
 /** The most important notes, from the bottom up. @param {Node} node @param {Layout} layout @param {number} now */
 function notesOf(node, layout, now) {
-  const podTimers = Object.values(node.details).map((each) => each.timer);
-  const timer = [node.timer, ...podTimers].find((each) => running(each, now));
+  const timer = running(node.timer, now) ?? firstDue(Object.values(node.details), now);
   const countdown = timerNote(timer, now);
   const notes = [
     node.machine !== "running" && failureNote(node.machine),
@@ -154,11 +163,15 @@ function barrier({ key, barrier: words = "", taintEffect = "" }, area, { barrier
 }
 
 /**
- * Keeps the end of a name that has no room, if its start is also that of another node.
+ * Keeps the end of a name that has no room, if its start is also that of another node. It drops a domain.
  * @param {string} name @param {Node[]} nodes @param {number} room In characters.
  */
 function distinctName(name, nodes, room) {
   const kept = Math.max(1, Math.floor(room) - 1);
   const isAmbiguous = nodes.some((other) => other.name !== name && other.name.startsWith(name.slice(0, kept)));
-  return name.length > room && isAmbiguous ? `…${name.slice(-kept)}` : name;
+  if (name.length <= room || !isAmbiguous) return name;
+  const host = name.split(".")[0];
+  const isUnique = nodes.every((other) => other.name === name || other.name.split(".")[0] !== host);
+  const distinct = isUnique ? host : name;
+  return distinct.length > room ? `…${distinct.slice(-kept)}` : distinct;
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The notes of the whole-cluster figure: one line with a small symbol, such as a timer.
 
-/** @import { Timer } from "./figure_cluster_types.js" */
+/** @import { PodDetail, Timer } from "./figure_cluster_types.js" */
 /** @import { Shapes } from "./figure_types.js" */
 
 import { circle, group, path, text, widthOf } from "./figure_shapes.js";
@@ -15,6 +15,12 @@ const SYMBOL_SIZE = 20;
 export const running = (timer, now) => (timer && timer.due > now ? timer : undefined);
 /** @param {Timer} timer @param {number} now */
 export const shareLeft = ({ began, due }, now) => (due - now) / (due - began);
+
+/** The timer of some Pods that expires next. @param {PodDetail[]} details @param {number} now */
+export function firstDue(details, now) {
+  const timers = details.flatMap(({ timer }) => running(timer, now) ?? []);
+  return timers.sort((a, b) => a.due - b.due).at(0);
+}
 
 /** @param {Timer | undefined} timer @param {number} now @returns {Note | undefined} */
 export function timerNote(timer, now) {

@@ -100,8 +100,7 @@ export function drawControlLoop(state, scene) {
   const { width, height, areas, wires, rests, font } = layout;
   const isRunning = state.status === "running";
   const wire = { weight: 3, stroke: isRunning ? "wire" : "line" };
-  // An earlier request would contradict "nothing to do".
-  const sent = scene.messages.filter(({ route, progress }) => route !== "act" || progress < 1 || !isIdle(state));
+  const sent = scene.messages.filter(({ route, progress }) => progress < 1 || !isOutdated(route, state));
   const isUsed = (/** @type {string} */ name) => sent.some(({ route }) => route === name);
   const isRefused = state.isRefused && isRunning && !isUsed("act");
   const requests = isRefused ? "refused" : "requests";
@@ -129,6 +128,12 @@ export function drawControlLoop(state, scene) {
     messages(sent, routeOf, width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
   return { width, height, shapes };
+}
+
+/** Whether an earlier message would contradict "stopped", "refused" or "nothing to do". @param {string} route @param {State} state */
+function isOutdated(route, state) {
+  if (route === "watch") return state.status === "stopped";
+  return route === "act" && (state.status !== "running" || state.isRefused || isIdle(state));
 }
 
 /** @param {Pick<State, "reconcile">} state */

@@ -5,7 +5,7 @@
 /** @import { Placed, Sheet } from "./figure_dependencies_layout.js" */
 /** @typedef {(item: Placed, sheet: Sheet) => Shapes} Painter */
 
-import { box, card, END, group, label, MIDDLE, OFF, path, region, text, title } from "./figure_shapes.js";
+import { box, card, END, group, label, MIDDLE, OFF, path, region, text, title, widthOf } from "./figure_shapes.js";
 import { badge, pod, timer } from "./figure_symbols.js";
 
 /** Outlines of 24 by 24 units. @type {Record<string, string>} */
@@ -62,11 +62,12 @@ const edgeOf = (item, ...marks) => ({
 function paintNode(item, { size }) {
   const { width, height, note = "" } = item;
   const margin = size - 4;
-  const nameWidth = note ? size * 4.7 : width - margin;
+  const words = width > 400 ? note : note.split(",")[0];
+  const nameWidth = note ? Math.max(size * 4.7, width - widthOf(words, size) - 3 * margin) : width - margin;
   return [
     box("body", -width / 2, 0, width, height, { ...(isAbsent(item) && OFF), part: item.key }),
     title(margin - width / 2, 23, item.name, { size: size + 2, fit: nameWidth, key: "name" }),
-    text(width / 2 - margin, 23, width > 400 ? note : note.split(",")[0], {
+    text(width / 2 - margin, 23, words, {
       size,
       bold: true,
       colour: "failed",

@@ -4,6 +4,7 @@
 /** @import { Axis, GroupPlace, Lane, LanePlace, State } from "./figure_kubelet_layout.js" */
 /** @import { Point, Scene, SentMessage } from "./figure_types.js" */
 
+import { clock } from "../shared/words.js";
 import { drawLane, extentOf, labelRow, resultSign, visibleSpans } from "./figure_kubelet_lane.js";
 import { axisOf, placeGroups } from "./figure_kubelet_layout.js";
 import { arrow, box, card, group, label, MIDDLE, OFF, path, region, text, title, widthOf } from "./figure_shapes.js";
@@ -24,7 +25,11 @@ export function drawKubelet(state, scene) {
   const places = placeGroups(state.groups, axis);
   if (!places.length) {
     const panel = box("empty", 0, 0, width, 120, { part: "kubelet" });
-    return { width, height: axis.height, shapes: [panel, label(width / 2, 60, "No selected Pod is on a node.", MIDDLE)] };
+    return {
+      width,
+      height: axis.height,
+      shapes: [panel, label(width / 2, 60, "No selected Pod is on a node.", MIDDLE)],
+    };
   }
   const { bottom } = places[places.length - 1];
   const lanes = places.flatMap((place) => place.lanes).filter(({ lane }) => lane.object);
@@ -241,7 +246,7 @@ const sixtieths = (count) => `${Math.floor(count / 60)}:${String(Math.floor(coun
 /** @param {number} seconds @param {number} end */
 function elapsed(seconds, end) {
   if (end < 150) return `${seconds} s`;
-  return seconds % 1 ? "" : sixtieths(seconds);
+  return seconds % 1 ? "" : clock(seconds);
 }
 
 /** An action leaves its arrow in the lane, so its token is drawn only on its way. @param {SentMessage & {sent?: number}} message @param {GroupPlace[]} places @param {Axis} axis */

@@ -75,6 +75,9 @@ export function pod(key, x, y, view, options = {}) {
   return group(key, x, y, shapes, { motion, legend: state, ...(hasLetter && { object: view.key, name, pod: view }) });
 }
 
+/** Without room for all Pods, a figure leaves these out first. @param {Pod} view */
+export const isHealthy = ({ state }) => state === "ready" || state === "completed";
+
 /**
  * A break near the right edge of a shape that is wider than it is drawn.
  * @param {string} key @param {number} right @param {number} y @param {number} height
