@@ -16,7 +16,6 @@ from functools import cached_property
 from typing import Any, Protocol, TypeVar
 from urllib.parse import parse_qsl, quote, urlencode
 
-from kubesim.api import json_codec
 from kubesim.api import session as streams
 from kubesim.api.connection import OWN_CERTIFICATE, ApiConnection, ConnectionFactory, Login, Reply
 from kubesim.api.durations import parse_go_duration
@@ -170,7 +169,9 @@ class Session:
 
     async def page(self, url: str, accept: str = JSON_TYPE) -> Any:
         """The JSON at a path: /version, /apis, /openapi/v3/api/v1."""
-        return json_codec.loads(await (await self.open(url, accept)).body())
+        from kubesim.api.http_answers import decode  # Most steps never need it.
+
+        return decode(await (await self.open(url, accept)).body())
 
     async def send(
         self, verb: str, resource: Resource, namespace: str = "", name: str = "", body: Any = None, *,
@@ -292,7 +293,8 @@ class SessionTransport:
 
             http = http_request(request) if isinstance(request, Request) else request
             url = f"{session.login.cluster['server']}{http.path}?{urlencode(sorted(http.query))}".removesuffix("?")
-            words = f'"Response" verb="{http.method}" url="{url}" status="{code} {HTTPStatus(code).phrase}"'
+            phrase = next((status.phrase for status in HTTPStatus if status == code), "")  # Webhooks use any code.
+            words = f'"Response" verb="{http.method}" url="{url}" status="{code} {phrase}"'
             session.log("I", "round_trippers.go:632", words)
 
     def _warn(self, warnings: Iterable[str]) -> None:

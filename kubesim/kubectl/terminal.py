@@ -81,7 +81,10 @@ class Terminal:
     def list_folder(self, path: str) -> list[str] | None:
         """The sorted names in a directory; None if `path` is not a directory."""
         folder = self.folder / path
-        return sorted(entry.name for entry in folder.iterdir()) if folder.is_dir() else None
+        try:
+            return sorted(entry.name for entry in folder.iterdir()) if folder.is_dir() else None
+        except OSError:
+            return None  # Reading it as a file reports the error.
 
     async def edit(self, name: str, text: str) -> str:
         """Lets the user change a text, in a temporary file whose name ends with `name`."""

@@ -211,6 +211,7 @@ UNUSUAL_COMMANDS = (
     ("expose deploy/web --port=80 --external-ip=", 0, "exposed"),
     ("get deploy --sort-by=.metadata.labels -o name", 0, "deployment.apps/web"),
     ("get deploy -n default --kubeconfig=.", 1, "error loading config file"),
+    (f"apply -f {'a' * 300}", 1, "error: "),
     ("annotate rs --all --overwrite deployment.kubernetes.io/revision=v1", 0, "annotated"),
     ("rollout history deploy/web", 0, "No rollout history found."),
 )

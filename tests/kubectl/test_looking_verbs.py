@@ -10,14 +10,16 @@ import tarfile
 from io import BytesIO
 from pathlib import Path
 from random import Random
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from kubesim.addons import Addons
+from kubesim.api.connection import Reply
 from kubesim.api.errors import InvalidError
 from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CRON_JOBS, JOBS, SERVICES, Resource
 from kubesim.cluster import SimCluster
-from kubesim.kubectl import KubectlError
+from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.builder import Info
 from kubesim.kubectl.command import parse_words
 from kubesim.kubectl.cp import unpack
@@ -170,6 +172,14 @@ async def test_top_names_a_pod_that_still_has_no_metrics_after_two_minutes() -> 
         await cluster.run_for(30)
         with pytest.raises(KubectlError, match="Metrics not available for pod default/a, age: 2m10"):
             await cluster.kubectl("top pods")
+
+
+async def test_a_reply_that_is_not_from_an_api_server_is_logged_and_reported() -> None:
+    connection = AsyncMock(now_ns=lambda: 0)
+    connection.open.return_value = Reply(Terminal(stdin=b"<html>").read, lambda: None, code=299)
+    kubectl = Kubectl(Mock(make_connection=lambda _: connection))
+    with pytest.raises(KubectlError, match=r'status="299 "\n.*the response is not JSON'):
+        await kubectl("version -v6")
 
 
 def test_conditions_that_are_not_a_list_are_an_error() -> None:
