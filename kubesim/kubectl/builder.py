@@ -21,7 +21,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import Options
 from kubesim.kubectl.command import resource_named
 from kubesim.kubectl.documents import Document, documents
-from kubesim.kubectl.errors import FAILURES, KubectlError, RefusedError, quoted, with_source
+from kubesim.kubectl.errors import FAILURES, KubectlError, RefusedError, namespace_mismatch, quoted, with_source
 from kubesim.kubectl.manifests import Manifest
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.verbs import function_of
@@ -280,11 +280,7 @@ async def info_of(session: Session, document: Document, earlier: Sequence[Info] 
     if not resource.namespaced:
         namespace = ""
     elif namespace and given and namespace != given:
-        words = (
-            f'the namespace from the provided object "{namespace}" does not match the namespace "{given}". '
-            f"You must pass '--namespace={namespace}' to perform this operation."
-        )
-        session.reject(KubectlError(words))
+        session.reject(namespace_mismatch(namespace, given))
     elif not session.command.switch("local"):
         namespace = namespace or session.namespace
     obj = with_fields(obj, {"namespace": namespace or None}, "metadata")

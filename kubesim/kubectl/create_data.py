@@ -131,11 +131,12 @@ def entries(
     for literal in literals:
         for key, value in pairs([literal], "invalid literal source {}, expected key=value").items():
             yield key, value.encode(errors="surrogateescape")
+    environment = {} if folder else session.terminal.environment  # A kustomization cannot read variables.
     for path in env_files:
         for line in _read(session, posixpath.join(folder, path)).decode("utf-8-sig", "replace").splitlines():
             key, equals, value = line.lstrip().partition("=")
             if line.strip() and not key.startswith("#"):
-                yield check_variable(key), (value if equals else session.terminal.environment.get(key, "")).encode()
+                yield check_variable(key), (value if equals else environment.get(key, "")).encode()
 
 
 def _of_file(session: Session, source: str, folder: str) -> Iterator[tuple[str, bytes]]:

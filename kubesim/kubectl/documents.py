@@ -21,7 +21,7 @@ from kubesim.api.regexp.limited import matching_names
 from kubesim.api.stored import Object
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.errors import KubectlError, PlainError, aggregate, format_errors
-from kubesim.kubectl.manifests import Manifest, encoding_of, json_pieces, read_manifests, with_final_newline
+from kubesim.kubectl.manifests import Manifest, encoding_of, is_list, json_pieces, read_manifests, with_final_newline
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
 from kubesim.system.files import with_slashes
@@ -119,7 +119,11 @@ def _files(command: Command, terminal: Terminal, name: str) -> Iterator[str]:
         return
     matches = [posixpath.join(folder, entry) for entry in matching_names(pattern, beside)]
     if not matches:
-        raise KubectlError(f'the path "{name}" does not exist')
+        try:
+            terminal.read_file(name)  # On macOS and Windows, the name may differ in case from the directory's entry.
+        except OSError:
+            raise KubectlError(f'the path "{name}" does not exist') from None
+        yield name
     for match in matches:
         yield from _files(command, terminal, match)
 
@@ -188,7 +192,7 @@ def objects_in(content: Any, source: str) -> Iterator[Object]:
     """The object of a document, or those of a list."""
     if problem := _undecodable(content):
         raise KubectlError(f'unable to decode "{source}": {problem}')
-    if not content["kind"].endswith("List") or not isinstance(content.get("items") or [], list) or "spec" in content:
+    if not is_list(content) or not isinstance(content.get("items") or [], list) or "spec" in content:
         yield {**content, "metadata": content.get("metadata") or {}}
         return
     known = {"apiVersion": content.get("apiVersion", ""), "kind": content["kind"].removesuffix("List")}

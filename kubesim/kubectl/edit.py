@@ -1,7 +1,7 @@
 """`kubectl edit`: opens objects in the user's editor, and sends the changes as a patch.
 
 If the server rejects the result as invalid, the editor reopens with the errors at the top, until the user saves without
-a change.
+a change. An empty file is invalid, even with --validate=false.
 
 Upstream: k8s.io/kubectl/pkg/cmd/util/editor/editoptions.go.
 """
@@ -15,10 +15,10 @@ from kubesim.api.errors import ApiError, InvalidError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import to_yaml
 from kubesim.kubectl.apply import last_applied, write_last_applied
-from kubesim.kubectl.builder import Info, select
-from kubesim.kubectl.documents import contents, objects_in, validate
+from kubesim.kubectl.builder import Info, info_of, select
+from kubesim.kubectl.documents import Document, contents, objects_in, validate
 from kubesim.kubectl.encoding import to_json
-from kubesim.kubectl.errors import FAILURES, KubectlError, PlainError
+from kubesim.kubectl.errors import FAILURES, KubectlError, PlainError, namespace_mismatch
 from kubesim.kubectl.patches import patch_type_of, two_way
 from kubesim.kubectl.printing import Printer, without_managers
 from kubesim.kubectl.session import Session
@@ -87,7 +87,9 @@ async def edit_and_create(session: Session, info: Info, printer: Printer) -> Non
     """`create --edit`."""
 
     async def save(obj: Object) -> None:
-        printer.print(await post(session, info, with_saved_config(session, obj)), "created")
+        edited = await info_of(session, Document(obj, SOURCE))
+        _check_namespace(info, obj)
+        printer.print(await post(session, edited, with_saved_config(session, obj)), "created")
 
     await _converse(session, [info], HEAD, save)
 
@@ -142,12 +144,20 @@ async def _save_all(session: Session, text: str, infos: list[Info], save: Save) 
 
 
 def _original(infos: list[Info], obj: Object) -> Info:
-    for info in infos:
-        if all(info.object.get(key) == obj.get(key) for key in ("apiVersion", "kind")) and info.name == obj[
-            "metadata"
-        ].get("name"):
-            return info
-    raise KubectlError("At least one of apiVersion, kind and name was changed")
+    metadata = obj["metadata"]
+    alike = [info for info in infos if all(info.object.get(key) == obj.get(key) for key in ("apiVersion", "kind"))]
+    named = [info for info in alike if info.name == metadata.get("name")]
+    if not named:
+        raise KubectlError("At least one of apiVersion, kind and name was changed")
+    original = next((info for info in named if info.namespace == metadata.get("namespace")), named[0])
+    _check_namespace(original, obj)
+    return original
+
+
+def _check_namespace(original: Info, obj: Object) -> None:
+    namespace = obj["metadata"].get("namespace")
+    if namespace and original.namespace and namespace != original.namespace:
+        raise namespace_mismatch(namespace, original.namespace)
 
 
 async def _send(session: Session, info: Info, patch: Object) -> Object:

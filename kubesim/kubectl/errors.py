@@ -86,6 +86,14 @@ def with_source(error: Exception, doing: str, source: str) -> Exception:
     return type(error)(words, error.details) if isinstance(error, ApiError) else KubectlError(words)
 
 
+def namespace_mismatch(found: str, expected: str) -> KubectlError:
+    """The error for an object that names another namespace than the command."""
+    return KubectlError(
+        f'the namespace from the provided object "{found}" does not match the namespace "{expected}". '
+        f"You must pass '--namespace={found}' to perform this operation."
+    )
+
+
 def aggregate(problems: Iterable[object]) -> str:
     """Joins several errors as Go clients do: `[a, b]`."""
     texts = list(dict.fromkeys(map(str, problems)))

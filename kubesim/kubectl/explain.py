@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from kubesim.api.go_text import go_text
 from kubesim.api.stored import Object
 from kubesim.kubectl.builder import discover, resource_for
 from kubesim.kubectl.errors import KubectlError, PlainError, quoted
@@ -111,7 +112,7 @@ class Explainer:
 
 
 def _enum(schema: Object) -> list[str]:
-    return [str(word) or '""' for word in schema.get("enum", ())]
+    return [go_text(word) or '""' for word in schema.get("enum", ())]
 
 
 def _block(text: str) -> str:

@@ -131,7 +131,7 @@ async def _print_tables(session: Session, infos: list[Info]) -> None:
     for info in infos:
         with continue_on_error(session, info):
             answer = await _fetch(session, info, as_table=True)
-            if answer["kind"] == "Table" or _items(info, answer):
+            if _is_table(answer) or _items(info, answer):
                 tables.append((info, _sorted(_as_table(session, info, answer), command.flag("sort-by"))))
     if command.flag("sort-by") and len(tables) > 1:  # Upstream looks for the field in the Tables themselves, and fails.
         sort_order([table for _, table in tables], command.flag("sort-by"))
@@ -168,7 +168,7 @@ async def _watch(session: Session, info: Info, show: Callable[[Object], None] | 
 
     def print_event(event: str, answer: Object, objects: Sequence[Object], order: str = "") -> None:
         if show is None:
-            table = _sorted(answer if answer["kind"] == "Table" else _plain_table(session, objects), order)
+            table = _sorted(answer if _is_table(answer) else _plain_table(session, objects), order)
             session.out(columns.text(rows.of(table, event if with_events else "")))
             return
         for obj in objects:
@@ -223,7 +223,7 @@ async def _fetch(session: Session, info: Info, *, as_table: bool) -> Object:
     while True:
         with builder.list_error_context(session, info):
             page = decode(await (await _open(session, "list", info, options, as_table=as_table)).body())
-        key = "rows" if page["kind"] == "Table" else "items"
+        key = "rows" if _is_table(page) else "items"
         found += page[key] or ()
         options = replace(options, continue_=page["metadata"].get("continue", ""))
         if not options.continue_:
@@ -250,8 +250,12 @@ def _items(info: Info, answer: Object) -> list[Object]:
 # -- tables -------------------------------------------------------------------------------------------
 
 
+def _is_table(answer: Object) -> bool:
+    return (answer.get("apiVersion"), answer["kind"]) == ("meta.k8s.io/v1", "Table")
+
+
 def _as_table(session: Session, info: Info, answer: Object) -> Object:
-    return answer if answer["kind"] == "Table" else _plain_table(session, _items(info, answer))
+    return answer if _is_table(answer) else _plain_table(session, _items(info, answer))
 
 
 def _plain_table(session: Session, objects: Sequence[Object]) -> Object:

@@ -1,7 +1,8 @@
 """Go's text/template over JSON values, for `-o go-template`.
 
 A template is parsed into a tree of `Node`s. A pipeline is a row of commands, a command a row of `Term`s.
-Upstream: text/template of Go, with kubectl's functions `exists` and `base64decode`. Left out: `call` and `js`.
+Upstream: text/template of Go, with kubectl's functions `exists` and `base64decode`. Left out: `call` and `js`,
+constants such as `'a'`, `0x10` and `1e3`, the bytes of a string, `=` in a condition, and some syntax errors.
 An execution that loops or prints without bound stops with an error (`api/work_limit.py`).
 """
 
@@ -149,6 +150,8 @@ class Template:
         end = next((at + 1 for at, token in enumerate(tokens) if token.text in (":=", "=")), 0)
         head = [tokens.popleft().text for _ in range(end)]
         node = Node(kind, "".join(head[-1:]), self._pipeline(tokens, kind), head[:-1:2])
+        if tokens:
+            raise self._unreadable("unexpected right paren")
         self._declared.update(node.names)
         if kind == "command":
             return node
@@ -305,6 +308,19 @@ def _index(value: Any, *keys: Any) -> Any:
     return value
 
 
+def _slice(value: Any, start: int = 0, end: int | None = None) -> Any:
+    if not isinstance(value, str | list):
+        raise ValueError(f"can't slice item of type {GO_TYPES.get(type(value), 'nil')}")
+    for index in (start, end or 0):
+        if not 0 <= index <= len(value):
+            raise ValueError(f"index out of range: {index}")
+    return value[start:end]
+
+
+def _base64_decode(text: str) -> str:
+    return base64.b64decode(re.sub(r"[\r\n]", "", text), validate=True).decode(errors="surrogateescape")
+
+
 def _exists(value: Any, *keys: Any) -> bool:
     try:
         return _index(value, *keys) is not None
@@ -334,6 +350,10 @@ def _printf(layout: str, *values: Any) -> str:
         if verb == "%" or not left:
             return "%" if verb == "%" else f"%!{verb}(MISSING)"
         value = left.popleft()
+        if verb == "q" and isinstance(value, list):
+            return f"[{' '.join(map(quoted, value))}]"
+        if verb == "x" and isinstance(value, str):
+            return value.encode(errors="surrogateescape").hex()
         if verb in {int: "dxXoc", float: "feg"}.get(type(value), ""):
             return f"%{flags}{verb}" % (value,)
         if verb in "vT" + {str: "sq", bool: "t", list: "s", dict: "s"}.get(type(value), ""):
@@ -346,7 +366,7 @@ def _printf(layout: str, *values: Any) -> str:
 
 FUNCTIONS: dict[str, Callable[..., Any]] = {
     **{name: partial(_compare, getattr(operator, name)) for name in ("eq", "ne", "lt", "le", "gt", "ge")},
-    "base64decode": lambda text: base64.b64decode(text, validate=True).decode(errors="surrogateescape"),
+    "base64decode": _base64_decode,
     "exists": _exists,
     "html": lambda *values: html.escape(_print(*values)).replace("&quot;", "&#34;").replace("&#x27;", "&#39;"),
     "index": _index,
@@ -355,6 +375,6 @@ FUNCTIONS: dict[str, Callable[..., Any]] = {
     "print": _print,
     "printf": _printf,
     "println": lambda *values: " ".join(map(go_text, values)) + "\n",
-    "slice": lambda value, start=0, end=None: value[start:end],
+    "slice": _slice,
     "urlquery": lambda *values: quote_plus(_print(*values)),
 }

@@ -32,6 +32,7 @@ from kubesim.plurals import pluralize
 from kubesim.sim.causes import USER_COMMAND, UserCommand
 
 DEPRECATED = "Deprecated: "
+WARNINGS = ("Warning: ", "# Warning: ")
 NO_STEPS = ("config", "cp", "edit", "port-forward", "--kubeconfig", "--server")
 
 _SESSIONS = itertools.count()
@@ -111,7 +112,7 @@ class Kubectl:
         output.code = code
         output.objects = objects
         output.stderr = terminal.printed[STDERR].decode(errors="replace")
-        if check and code and any(each and not each.startswith("Warning: ") for each in output.stderr.splitlines()):
+        if check and code and any(each and not each.startswith(WARNINGS) for each in output.stderr.splitlines()):
             raise KubectlError(output.stderr.strip(), code)
         return output
 

@@ -4,6 +4,7 @@ A kustomization collects objects and transforms them in a fixed order. When an o
 updated.
 
 Upstream: sigs.k8s.io/kustomize. Left out, and rejected with an error: replacements, vars, plugins, Helm, URLs.
+Field names are case-sensitive. References and selectors are found by the name of their field, not by their path.
 """
 
 from __future__ import annotations
@@ -23,13 +24,15 @@ from kubesim.api.meta import merged, with_fields
 from kubesim.api.regexp.limited import LimitedMatcher, quote_meta
 from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.api.resources import BY_KIND
+from kubesim.api.schema import Node, Schema
 from kubesim.api.selectors import parse_label_selector
 from kubesim.api.stored import Object
-from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.api.wire import JSON_PATCH
 from kubesim.api.yaml_writer import to_yaml
 from kubesim.kubectl.create_data import config_map_of, content_hash, entries, secret_of
 from kubesim.kubectl.documents import contents, objects_in
 from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.manifests import encoding_of
 from kubesim.kubectl.patches import patched
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.writing import annotations_of, omit_empty
@@ -47,6 +50,15 @@ FIELDS = (
     "commonAnnotations", "images", "replicas", "configMapGenerator", "secretGenerator", "generatorOptions", "patches",
     *DEPRECATED,
 )  # fmt: skip
+GENERATOR_FIELDS = ("name", "namespace", "behavior", "literals", "files", "envs", "env", "options")
+ENTRY_FIELDS = {
+    "configMapGenerator": GENERATOR_FIELDS,
+    "secretGenerator": (*GENERATOR_FIELDS, "type"),
+    "images": ("name", "newName", "newTag", "digest"),
+    "labels": ("pairs", "includeSelectors", "includeTemplates"),
+    "patches": ("path", "patch", "target"),
+}
+LOCAL_CONFIG = "config.kubernetes.io/local-config"
 # Dependencies come first and webhooks last; "" marks the position of all other kinds.
 ORDER = (
     "Namespace", "ResourceQuota", "StorageClass", "CustomResourceDefinition", "ServiceAccount", "Role", "ClusterRole",
@@ -55,6 +67,7 @@ ORDER = (
     "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration",
 )  # fmt: skip
 WORKLOADS = ("Deployment", "ReplicaSet", "DaemonSet", "StatefulSet")
+SCALABLE = ("Deployment", "StatefulSet", "ReplicaSet", "ReplicationController")
 TEMPLATES = {
     **dict.fromkeys((*WORKLOADS, "Job", "ReplicationController"), ("spec.template.metadata",)),
     "CronJob": ("spec.jobTemplate.metadata", "spec.jobTemplate.spec.template.metadata"),
@@ -82,11 +95,12 @@ KUSTOMIZATIONS_MAX = 200  # Per build. Bases that each use the next one twice gr
 
 @dataclass
 class Item:
-    """An object being transformed, and its previous names."""
+    """An object being transformed, and its previous names and namespaces."""
 
     object: Object
     needs_hash: bool = False
     former: list[str] = field(default_factory=list)
+    former_namespaces: list[str] = field(default_factory=list)
 
     @property
     def name(self) -> str:
@@ -97,6 +111,21 @@ class Item:
     def names(self) -> list[str]:
         """All names that it has had."""
         return [*self.former, self.name]
+
+    @property
+    def namespace(self) -> str:
+        """The current namespace of the object."""
+        return str(self.object["metadata"].get("namespace") or "default")
+
+    @property
+    def is_namespaced(self) -> bool:
+        """Whether its kind is namespaced, which is assumed for custom kinds."""
+        row = BY_KIND.get((self.object["apiVersion"], self.object["kind"]))
+        return row is None or row.namespaced
+
+    def has_been_in(self, namespace: str | None) -> bool:
+        """Whether this is its current or a previous namespace. Any namespace matches a cluster-scoped object."""
+        return not self.is_namespaced or (namespace or "default") in (*self.former_namespaces, self.namespace)
 
     def rename(self, name: str) -> None:
         """Renames the object."""
@@ -129,7 +158,8 @@ def build(session: Session, folder: str) -> list[Object]:
         place = ORDER.index(obj["kind"] if obj["kind"] in ORDER else "")
         return place, group or "~", obj["kind"], metadata.get("namespace") or "~", metadata["name"]
 
-    return sorted((item.object for item in items), key=rank)
+    objects = [item.object for item in items if annotations_of(item.object).get(LOCAL_CONFIG, "false") == "false"]
+    return sorted(objects, key=rank)
 
 
 def _gather(
@@ -142,6 +172,7 @@ def _gather(
         raise KubectlError(f"the built-in kustomize loads at most {KUSTOMIZATIONS_MAX} kustomizations in one build")
     path, plan = _read_plan(session, folder)
     try:
+        _check_entries(session, path, plan)
         for name in [*plan.get("resources", ()), *plan.get("bases", ())]:
             inner = posixpath.normpath(posixpath.join(folder, name))
             if session.terminal.list_folder(inner) is None:
@@ -149,16 +180,15 @@ def _gather(
                     items += [Item(obj) for obj in objects_in(content, inner)]
             else:
                 items += _gather(session, inner, [], (*above, folder), loaded)
-        _check_unique(items)
+        if error := _duplicate_error(items):
+            raise error
         for kind, key in (("ConfigMap", "configMapGenerator"), ("Secret", "secretGenerator")):
             for entry in plan.get(key, ()):
-                _generate(session, folder, kind, merged({"options": plan.get("generatorOptions", {})}, entry), items)
+                options = merged(plan.get("generatorOptions"), omit_empty(**entry.get("options") or {}))
+                _generate(session, folder, kind, omit_empty(**entry) | {"options": options}, items)
         for name in plan.get("components", ()):
             items = _gather(session, posixpath.normpath(posixpath.join(folder, name)), items, (*above, folder), loaded)
-        for patch, target in _patches(session, folder, plan):
-            items = _patch(items, patch, target)
-        for item in items:
-            _transform(plan, item)
+        items = _transform(session, folder, plan, items)
     except (AttributeError, KeyError, TypeError, ValueError, TooComplexError) as error:
         why = (
             f"the field {error} is missing"
@@ -196,34 +226,46 @@ def _read_plan(session: Session, folder: str) -> tuple[str, Object]:
 def _read_text(session: Session, folder: str, name: str) -> tuple[str, str]:
     """The text of a file, and its path."""
     path = posixpath.join(folder, _below(folder, name))
-    return session.read_file(path, "accumulating resources: ").decode("utf-8-sig", "replace"), path
+    data = session.read_file(path, "accumulating resources: ")
+    return data.decode(encoding_of(data), "replace"), path
 
 
 def _below(folder: str, name: str) -> str:
     """A kustomization may refer to other kustomizations anywhere, but only to files in its own directory."""
     if "://" in name or name.startswith("github.com/"):
         raise KubectlError(f"the built-in kustomize does not support URLs; download {name} and use the local directory")
-    path = with_slashes(name.rpartition("=")[2])
+    path = with_slashes(name)
     if PurePath(path).drive or posixpath.normpath(path).partition("/")[0] in ("", ".."):
         raise KubectlError(f"security; file '{name}' is not in or below '{folder}'")
     return name
 
 
-def _check_unique(items: list[Item]) -> None:
+def _check_entries(session: Session, path: str, plan: Object) -> None:
+    for key, known in ENTRY_FIELDS.items():
+        for name in (name for entry in plan.get(key, ()) for name, _ in entry.items() if name not in known):
+            session.reject(KubectlError(f'{path}: the built-in kustomize does not support the field "{key}.{name}"'))
+
+
+def _duplicate_error(items: list[Item]) -> KubectlError | None:
     seen = set()
     for item in items:
         obj = item.object
         key = f"{obj['kind']}.{obj['apiVersion']}/{item.name}.{obj['metadata'].get('namespace', '[noNs]')}"
         if key in seen:
-            raise KubectlError(f"may not add resource with an already registered id: {key}")
+            return KubectlError(f"may not add resource with an already registered id: {key}")
         seen.add(key)
+    return None
 
 
 def _generate(session: Session, folder: str, kind: str, entry: Object, items: list[Item]) -> None:
     name = entry["name"]
     options = entry["options"]
-    behavior = entry.get("behavior", "create")
-    files, env_files = ([_below(folder, path) for path in entry.get(key, ())] for key in ("files", "envs"))
+    behavior = entry.get("behavior")
+    is_new = behavior not in ("merge", "replace")
+    files = entry.get("files", ())
+    for source in files:
+        _below(folder, source.rpartition("=")[2])
+    env_files = [_below(folder, path) for path in (*entry.get("envs", ()), entry.get("env")) if path]
     literals = [re.sub(r"""(?s)^([^=]*=)(["'])(.*)\2$""", r"\1\3", text) for text in entry.get("literals", ())]
     data = entries(session, files, literals, env_files, folder)
     obj = config_map_of(name, data) if kind == "ConfigMap" else secret_of(name, data, entry.get("type", "Opaque"))
@@ -231,60 +273,126 @@ def _generate(session: Session, folder: str, kind: str, entry: Object, items: li
         namespace=entry.get("namespace"), labels=options.get("labels"), annotations=options.get("annotations")
     )
     obj = with_fields(obj, metadata, "metadata") | omit_empty(immutable=options.get("immutable"))
-    base = next((item for item in items if item.object["kind"] == kind and name in item.names), None)
-    if (base is None) != (behavior == "create"):
-        why = "exists; behavior must be merge or replace" if base else "does not exist; cannot merge or replace"
-        raise KubectlError(f"merging from generator: {kind} {name} {why}")
+    named = [item for item in items if item.object["kind"] == kind and name in item.names]
+    base = next((item for item in named if item.has_been_in(entry.get("namespace"))), None)
+    if base is not None and is_new:
+        raise KubectlError(f"merging from generator: {kind} {name} exists; behavior must be merge or replace")
+    if base is None and not is_new:
+        missing = f"merging from generator: {kind} {name} does not exist; cannot merge or replace"
+        base = _in_namespace(session, named, entry.get("namespace"), missing)[0]
     if base is None:
         items.append(Item(obj, needs_hash=not options.get("disableNameSuffixHash")))
         return
     kept = base.object if behavior == "merge" else {"metadata": base.object["metadata"]}
-    base.object = merged(kept, with_fields(obj, {"name": base.name}, "metadata"))
+    base.object = merged(kept, with_fields(obj, {"name": base.name, "namespace": None}, "metadata"))
     base.needs_hash &= not options.get("disableNameSuffixHash")
 
 
-def _patches(session: Session, folder: str, plan: Object) -> Iterator[tuple[Any, Object | None]]:
+def _in_namespace(session: Session, named: list[Item], namespace: str | None, missing: str) -> list[Item]:
+    """The items in a namespace, or the error `missing`. A step falls back to other namespaces, with a warning."""
+    if not named:
+        raise KubectlError(missing)
+    found = [item for item in named if item.has_been_in(namespace)]
+    if not found:
+        session.reject(KubectlError(f'{missing}; specify its namespace, "{named[0].namespace}"'))
+    return found or named
+
+
+def _transform(session: Session, folder: str, plan: Object, items: list[Item]) -> list[Item]:
+    """Runs the transformers of a kustomization in kustomize's order."""
     old = [{"patch" if "\n" in text else "path": text} for text in plan.get("patchesStrategicMerge", ())]
-    for entry in [*old, *plan.get("patches", ()), *plan.get("patchesJson6902", ())]:
+    for patch, target in _patches(session, folder, [*old, *plan.get("patches", ())]):
+        items = _patch(session, items, patch, target)
+    for item in items:
+        _set_metadata(plan, item)
+    for patch, target in _patches(session, folder, plan.get("patchesJson6902", [])):
+        items = _patch(session, items, patch, target)
+    if error := _duplicate_error(items):
+        session.reject(error)
+    for entry in plan.get("replicas", ()):
+        scaled = [item for item in items if entry["name"] in item.names and item.object["kind"] in SCALABLE]
+        if not scaled:
+            session.reject(KubectlError(f"resource with name {entry['name']} does not match a {' or '.join(SCALABLE)}"))
+        for item in scaled:
+            item.object = with_fields(item.object, {"replicas": entry["count"]}, "spec")
+    for entry in plan.get("images", ()):
+        for item in items:
+            item.object = _walk(item.object, partial(_with_image, entry))
+    return items
+
+
+def _patches(session: Session, folder: str, listed: list[Object]) -> Iterator[tuple[Any, Object | None]]:
+    for entry in listed:
         text, source = _read_text(session, folder, entry["path"]) if "path" in entry else (entry["patch"], "a patch")
         is_json_patch = isinstance(next(contents(text, source), None), list)
         for patch in contents(text, source, Loader if is_json_patch else KustomizeLoader):
             yield patch, entry.get("target")
 
 
-def _patch(items: list[Item], patch: Any, target: Object | None) -> list[Item]:
-    """Applies a patch. Without a target, it applies to the object with the patch's kind and name."""
+def _patch(session: Session, items: list[Item], patch: Any, target: Object | None) -> list[Item]:
+    """Applies a patch. Without a target, it applies to the object with the patch's kind, namespace and name."""
     if target is None and isinstance(patch, list):
         raise KubectlError("must specify a target for JSON patch")
     wanted = target if target is not None else {"kind": patch["kind"], "name": quote_meta(patch["metadata"]["name"])}
     matcher = LimitedMatcher()
     chosen = [item for item in items if _matches_target(item, wanted, matcher)]
-    if not chosen and target is None:
-        raise KubectlError(f"no resource matches strategic merge patch {patch['kind']}/{patch['metadata']['name']}")
+    if target is None:
+        missing = f"no resource matches strategic merge patch {patch['kind']}/{patch['metadata']['name']}"
+        chosen = _in_namespace(session, chosen, patch["metadata"].get("namespace"), missing)
     if isinstance(patch, dict) and patch.get("$patch") == "delete":
         return [item for item in items if item not in chosen]
     for item in chosen:
         obj = item.object
         if isinstance(patch, list):
             item.former.append(item.name)
-            item.object = patched(obj, patch, JSON_PATCH)
+            # kustomize keeps its own state in annotations, so a patch can rely on that map.
+            obj = patched(with_fields(obj, {}, "metadata", "annotations"), patch, JSON_PATCH)
+            item.object = with_fields(obj, {"annotations": annotations_of(obj) or None}, "metadata")
         else:
-            body = merged(patch, {"apiVersion": None, "kind": None, "metadata": {"name": None, "namespace": None}})
-            is_known = (obj["apiVersion"], obj["kind"]) in BY_KIND
-            item.object = patched(obj, body, STRATEGIC_MERGE_PATCH if is_known else MERGE_PATCH)
+            identity = {"name": item.name, "namespace": obj["metadata"].get("namespace")}
+            result = _merge(obj, patch, Schema.load().kind(obj["apiVersion"], obj["kind"]))
+            item.object = merged(result, {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "metadata": identity})
     return items
+
+
+def _merge(value: Any, patch: Any, node: Node | None) -> Any:
+    """kustomize's strategic merge, which also works without a schema. Returns None for a deleted value."""
+    if isinstance(patch, list) and node is not None and node.merges_list:
+        return None if {"$patch": "delete"} in patch else _merge_list(value or [], patch, node)
+    if not isinstance(patch, dict):
+        return patch
+    if patch.get("$patch") == "delete":
+        return None
+    kept = value if isinstance(value, dict) and patch.get("$patch") != "replace" else {}
+    changes = {name: _merge(kept.get(name), each, node and node.child(name)) for name, each in patch.items()}
+    return with_fields(kept, changes | {"$patch": None})
+
+
+def _merge_list(values: list[Any], patch: list[Any], node: Node) -> list[Any]:
+    """Unlike in the API server, the items of the patch come first, and ports also differ by protocol."""
+    key = node.merge_key
+    if not key:
+        return list(dict.fromkeys([*patch, *values]))
+    rest = [] if {"$patch": "replace"} in patch else list(values)
+    first = []
+    for change in (each for each in patch if list(each) != ["$patch"]):
+        same_key = (each for each in rest if each.get(key) == change[key])
+        old = next((each for each in same_key if change.get("protocol") in (None, each.get("protocol", "TCP"))), None)
+        if old is not None:
+            rest.remove(old)
+        first.append(_merge(old, change, node.item))
+    return [*filter(None, first), *rest]
 
 
 def _matches_target(item: Item, target: Object, matcher: LimitedMatcher) -> bool:
     obj = item.object
     group, _, version = obj["apiVersion"].rpartition("/")
-    namespace = obj["metadata"].get("namespace", "default")
     texts = {
         "group": [group],
         "version": [version],
         "kind": [obj["kind"]],
         "name": item.names,
-        "namespace": [namespace],
+        "namespace": [*item.former_namespaces[:1], item.namespace],
     }
     patterns = {key: f"^(?:{target[key]})$" for key in texts if target.get(key)}
     return (
@@ -294,25 +402,25 @@ def _matches_target(item: Item, target: Object, matcher: LimitedMatcher) -> bool
     )
 
 
-def _transform(plan: Object, item: Item) -> None:
+def _set_metadata(plan: Object, item: Item) -> None:
     kind = item.object["kind"]
     if kind == "Namespace" and "namespace" in plan:
         item.rename(plan["namespace"])
     elif kind not in NEVER_RENAMED:
         item.rename(plan.get("namePrefix", "") + item.name + plan.get("nameSuffix", ""))
     obj = item.object
-    row = BY_KIND.get((item.object["apiVersion"], kind))
-    if "namespace" in plan and (row is None or row.namespaced):
+    if "namespace" in plan and kind in ("RoleBinding", "ClusterRoleBinding") and obj.get("subjects"):
+        moved = {"namespace": plan["namespace"]}
+        obj = obj | {"subjects": [each | moved if each["name"] == "default" else each for each in obj["subjects"]]}
+    if "namespace" in plan and kind == "APIService" and meta.field(obj, "spec.service"):
+        obj = with_fields(obj, {"namespace": plan["namespace"]}, "spec", "service")
+    if "namespace" in plan and item.is_namespaced:
+        item.former_namespaces.append(item.namespace)
         obj = with_fields(obj, {"namespace": plan["namespace"]}, "metadata")
     for entry in [*plan.get("labels", ()), {"pairs": plan.get("commonLabels"), "includeSelectors": True}]:
         obj = _labeled(obj, entry) if entry.get("pairs") else obj
     for path in ("metadata", *TEMPLATES.get(kind, ())) if "commonAnnotations" in plan else ():
         obj = with_fields(obj, plan["commonAnnotations"], *path.split("."), "annotations")
-    for entry in plan.get("replicas", ()):
-        if entry["name"] in item.names and row is not None and "scale" in row.subresources:
-            obj = with_fields(obj, {"replicas": entry["count"]}, "spec")
-    for entry in plan.get("images", ()):
-        obj = _walk(obj, partial(_with_image, entry))
     item.object = obj
 
 
@@ -342,30 +450,43 @@ def _with_image(entry: Object, key: str, value: Object) -> Object:
     found = re.fullmatch(rf"{re.escape(entry['name'])}([:@][^/]*)?", str(value.get("image")))
     if key not in ("containers", "initContainers") or found is None:
         return value
-    version = "".join(sign + entry[name] for sign, name in ((":", "newTag"), ("@", "digest")) if name in entry)
+    version = "".join(sign + entry[name] for sign, name in ((":", "newTag"), ("@", "digest")) if entry.get(name))
     return {**value, "image": (entry.get("newName") or entry["name"]) + (version or found[1] or "")}
 
 
 def _follow_names(items: list[Item]) -> None:
-    """Updates each reference to the current name of its object, preferring one in the same namespace."""
+    """Updates each reference to the current name of its object."""
     for item in (item for item in items if (item.object["apiVersion"], item.object["kind"]) in BY_KIND):
-        home = item.object["metadata"].get("namespace")
-        others = sorted(items, key=lambda other: other.object["metadata"].get("namespace") != home)
-        item.object = _walk(item.object, partial(_with_present_names, others))
+        item.object = _walk(item.object, partial(_with_present_names, items, item))
 
 
-def _with_present_names(items: list[Item], key: str, value: Object) -> Object:
+def _with_present_names(items: list[Item], referrer: Item, key: str, value: Object) -> Object:
+    if key == "rules" and isinstance(value.get("resourceNames"), list):
+        names = []
+        for name in value["resourceNames"]:
+            meant = _referent(items, referrer, ("ConfigMap", "Secret"), name, None)
+            names.append(meant.name if meant else name)
+        return value | {"resourceNames": names}
     kinds = {} if key in ("data", "stringData", "labels", "annotations") else NAMING
-    for name, kind in (
-        kinds | {"name": value.get("kind", "") if key in WITH_KIND else AROUND_NAME.get(key, "")}
-    ).items():
-        if name not in value:
-            continue
-        alike = [item for item in items if item.object["kind"] == kind and value[name] in item.names]
-        if meant := min(alike, key=lambda item: item.name != value[name], default=None):
-            home = key == "subjects" and meta.field(meant.object, "metadata.namespace")
+    kinds = kinds | {"name": value.get("kind", "") if key in WITH_KIND else AROUND_NAME.get(key, "")}
+    for name, kind in kinds.items():
+        if name in value and (meant := _referent(items, referrer, (kind,), value[name], value.get("namespace"))):
+            has_namespace = key == "subjects" or (key == "service" and not referrer.is_namespaced)
+            home = has_namespace and meta.field(meant.object, "metadata.namespace")
             value = {**value, name: meant.name, **omit_empty(namespace=home)}
     return value
+
+
+def _referent(
+    items: list[Item], referrer: Item, kinds: tuple[str, ...], name: str, namespace: str | None
+) -> Item | None:
+    """The object that a reference names. A current name or namespace is a better match than a previous one."""
+    named = [item for item in items if item.object["kind"] in kinds and name in item.names]
+    if namespace:
+        named = [item for item in named if item.has_been_in(namespace)]
+    elif referrer.is_namespaced:
+        named = [item for item in named if not item.is_namespaced or item.namespace == referrer.namespace]
+    return min(named, key=lambda item: (item.name != name, item.namespace != namespace), default=None)
 
 
 def _walk(obj: Object, change: Callable[[str, Object], Object], key: str = "") -> Object:

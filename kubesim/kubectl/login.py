@@ -7,15 +7,18 @@ from __future__ import annotations
 
 import posixpath
 from base64 import b64encode
+from pathlib import PurePath
 
 import yaml
 
 from kubesim.api import go_yaml
 from kubesim.api.connection import OWN_CERTIFICATE, Login
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.errors import KubectlError, PlainError
 from kubesim.kubectl.terminal import Terminal
+from kubesim.system.files import with_slashes
 
 OWN = "kubesim"
 FILES = ("certificate-authority", "client-certificate", "client-key")
@@ -46,12 +49,20 @@ def read_config(terminal: Terminal, paths: list[str]) -> Object:
             for section in ("clusters", "contexts", "users"):
                 known = [entry["name"] for entry in config[section]]
                 config[section] += [entry for entry in content.get(section) or () if entry["name"] not in known]
+                for entry in config[section]:
+                    _check_strings(entry.get(section.removesuffix("s")) or {}, path)
         except FileNotFoundError:
             continue
         except (OSError, yaml.YAMLError, AttributeError, KeyError, TypeError):
             raise KubectlError(f'error loading config file "{path}": it cannot be read as a kubeconfig') from None
         config = {key: value for key, value in content.items() if value} | config
     return {"current-context": "", **config}
+
+
+def _check_strings(fields: Object, path: str) -> None:
+    for key in (*FILES, "tokenFile", "namespace"):
+        if not isinstance(fields.get(key) or "", str):
+            raise KubectlError(f'error loading config file "{path}": {key} must be a string')
 
 
 def entry_of(config: Object, section: str, name: str) -> Object | None:
@@ -68,8 +79,8 @@ def context_of(config: Object, command: Command) -> Object:
     return context or {}
 
 
-def login_of(config: Object, folder: str, command: Command, terminal: Terminal) -> Login:
-    """The cluster and user of a command. File paths in the kubeconfig are relative to `folder`."""
+def login_of(config: Object, paths: list[str], command: Command, terminal: Terminal) -> Login:
+    """The cluster and user of a command. `paths` are the files from which `config` was merged."""
     context = context_of(config, command)
     given = {name: values[-1] for name, values in command.flags.items() if name not in command.verb.local_flags}
     entries = []
@@ -81,12 +92,15 @@ def login_of(config: Object, folder: str, command: Command, terminal: Terminal) 
                 f'auth info "{name}" does not exist' if section == "user" else f'no server found for cluster "{name}"'
             )
         over = {flag: given[flag] for flag in flags if given.get(flag)}
+        folder = _folder_of(terminal, paths, section, name)
         entries.append(_with_files(entry or {}, folder, name, terminal) | _with_files(over, "", name, terminal))
     cluster, user = entries
     if not cluster.get("server"):
         raise KubectlError("the kubeconfig has no current server; select one with `kubectl config use-context NAME`")
     if command.switch("insecure-skip-tls-verify"):
         cluster.pop("certificate-authority-data", None)
+    elif given.get("certificate-authority"):
+        cluster.pop("insecure-skip-tls-verify", None)
     if command.values("as-group"):
         user["as-groups"] = list(command.values("as-group"))
     for key, _, value in (pair.partition("=") for pair in command.values("as-user-extra")):
@@ -97,19 +111,33 @@ def login_of(config: Object, folder: str, command: Command, terminal: Terminal) 
     return Login(cluster, user, name, f"kubectl {command.verb.name}")
 
 
+def _folder_of(terminal: Terminal, paths: list[str], section: str, name: str) -> str:
+    """The directory of the kubeconfig file that defines an entry; the entry's paths are relative to it."""
+    defining = (path for path in paths[:-1] if entry_of(read_config(terminal, [path]), section, name) is not None)
+    return posixpath.dirname(next(defining, paths[-1])) if paths else ""
+
+
 def _with_files(entry: Object, folder: str, name: str, terminal: Terminal) -> Object:
-    """An entry with the content of the files that it names."""
+    """An entry with the content of its certificates and key, and with its other paths resolved."""
     entry = dict(entry)
+    if entry.get("tokenFile"):
+        entry["tokenFile"] = _resolve(folder, entry["tokenFile"])
+    if "/" in (program := with_slashes(str(field(entry, "exec.command")))):
+        entry["exec"] = entry["exec"] | {"command": _resolve(folder, program)}
     for key in FILES:
         if path := entry.pop(key, ""):
             try:
-                entry[f"{key}-data"] = b64encode(terminal.read_file(posixpath.join(folder, path))).decode()
+                entry[f"{key}-data"] = b64encode(terminal.read_file(_resolve(folder, path))).decode()
             except OSError as error:
                 what = key.replace("client-certificate", "client-cert")
                 raise KubectlError(
                     f"unable to read {what} {path} for {name} due to {open_error(path, error)}"
                 ) from None
     return entry
+
+
+def _resolve(folder: str, path: str) -> str:
+    return path if PurePath(path).drive else posixpath.join(folder, path)
 
 
 def open_error(path: str, error: OSError) -> str:

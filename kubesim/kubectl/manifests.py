@@ -37,6 +37,7 @@ NO_BREAK_SPACE = re.compile(r"^[ -]*([\w./-]+:)?\xa0", re.MULTILINE)
 JSON = json.JSONDecoder()
 # JSON writes a character above U+FFFF as two escapes (a surrogate pair), and YAML as one.
 ESCAPE = re.compile(r"\\(?:u([dD][89abAB]\w\w)\\u([dD][c-fC-F]\w\w)|.)", re.DOTALL)
+RAW_ONLY_IN_JSON = {code: f"\\u{code:04x}" for code in (*range(0x7F, 0xA0), 0x2028, 0x2029)}
 WORDS = {str: "text", list: "a list", dict: "an object", bool: "a boolean"}
 
 
@@ -164,7 +165,7 @@ def json_pieces(text: str) -> Iterator[str]:
             _, end = JSON.raw_decode(text, begin)
         except (ValueError, RecursionError):  # YAML can also start with a brace.
             break
-        yield "\n" * text.count("\n", 0, begin) + ESCAPE.sub(_one_escape, text[begin:end])
+        yield "\n" * text.count("\n", 0, begin) + ESCAPE.sub(_one_escape, text[begin:end]).translate(RAW_ONLY_IN_JSON)
     yield "\n" * text.count("\n", 0, end) + text[end:]
 
 
@@ -180,7 +181,7 @@ def _objects(node: yaml.Node, content: Any, source: str, known: Object | None = 
         raise ManifestError(f"{where}: expected a Kubernetes object, found {WORDS.get(type(content), 'a number')}")
     content = {**(known or {}), **content}
     kind = str(content.get("kind"))
-    if kind != "List" and not (kind.endswith("List") and "items" in content):
+    if not is_list(content):
         yield Manifest(_checked(content, where), source, node)
         return
     items = content.get("items")
@@ -194,13 +195,19 @@ def _objects(node: yaml.Node, content: Any, source: str, known: Object | None = 
         yield from _objects(item_node, item, source, known)
 
 
+def is_list(content: Object) -> bool:
+    """Whether a document is a list of objects. The name of a custom kind can also end with `List`."""
+    kind = str(content.get("kind"))
+    return kind == "List" or (kind.endswith("List") and "items" in content)
+
+
 def _child(node: yaml.Node, part: str) -> tuple[int, yaml.Node] | None:
     """The line of the key, and the value, of one step of a path."""
     if isinstance(node, yaml.SequenceNode) and part.isdigit() and int(part) < len(node.value):
         item = node.value[int(part)]
         return item.start_mark.line + 1, item
     if isinstance(node, yaml.MappingNode):
-        for key, value in node.value:
+        for key, value in reversed(node.value):  # The last of duplicate keys wins.
             if key.value == part:
                 return key.start_mark.line + 1, value
     return None

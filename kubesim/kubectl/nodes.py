@@ -14,12 +14,12 @@ from contextlib import suppress
 from kubesim.api.durations import go_duration
 from kubesim.api.errors import ApiError, NotFoundError, TooManyRequestsError, TransportError, is_namespace_terminating
 from kubesim.api.meta import controller_of, field, with_fields
-from kubesim.api.resources import NODES, PODS
+from kubesim.api.resources import DAEMON_SETS, NODES, PODS
 from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.metadata import label_value, qualified_name
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH, Options
-from kubesim.kubectl.builder import Info, continue_on_error, resource_for, select
+from kubesim.kubectl.builder import Info, continue_on_error, parsed_selector, resource_for, select
 from kubesim.kubectl.errors import KubectlError, PlainError, aggregate
 from kubesim.kubectl.printing import DRY_RUN, Printer
 from kubesim.kubectl.session import Session
@@ -60,6 +60,8 @@ async def taint(session: Session) -> None:
         names = ["nodes", *names]
     if len(names) < 2 and not command.switch("all") and not command.flag("selector"):
         raise KubectlError("at least one resource name must be specified since 'all' parameter is not set")
+    if command.switch("all") and command.flag("selector"):
+        session.reject(KubectlError("setting 'all' parameter with a non empty selector is prohibited"))
     is_mixed = command.switch("overwrite") or (added and removed)
     for info in await _nodes(session, names[1:]):
         with continue_on_error(session, info):
@@ -91,6 +93,8 @@ def _check_taints(session: Session, added: list[Object], removed: list[Object]) 
         if _matches(each, added[:at]):
             shown = f"{{{each['key']} {each.get('value', '')} {each['effect']} <nil>}}"
             raise session.command.misused(f"duplicated taints with the same key and effect: {shown}")
+    for pair in (f"{each['key']}={each['value']}" for each in removed if "value" in each and "effect" not in each):
+        session.reject(session.command.misused(f"invalid taint spec: {pair}, {'; '.join(qualified_name(pair))}"))
     both = ", ".join(f"{each['key']}={each.get('effect', '')}" for each in removed if _matches(each, added))
     if both:
         session.reject(
@@ -155,6 +159,10 @@ async def _cordon(session: Session, verb: str) -> list[Info]:
 
 async def drain(session: Session) -> None:
     """Cordons nodes and evicts their Pods. Returns when the Pods are gone."""
+    try:
+        parsed_selector(session.command.flag("pod-selector"))
+    except KubectlError:
+        raise KubectlError("--pod-selector=<pod_selector> must be a valid label selector") from None
     pending: dict[str, list[str]] = {}
     for node in await _cordon(session, "cordon"):
         pods, problems = await _leaving(session, node.name)
@@ -178,17 +186,24 @@ async def _leaving(session: Session, node: str) -> tuple[list[Stored], list[str]
     command = session.command
     options = Options(field_selector=f"spec.nodeName={node}", label_selector=command.flag("pod-selector"))
     leaving = []
+    problems = []
     noted: dict[str, list[str]] = {}
     for pod in (await session.client.list(PODS, "", options)).items:
         if MIRROR_POD in annotations_of(pod.object) or _is_overdue(session, pod):
             continue
         flags = [flag for flag in _flags_needed(pod.object) if flag != "delete-emptydir-data" or not session.is_step]
+        if "ignore-daemonsets" in flags and not session.is_step and (owner := controller_of(pod.object)):
+            try:
+                await session.client.get(DAEMON_SETS, owner["name"], pod.namespace)
+            except ApiError as error:
+                flags = []  # With --force, a Pod whose DaemonSet no longer exists is evicted.
+                if not (isinstance(error, NotFoundError) and command.switch("force")):
+                    problems.append(f"cannot delete {error}: {pod.key}")
         missing = [flag for flag in flags if not command.switch(flag)]
         for flag in missing[:1] or [flag for flag in flags if flag != "delete-emptydir-data"]:
             noted.setdefault(flag, []).append(pod.key)
         if "ignore-daemonsets" not in flags:
             leaving.append(pod)
-    problems = []
     warnings = []
     for flag, keys in noted.items():
         way, doing = ("ignore", "ignoring") if flag == "ignore-daemonsets" else ("override", "deleting")

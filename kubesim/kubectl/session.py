@@ -9,7 +9,6 @@ Upstream: the Factory in k8s.io/kubectl/pkg/cmd/util.
 from __future__ import annotations
 
 import asyncio
-import posixpath
 from collections import deque
 from collections.abc import Awaitable, Iterable
 from functools import cached_property
@@ -144,7 +143,7 @@ class Session:
                 raise KubectlError(f"stat {named}: no such file or directory") from None
             except OSError:
                 pass  # Loading the kubeconfig reports it.
-        return login_of(self.config, posixpath.dirname("".join(self.config_paths[:1])), self.command, self.terminal)
+        return login_of(self.config, self.config_paths, self.command, self.terminal)
 
     @cached_property
     def namespace(self) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from functools import partial
@@ -19,12 +20,22 @@ from kubesim.api.certificates import make_certificate
 from kubesim.api.tokens import Trust, virtual_trust
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH
 from kubesim.api.yaml_writer import to_yaml
+from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl, KubectlError, parse_command, process
 from kubesim.kubectl.command import parse_words, split
+from kubesim.kubectl.encoding import to_json
+from kubesim.kubectl.go_template import Template, TemplateError
+from kubesim.kubectl.kustomize import build
+from kubesim.kubectl.login import read_config
 from kubesim.kubectl.patches import patched, three_way
+from kubesim.kubectl.session import Session
+from kubesim.kubectl.templates import relaxed, values_at
+from kubesim.kubectl.terminal import Terminal
 from kubesim.kubectl.verbs import function_of, root
+from kubesim.kubectl.writing import omit_empty
 from kubesim.sim.clock import VIRTUAL_EPOCH
+from tests.rows import assert_for_each
 
 
 async def test_a_command_gives_text_and_objects(cluster: SimCluster, web: str) -> None:
@@ -267,3 +278,177 @@ async def test_kustomize_reads_merge_keys_and_booleans_as_standard_yaml(cluster:
     data = "{a: own, <<: {a: merged, b: merged}, c: on}"
     (tmp_path / "a.yaml").write_text(f"apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: a}}\ndata: {data}")
     assert '  a: own\n  b: merged\n  c: "on"\n' in await Kubectl(cluster.client, tmp_path)("kustomize .")
+
+
+def manifest(kind: str, name: str = "x", namespace: str = "", version: str = "v1", **fields: Any) -> dict[str, Any]:
+    return {"apiVersion": version, "kind": kind, "metadata": omit_empty(name=name, namespace=namespace), **fields}
+
+
+def patches(patch: Any, **entry: Any) -> dict[str, Any]:
+    return {"patches": [{"patch": json.dumps(patch), **entry}]}
+
+
+def container(**fields: Any) -> dict[str, Any]:
+    return manifest("Pod", spec={"containers": [{"name": "c", **fields}]})
+
+
+def generator(**entry: Any) -> dict[str, Any]:
+    return {"configMapGenerator": [{"name": "c", **entry}]}
+
+
+RBAC = "rbac.authorization.k8s.io/v1"
+TWINS = [manifest("ServiceAccount", "x", "a"), manifest("ServiceAccount", "x", "b")]
+SUBJECTS = [{"kind": "ServiceAccount", "name": name, "namespace": "b"} for name in ("x", "default")]
+BINDING = manifest("ClusterRoleBinding", version=RBAC, subjects=SUBJECTS)
+WEBHOOK = manifest(
+    "MutatingWebhookConfiguration",
+    version="admissionregistration.k8s.io/v1",
+    webhooks=[{"clientConfig": {"service": {"name": "x", "namespace": "a"}}}],
+)
+JSON_PATCH = patches([{"op": "add", "path": "/metadata/annotations/k", "value": "v"}], target={"namespace": "a"})
+LOCAL = manifest("Secret", metadata={"name": "x", "annotations": {"config.kubernetes.io/local-config": "true"}})
+# A kustomization, its resources, a field, and the values of that field in the result.
+KUSTOMIZATIONS = [
+    (patches(manifest("ServiceAccount", "x", "b", k="v")), TWINS, "k", "v"),
+    (JSON_PATCH, TWINS, "k", "v"),
+    ({"namespace": "a", "patchesJson6902": JSON_PATCH["patches"]}, TWINS[1:], "k", "v"),
+    ({"namespace": "z", "patchesJson6902": JSON_PATCH["patches"]}, TWINS[:1], "k", "v"),
+    (patches(container(env=[{"name": "B"}])), [container(env=[{"name": "A"}, {"name": "B"}])], "env[*].name", "B A"),
+    (patches(container(ports=[{"containerPort": 53, "protocol": "UDP"}])),
+     [container(ports=[{"containerPort": 53, "protocol": "TCP"}])], "ports[*].containerPort", "53 53"),
+    (patches(manifest("W", spec={"a": {"$patch": "delete"}})), [manifest("W", spec={"a": {"b": 1}})], "spec", "{}"),
+    ({"configMapGenerator": [{"name": "c", "namespace": each} for each in "ab"]}, [], "namespace", "a b"),
+    (generator(namespace="a"), [container(envFrom=[{"configMapRef": {"name": "c"}}])], "configMapRef.name", "c"),
+    (generator(), [manifest("Role", version=RBAC, rules=[{"resourceNames": ["c"]}])], "resourceNames[0]",
+     "c-6ct58987ht"),
+    (generator(env="env", behavior="add", options=None), [], "data", '{"TOKEN":""}'),
+    (generator(options={"immutable": False}) | {"generatorOptions": {"immutable": True}}, [], "immutable", "true"),
+    ({}, [*TWINS, BINDING], "subjects[*].namespace", "b b"),
+    ({"namespace": "z"}, [TWINS[0], BINDING], "subjects[*].namespace", "b z"),
+    ({"namespace": "z"}, [manifest("Service", "x", "a"), WEBHOOK], "service.namespace", "z"),
+    ({"images": [{"name": "a", "newName": "b", "newTag": ""}]}, [container(image="a:1")], "image", "b:1"),
+    (patches(container(env=[{"$patch": "delete"}])), [container(env=[{"name": "A"}])], "containers", '[{"name":"c"}]'),
+    ({"namespace": "z"}, [manifest("APIService", spec={"service": {"name": "x"}})], "service.namespace", "z"),
+    ({}, [LOCAL, container()], "kind", "Pod"),
+]  # fmt: skip
+INVALID_KUSTOMIZATIONS = [
+    (patches(manifest("ServiceAccount")), "no resource matches"),
+    ({"images": [{"name": "a", "tag": "2"}]}, '"images.tag"'),
+    ({"replicas": [{"name": "web", "count": 2}]}, "web does not match"),
+    ({"namespace": "z"}, "already registered id"),
+    ({"resources": ["../a=b.yaml"]}, "security"),
+]
+
+
+def kustomized(folder: Path, plan: Any, objects: Any, *, is_step: bool = False, encoding: str = "utf-8") -> Any:
+    (folder / "kustomization.yaml").write_text(json.dumps({"resources": ["all.yaml"], **plan}))
+    (folder / "all.yaml").write_text("---\n".join(map(to_yaml, objects)), encoding=encoding)
+    (folder / "env").write_text("TOKEN\n")
+    terminal = Terminal(folder)
+    terminal.environment = {"TOKEN": "private"}
+    return build(Session(Kubectl(Client(None, "test")), parse_command("kustomize"), terminal, is_step=is_step), ".")
+
+
+def test_kustomize_builds_the_same_objects_as_the_real_one(tmp_path: Path) -> None:
+    def check(row: Any) -> None:
+        plan, objects, path, expected = row
+        values = values_at({"items": kustomized(tmp_path, plan, objects)}, relaxed(f".items..{path}"))
+        assert " ".join(to_json(value).strip('"') for value in values) == expected
+
+    assert_for_each(KUSTOMIZATIONS, check)
+    assert kustomized(tmp_path, {}, TWINS, encoding="utf-16") == TWINS
+
+
+@pytest.mark.parametrize(("plan", "words"), INVALID_KUSTOMIZATIONS)
+def test_a_mistake_in_a_kustomization_is_an_error_except_in_a_step(tmp_path: Path, plan: Any, words: str) -> None:
+    with pytest.raises(KubectlError, match=words):
+        kustomized(tmp_path, plan, TWINS)
+    if words != "security":
+        assert len(kustomized(tmp_path, plan, TWINS, is_step=True)) == 2
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_warning_of_kustomize_does_not_make_a_difference_an_error(cluster: SimCluster, tmp_path: Path) -> None:
+    (tmp_path / "kustomization.yaml").write_text("commonLabels: {a: b}\nconfigMapGenerator: [{name: a}]")
+    assert (await Kubectl(cluster.client, tmp_path)("diff -k .")).code == 1
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_an_edit_respects_namespaces_and_kinds(cluster: SimCluster) -> None:
+    both = [to_yaml(manifest("ConfigMap", "x", each, data={"k": "YQ=="})) for each in ("default", "kube-system")]
+
+    async def edit(line: str, old: str, new: str) -> str:
+        stdin = "---\n".join(both)
+        return repr(await cluster.kubectl(line, stdin=stdin, editor=lambda text: text.replace(old, new), check=False))
+
+    assert await edit("create --edit -f -", "ConfigMap", "Secret") == "secret/x created\nsecret/x created"
+    await cluster.kubectl("create -f -", stdin="---\n".join(both))
+    assert await edit("edit -f -", "YQ==", "new") == "configmap/x edited\nconfigmap/x edited"
+    assert 'object "b" does not match the namespace "default"' in await edit("edit cm x", "default", "b")
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_custom_kind_may_be_named_like_a_list_or_a_table(cluster: SimCluster) -> None:
+    schema = {"type": "object", "properties": {"open": {"type": "boolean", "enum": [True]}}}
+    versions = [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}]
+    for kind, plural in (("AllowList", "allowlists"), ("Table", "tables")):
+        spec = {"group": "x.io", "scope": "Cluster", "names": {"kind": kind, "plural": plural}, "versions": versions}
+        definition = manifest("CustomResourceDefinition", f"{plural}.x.io", "", "apiextensions.k8s.io/v1", spec=spec)
+        await cluster.kubectl.apply(definition)
+        await cluster.run_for(1)
+        await cluster.kubectl("create -f -", stdin=to_yaml(manifest(kind, version="x.io/v1")))
+        assert "\nx " in await cluster.kubectl(f"get {plural} x --server-print=false")
+    assert "ENUM:\n    true\n" in await cluster.kubectl("explain tables.open")
+
+
+async def test_a_file_is_found_on_a_case_insensitive_file_system(tmp_path: Path) -> None:
+    class CaseInsensitive(Terminal):
+        def read_file(self, path: str) -> bytes:
+            return super().read_file(path.lower())
+
+    (tmp_path / "web.yaml").write_text(to_yaml(container()))
+    words = split("label --local -f Web.yaml a=b")
+    assert await Kubectl(Client(None, "test")).main(words, CaseInsensitive(tmp_path)) == 0
+
+
+def test_paths_in_a_kubeconfig_are_relative_to_its_own_file(tmp_path: Path) -> None:
+    (tmp_path / "b").mkdir()
+    (tmp_path / "b" / "key").write_text("a")
+    (tmp_path / "b" / "config").write_text(
+        "clusters: [{name: c, cluster: {server: s, insecure-skip-tls-verify: true}}]\n"
+        "users: [{name: u, user: {client-key: key, tokenFile: token, exec: {command: bin/login}}}]"
+    )
+    terminal = Terminal(tmp_path)
+    terminal.environment = {"KUBECONFIG": "a/config:b/config"}
+    command = parse_command("get pods --cluster=c --user=u --certificate-authority=b/key")
+    login = Session(Kubectl(Client(None, "test")), command, terminal).login
+    assert login.user == {"client-key-data": "YQ==", "tokenFile": "b/token", "exec": {"command": "b/bin/login"}}
+    assert login.cluster == {"server": "s", "certificate-authority-data": "YQ=="}
+
+
+@pytest.mark.parametrize("text", ["users: [{name: a, user: b}]", "contexts: [{name: a, context: {namespace: 12}}]"])
+def test_a_kubeconfig_with_a_wrong_type_is_an_error(tmp_path: Path, text: str) -> None:
+    (tmp_path / "config").write_text(text)
+    with pytest.raises(KubectlError, match="error loading config file"):
+        read_config(Terminal(tmp_path), ["config"])
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ('{{printf "%q" .args}}', '["a" "b"]'),
+        ('{{printf "%x" "Pod"}}', "506f64"),
+        (r'{{base64decode "YQ==\n"}}', "a"),
+        ('{{slice "Pod" 1}}', "od"),
+        ('{{slice "Pod" 0 9}}', "index out of range: 9"),
+        ("{{slice . 0 1}}", "can't slice item of type map[string]interface {}"),
+        ("{{.args)}}", "unexpected right paren"),
+    ],
+)
+def test_a_template_gives_the_output_or_error_of_go(text: str, expected: str) -> None:
+    written: list[str] = []
+    try:
+        Template(text).execute({"args": ["a", "b"]}, written.append)
+    except TemplateError as error:
+        written.append(str(error))
+    assert "".join(written).endswith(expected)

@@ -88,3 +88,11 @@ def test_an_invalid_manifest_is_reported_with_its_line(tmp_path: Path, data: byt
     with pytest.raises(ManifestError) as refused:
         read_manifests(tmp_path / "a.yaml")
     assert f"a.yaml, {sentence}" in str(refused.value)
+
+
+def test_json_may_contain_characters_that_yaml_must_escape() -> None:
+    assert names(OBJECT % "a\x7f\x85 \u2028 b") == ["a\x7f\x85 \u2028 b"]
+
+
+def test_the_last_of_two_items_fields_is_used() -> None:
+    assert names(f"kind: List\nitems: []\nitems: [{OBJECT % 'a'}]") == ["a"]

@@ -8,7 +8,7 @@ import pytest
 
 from kubesim.api.errors import ApiError
 from kubesim.cluster import SimCluster
-from kubesim.kubectl import KubectlError
+from kubesim.kubectl import KubectlError, KubectlWarning
 
 
 def taints(hands: Any) -> list[dict[str, str]]:
@@ -61,3 +61,31 @@ async def test_invalid_taints_and_missing_nodes_are_errors(
         await cluster.kubectl.run(line)
     with pytest.raises(ApiError, match='nodes "n2" not found'):
         await cluster.kubectl.run("cordon n2")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_an_invalid_command_does_not_change_the_node(cluster: SimCluster) -> None:
+    await cluster.kubectl("taint node node-1 a=b:NoSchedule")
+    for line, words in (
+        ("taint node node-1 a=b-", "invalid taint spec: a=b, name part"),
+        ("taint node --all -l a=b a-", "non empty selector"),
+        ("drain node-1 --pod-selector='a=('", "must be a valid label selector"),
+    ):
+        output = await cluster.kubectl(line, check=False)
+        assert not output
+        assert words in output.stderr
+    with pytest.warns(KubectlWarning, match="invalid taint spec"):
+        assert await cluster.kubectl.run("taint node node-1 a=b-") == ["node/node-1 untainted"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_drain_needs_permission_to_read_daemon_sets(cluster: SimCluster) -> None:
+    template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "a", "image": "nginx"}]}}
+    spec = {"selector": {"matchLabels": {"a": "b"}}, "template": template}
+    await cluster.kubectl.apply({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "a"}, "spec": spec})
+    await cluster.kubectl("create clusterrole drain --verb=get,list,patch --resource=nodes,pods")
+    await cluster.kubectl("create clusterrolebinding drain --clusterrole=drain --user=ann")
+    await cluster.run_for(1)
+    with pytest.raises(KubectlError, match=r'cannot delete daemonsets\.apps "a" is forbidden'):
+        await cluster.kubectl("drain node-1 --ignore-daemonsets --as=ann")
+    assert "drained" in await cluster.kubectl("drain node-1 --ignore-daemonsets")
