@@ -13,13 +13,12 @@ import {
   running,
   timerNote,
 } from "./figure_cluster_notes.js";
-import { otherNodes, STATUS_COLOURS, stripedBar } from "./figure_nodes.js";
+import { distinctName, otherNodes, STATUS_COLOURS, stripedBar } from "./figure_nodes.js";
 import { box, END, label, MIDDLE, OFF, text, title, widthOf } from "./figure_shapes.js";
 import { badge, timer as timerRing } from "./figure_symbols.js";
 
 /** @type {Record<string, string>} */
 const EFFECT_COLOURS = { NoSchedule: "unknown", NoExecute: "failed" };
-const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
 
 /** @param {State} state @param {Layout} layout */
 export function zoneFrames(state, layout) {
@@ -104,7 +103,7 @@ export function nodeContents(node, state, layout, now, notes = notesOf(node, lay
     notes.map((note, index) =>
       noteLine(`${key} ${index}`, note, x, nameY - (index + 1) * line - 3, { size: font, fit: inner + padding / 2 }),
     ),
-    title(x, nameY, distinctName(node.name, state.nodes, fit / (heading * BOLD_CHARACTER_WIDTH)), {
+    title(x, nameY, distinctName(node.name, state.nodes, fit, heading), {
       size: heading,
       fit,
     }),
@@ -160,18 +159,4 @@ function barrier({ key, barrier: words = "", taintEffect = "" }, area, { barrier
     box(`plate ${key}`, middleOf(area) - plate / 2, y, plate, room, { fill: colour, stroke: colour, radius: 0 }),
     title(middleOf(area), y + room / 2, shown, { size: font, colour: "ground", fit: plate, ...MIDDLE }),
   ];
-}
-
-/**
- * Keeps the end of a name that has no room, if its start is also that of another node. It drops a domain.
- * @param {string} name @param {Node[]} nodes @param {number} room In characters.
- */
-function distinctName(name, nodes, room) {
-  const kept = Math.max(1, Math.floor(room) - 1);
-  const isAmbiguous = nodes.some((other) => other.name !== name && other.name.startsWith(name.slice(0, kept)));
-  if (name.length <= room || !isAmbiguous) return name;
-  const host = name.split(".")[0];
-  const isUnique = nodes.every((other) => other.name === name || other.name.split(".")[0] !== host);
-  const distinct = isUnique ? host : name;
-  return distinct.length > room ? `…${distinct.slice(-kept)}` : distinct;
 }

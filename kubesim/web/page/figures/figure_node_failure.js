@@ -3,7 +3,7 @@
 
 /** @import { Pod, Point, Scene, SentMessage } from "./figure_types.js" */
 
-import { otherNodes, STATUS_COLOURS } from "./figure_nodes.js";
+import { distinctName, otherNodes, STATUS_COLOURS } from "./figure_nodes.js";
 import { arrow, box, card, END, label, MIDDLE, NARROW_WIDTH, OFF, region, text, title, WIDE } from "./figure_shapes.js";
 import { badge, messages, NARROW_TOKEN_SCALE, pod, timer, token } from "./figure_symbols.js";
 
@@ -104,7 +104,7 @@ export function drawNodeFailure(state, scene) {
     ],
     region("heartbeats", 2, gapY - 26, width - 4, 52, { part: "heartbeats" }),
     state.nodes.map((node, index) => [
-      nodeObject(node, left(index), layout),
+      nodeObject(node, state.nodes, left(index), layout),
       !state.hidesGrace && countdown(withSkippedRenewals(node, scene.now), left(index), state, scene.now, layout),
       heartbeat(node, left(index), scene.now, layout),
       nodeMachine(node, left(index), layout),
@@ -207,19 +207,18 @@ function unscheduled(state, { replicas: area, endpoints: { pod: size }, font }) 
   ];
 }
 
-/** @param {Node} node @param {number} x @param {Layout} layout */
-function nodeObject(node, x, { column, padding, font, heading, taintY, isNarrow }) {
+/** @param {Node} node @param {Node[]} nodes @param {number} x @param {Layout} layout */
+function nodeObject(node, nodes, x, { column, padding, font, heading, taintY, isNarrow }) {
   const { key, status } = node;
   const inner = column.width - 2 * padding;
   const statusOptions = { size: font, bold: true, colour: STATUS_COLOURS[status] };
-  const taintOptions = { fill: "unknown", alpha: 0.14, stroke: "none", radius: 5, part: `taint ${key}` };
+  const taintOptions = { fill: "unknown", alpha: 0.14, stroke: "none", radius: 5, part: ["taint", `taint ${key}`] };
   const taint = isNarrow ? node.taint : `taint: ${node.taint}`;
+  const fit = isNarrow ? inner : 116;
+  const name = distinctName(node.name, nodes, fit, heading);
   return [
     card(key, x, column.y, column.width, column.height, { part: key, object: key, name: `Node ${node.name}` }),
-    title(x + padding, column.y + heading + (isNarrow ? 0 : 4), node.name, {
-      size: heading,
-      fit: isNarrow ? inner : 116,
-    }),
+    title(x + padding, column.y + heading + (isNarrow ? 0 : 4), name, { size: heading, fit }),
     isNarrow
       ? text(x + padding, column.y + 34, status, statusOptions)
       : text(x + column.width - padding, column.y + 24, status, { ...statusOptions, ...END }),
@@ -273,7 +272,7 @@ function heartbeat({ key, machine, isStale, renewed }, left, now, layout) {
   const x = left + column.width / 2;
   const [top, bottom] = [api.y + api.height, layout.machine.y];
   const y = (top + bottom) / 2;
-  if (machine === "running") {
+  if (machine === "running" || machine === "shutting down") {
     const isRecent = renewed !== null && now - renewed < RENEWAL_SHOWN_SECONDS;
     const scale = isNarrow ? NARROW_TOKEN_SCALE : 1;
     /** @type {Point[]} */
@@ -300,7 +299,7 @@ function heartbeat({ key, machine, isStale, renewed }, left, now, layout) {
 function nodeMachine({ key, name, machine: state }, x, { machine, column, padding, font, isNarrow }) {
   const isRunning = state === "running";
   const options = { size: font, bold: !isRunning, colour: isRunning ? "quiet" : "failed" };
-  const outline = { ...(state === "powered off" && OFF), part: `machine ${key}` };
+  const outline = { ...(state === "powered off" && OFF), part: ["machine", `machine ${key}`] };
   return [
     {
       ...box(`machine ${key}`, x, machine.y, column.width, machine.height, outline),
@@ -323,10 +322,13 @@ function pods(node, left, { pod: { size, step, y }, machine, column, font, isNar
   const x = (/** @type {number} */ index) => left + column.width / 2 + (index - 1) * step;
   const containerY = machine.y + machine.height - machine.pod / 2 - (isNarrow ? 8 : 12);
   const captions = [...new Set(node.pods.flatMap((view) => (view ? [view.caption] : [])))];
-  const caption = [...captions, ...(node.hiddenPods ? [`+${node.hiddenPods} more`] : [])].join(", ");
+  const caption = [...(node.hiddenPods ? [`+${node.hiddenPods} more`] : []), ...captions].join(", ");
   return [
     node.pods.map((view, index) => view && pod(view.key, x(index), y, view, { size, motion: "travels" })),
     !isNarrow && label(left + 16, y + size / 2 + 20, caption, { size: font, fit: column.width - 28 }),
+    isNarrow &&
+      node.hiddenPods > 0 &&
+      label(left + column.width - 4, column.y + 34, `+${node.hiddenPods}`, { size: font, ...END }),
     node.containers.map(
       (view, index) => view && pod(`container ${view.key}`, x(index), containerY, view, { size: machine.pod }),
     ),
@@ -342,12 +344,14 @@ function timeline({ outage }, now, { timeline: line, font, isNarrow }) {
   /** @type {(key: string, from: number, to: number, alpha: number) => import("./figure_types.js").Shape} */
   const bar = (key, from, to, alpha) =>
     box(key, x(from), line.y - 6, x(to) - x(from), 12, { stroke: "none", fill: "waiting", radius: 0, alpha });
-  const clock = `${Math.floor(elapsed / 60)}:${String(elapsed % 60).padStart(2, "0")}`;
+  const minutes = Math.floor(elapsed / 60);
+  const clock = minutes < 60 ? `${minutes}:${String(elapsed % 60).padStart(2, "0")}` : `${Math.floor(minutes / 60)} h`;
+  const clockSize = (isNarrow ? 18 : 28) * Math.min(1, 4 / clock.length);
   const hasRoom = tainted !== undefined && x(tainted) - line.x > (isNarrow ? 38 : 52);
   const captionY = line.y + font + 4;
   return [
     region("timeline", 2, line.y - 18, line.x + line.width + (isNarrow ? 0 : 8), 50, { part: "timeline" }),
-    title(isNarrow ? 6 : 14, line.y + 4, clock, { size: isNarrow ? 18 : 28 }),
+    title(isNarrow ? 6 : 14, line.y + 4, clock, { size: clockSize }),
     !isNarrow && label(96, line.y + 6, "since the failure", { size: font }),
     box("track", line.x, line.y - 6, line.width, 12, { stroke: "none", fill: "line", alpha: 0.6, radius: 0 }),
     bar("undetected", began, noticed ?? now, 1),

@@ -4,9 +4,25 @@
 import { box, card, label, MIDDLE, path, title } from "./figure_shapes.js";
 
 const STRIPE_WIDTH = 11;
+const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
 
 /** @type {Record<string, string>} */
 export const STATUS_COLOURS = { Ready: "running", NotReady: "failed", Unknown: "unknown" };
+
+/**
+ * Keeps the end of a name that has no room, if its start is also that of another node. It drops a domain.
+ * @param {string} name @param {{name: string}[]} nodes @param {number} width @param {number} size
+ */
+export function distinctName(name, nodes, width, size) {
+  const room = width / (size * BOLD_CHARACTER_WIDTH);
+  const kept = Math.max(1, Math.floor(room) - 1);
+  const isAmbiguous = nodes.some((other) => other.name !== name && other.name.startsWith(name.slice(0, kept)));
+  if (name.length <= room || !isAmbiguous) return name;
+  const host = name.split(".")[0];
+  const isUnique = nodes.every((other) => other.name === name || other.name.split(".")[0] !== host);
+  const distinct = isUnique ? host : name;
+  return distinct.length > room ? `…${distinct.slice(-kept)}` : distinct;
+}
 
 /**
  * The summary of the nodes that have no place. It opens the details.

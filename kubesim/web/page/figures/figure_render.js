@@ -8,7 +8,7 @@ import { flatten } from "./figure_shapes.js";
 const SVG_NAMESPACE = "http://www.w3.org/2000/svg";
 const FADE_MILLISECONDS = 200;
 
-/** @typedef {{element: SVGElement, children: Map<string, Drawn>, style?: string, text?: string, fit?: number, fades: boolean}} Drawn */
+/** @typedef {{element: SVGElement, children: Map<string, Drawn>, names?: string[], style?: string, text?: string, fit?: number, fades: boolean}} Drawn */
 
 export class FigureCanvas {
   /** @type {Map<string, Drawn>} */ #drawn = new Map();
@@ -78,6 +78,8 @@ export class FigureCanvas {
       ...(shape.name && { "aria-label": shape.name }),
       ...(shape.tag === "text" && { "aria-hidden": "true" }), // The figure's description covers it.
     };
+    for (const name of drawn.names ?? []) if (!(name in attributes)) element.removeAttribute(name);
+    drawn.names = Object.keys(attributes);
     for (const [name, value] of Object.entries(attributes)) {
       if (element.getAttribute(name) !== String(value)) element.setAttribute(name, String(value));
     }
@@ -87,9 +89,9 @@ export class FigureCanvas {
     if (typeof shape.children !== "string") {
       drawn.children = this.#patch(element, drawn.children, shape.children, isKnown && this.#isAnimated);
     } else if (drawn.text !== shape.children || drawn.fit !== shape.fit) {
-      drawn.text = shape.children;
+      const isFitted = setText(/** @type {SVGTextElement} */ (element), shape.children, shape.fit);
+      drawn.text = isFitted ? shape.children : undefined;
       drawn.fit = shape.fit;
-      setText(/** @type {SVGTextElement} */ (element), shape.children, shape.fit);
     }
   }
 
@@ -112,14 +114,19 @@ function keepAfter(previous, element) {
 /** @param {string} tag */
 const createElement = (tag) => /** @type {SVGElement} */ (document.createElementNS(SVG_NAMESPACE, tag));
 
-/** Sets a text, and shortens it to a width. @param {SVGTextElement} element @param {string} words @param {number} [width] */
+/**
+ * Sets a text, and shortens it to a width. Returns false if it cannot be measured, because the figure is hidden.
+ * @param {SVGTextElement} element @param {string} words @param {number} [width]
+ */
 function setText(element, words, width) {
   element.textContent = words;
-  if (width === undefined) return;
+  if (width === undefined || !words) return true;
+  if (!element.getComputedTextLength()) return false;
   const characters = [...words];
   let length = characters.length;
   while (length > 1 && element.getComputedTextLength() > width) {
     length = Math.min(length - 1, Math.floor((length * width) / element.getComputedTextLength()));
     element.textContent = `${characters.slice(0, length).join("").trimEnd()}…`;
   }
+  return true;
 }

@@ -69,7 +69,7 @@ function drawWide(state, scene) {
   const position = state.position ?? 0;
   const x = state.outcome === "stored" ? 912 : Math.min(gateX(position) - 72, 800);
   const replyX = Math.min(x, state.check && state.outcome === "stored" ? 708 : 830);
-  const client = (state.client ?? "client").split(/(?<=[-/ ])/, 2);
+  const client = toLines((state.client ?? "client").split(/(?<=[-/ ])/), 2);
   /** @type {Point[]} */
   const points = [
     [replyX, state.outcome === "stored" ? 326 : y + 18],
@@ -120,7 +120,7 @@ function wideCards(state) {
 function checkCard({ check, gates }, isNarrow) {
   if (!check) return undefined;
   if (gates.at(-1) === "refused" && check.hasRefused) return admissionCheck(check, "refused", isNarrow);
-  return admissionCheck(check, gates.at(-1) === "passed" ? "passed" : "approaching", isNarrow);
+  return admissionCheck(check, isOpenGate(gates.at(-1)) ? "passed" : "approaching", isNarrow);
 }
 
 /** The request travels downwards. @param {State} state @param {Scene} scene */
@@ -171,9 +171,15 @@ const hasFailedInStorage = ({ outcome, position }) => outcome === "refused" && p
 /** @param {State} state */
 const hasEndedUnstored = ({ outcome }) => outcome === "refused" || outcome === "answered";
 
+/** @param {string} [gate] */
+const isOpenGate = (gate) => gate === "passed" || gate === "skipped";
+
+/** One word on each line, and all remaining words on the last one. @param {string[]} words @param {number} count */
+const toLines = (words, count) => [...words.slice(0, count - 1), words.slice(count - 1).join("")].filter(Boolean);
+
 /** Two doors that slide apart. @param {State["gates"][0]} gate @param {number} length @param {boolean} isFlat */
 function doors(gate, length, isFlat) {
-  const offset = length / 2 + (gate === "passed" || gate === "skipped" ? length * 0.6 : 1);
+  const offset = length / 2 + (isOpenGate(gate) ? length * 0.6 : 1);
   const [width, height] = isFlat ? [length, 9] : [14, length];
   const door = box("door", -width / 2, -height / 2, width, height, {
     fill: DOOR_COLOURS[gate],
@@ -200,16 +206,17 @@ function request({ number, verb = "", kind, outcome }, x, y, scale) {
 /** @param {State} state @param {number} x @param {number} y @param {number} size @param {number} font */
 function stored(state, x, y, size, font) {
   if (state.pod) return pod(`stored ${state.pod.key}`, x, y, state.pod, { size });
-  const words = size < 40 ? [state.kind ?? ""] : (state.kind ?? "").split(/(?<=[a-z])(?=[A-Z])/).slice(-2);
+  const words = toLines((state.kind ?? "").split(/(?<=[a-z])(?=[A-Z])/), size < 40 ? 1 : 3);
   const width = size < 40 ? 150 : 84;
+  const height = Math.max(size, words.length * 24);
   return group(`stored ${state.number}`, x, y, [
     card(
       "object",
       -width / 2,
-      -size / 2,
+      -height / 2,
       width,
-      size,
-      state.verb === "delete" ? OFF : { stroke: "running", weight: 2, radius: 4 },
+      height,
+      state.verb?.startsWith("delete") ? OFF : { stroke: "running", weight: 2, radius: 4 },
     ),
     words.map((word, line) =>
       text(0, (line * 2 + 1 - words.length) * 10, word, { size: font, fit: width - 6, ...MIDDLE }),

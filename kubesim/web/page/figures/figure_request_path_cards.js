@@ -43,9 +43,9 @@ function tagShape(key, x, y, { text: words, matches }, room, { line, isNarrow },
 }
 
 /** @param {Tag[]} tags @param {number} x @param {number} y @param {number} room @param {Layout} layout */
-const tagColumn = (tags, x, y, room, layout) =>
+const tagColumn = (tags, x, y, room, layout, { isSelector = false } = {}) =>
   tags.map((tag, index) => {
-    const part = tag.matches === undefined ? "" : "selector";
+    const part = isSelector || tag.matches !== undefined ? "selector" : "";
     return tagShape(`tag ${index}`, x, y + index * TAG_LINES * layout.line, tag, room, layout, part);
   });
 
@@ -103,7 +103,9 @@ export function serviceCard({ key, address = "", ports, selector = [], isMissing
     address && row(first, /^[\d.]+$/.test(address) ? "IP" : "", address, "addresses"),
     ports && row(first + 1, "port", ports.text, "ports", ports.matches === false ? "failed" : "text"),
     selector.length && label(padding, (first + 2.15) * line, "selector", { size }),
-    tagColumn(selector, padding + indent, (first + (isNarrow ? 2.15 : 3.2)) * line, fit - indent, layout),
+    tagColumn(selector, padding + indent, (first + (isNarrow ? 2.15 : 3.2)) * line, fit - indent, layout, {
+      isSelector: true,
+    }),
   ]);
 }
 

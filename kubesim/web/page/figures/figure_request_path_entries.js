@@ -31,7 +31,11 @@ function controllerPanel({ controller }, { entry, font, isNarrow }) {
   const colour = controller ? "text" : "failed";
   return [
     boxAt("controller", entry, controller ? {} : OFF),
-    controller && pod(controller.key, x + 10 + size / 2, y + font * 1.8 - 2, controller, { size }),
+    controller &&
+      pod(`controller ${controller.key}`, x + 10 + size / 2, y + font * 1.8 - 2, controller, {
+        size,
+        part: controller.key,
+      }),
     lines.map((each, index) => title(x + size + 20, y + font * (1.1 + index * 1.2), each, { size: font, colour })),
   ];
 }
@@ -90,7 +94,7 @@ function coreDns(dns, state, layout) {
           [server.x + server.width, centre(server)[1]],
           [x - size / 2 - 2, y],
         ]),
-      pod(view.key, x, y, view, { size, hasLetter: false }),
+      pod(`dns ${view.key}`, x, y, view, { size, part: view.key, hasLetter: false }),
     ];
   });
   return [

@@ -79,6 +79,7 @@ const TRAFFIC_ROWS = 3;
 const DEADLINE_HEIGHT = 54;
 const SLOT_MAX = 84;
 const STACKED_PODS_MAX = 10;
+const CHARACTER_WIDTH = 0.63; // Of a wide font, in font sizes.
 
 /** @param {State} state @param {Scene} scene */
 export function drawRollingUpdate(state, scene) {
@@ -186,12 +187,14 @@ function replicaSet(
   const y = (/** @type {number} */ line) => set.y + set.height / 2 + (line - 1) * (isNarrow ? 18 : 25);
   const part = [index ? "new" : "old", key];
   const room = right - left - font * 4.3;
+  const characters = Math.floor(room / (font * CHARACTER_WIDTH));
+  const withTag = image.length > characters ? `…${image.slice(1 - characters)}` : image;
   return [
     box(`set ${index}`, x, set.y, set.width, set.height, { part, object: key, name: `Revision ${revision}` }),
     box(`colour ${index}`, left, y(0) - font / 2, font, font, { fill: `pod-${colour}`, stroke: "none", radius: 4 }),
     title(left + font + 6, y(0), `Revision ${revision}`, { size: heading - 1 }),
     label(left, y(1), others ? `and ${others} older` : "ReplicaSet", { size: font }),
-    label(left, y(2), image, { size: font, fit: room }),
+    label(left, y(2), withTag, { size: font, fit: room }),
     title(right, y(replicas < 100 ? 0.6 : 1), replicas, { size: heading * (replicas < 100 ? 1.7 : 1.1), ...END }),
     label(right, y(2), "desired", { size: font, ...END }),
   ];
@@ -226,23 +229,25 @@ function limits(state, { heightOf }, layout) {
   };
   const lineHeight = layout.font * 1.4;
   const lowerY = Math.min(heightOf(floor) + 0.85 * lineHeight, layout.base - 1.8 * lineHeight);
+  const lowerCountY = Math.min(lowerY, layout.terminating.y - 92);
+  const captionHeight = 2.3 * lineHeight;
+  const upperY = Math.min(heightOf(ceiling) - 1.8 * lineHeight, lowerY - captionHeight);
   return [
-    limit(upper, heightOf(ceiling), heightOf(ceiling) - 1.8 * lineHeight, layout),
-    limit(lower, heightOf(floor), lowerY, layout),
+    limit(upper, heightOf(ceiling), upperY, Math.min(upperY, lowerCountY - captionHeight), layout),
+    limit(lower, heightOf(floor), lowerY, lowerCountY, layout),
   ];
 }
 
 /**
- * A line at `y`, with its reason on the left and the present count on the right. Their first lines are at `top`.
+ * A line at `y`, with its reason on the left, from `top`, and the present count on the right, from `countY`.
  * @param {{part: string, name: string, sum: string, count: number, unit: string, remark: string, isReached: boolean}} words
- * @param {number} y @param {number} top @param {Layout} layout
+ * @param {number} y @param {number} top @param {number} countY @param {Layout} layout
  */
-function limit({ part, name, sum, count, unit, remark, isReached }, y, top, layout) {
+function limit({ part, name, sum, count, unit, remark, isReached }, y, top, countY, layout) {
   const { width, font, heading, now, isNarrow } = layout;
   const lineHeight = font * 1.4;
   const right = now.x + now.width / 2;
   const colour = isReached ? "waiting" : "text";
-  const countY = Math.min(top, layout.terminating.y - 92);
   const room = layout.history.x - 6;
   return [
     path(`${part} line`, `M0 ${y}H${right + 8}`, {

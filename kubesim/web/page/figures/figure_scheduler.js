@@ -409,18 +409,21 @@ function result({ verdict, heading, detail = "", scores = [] }, state, layout) {
 function scoreBar(scores, best, { result: { x, y, width }, font, isNarrow }) {
   const height = isNarrow ? 16 : 36;
   let left = x;
+  const lengthOf = (/** @type {number} */ score) => (score / (best || 1)) * (width - 68);
+  const hasRoom = (/** @type {number} */ score) => lengthOf(score) > widthOf(String(score), font) + 4;
   const parts = scores.map((score, index) => {
-    const length = (score / (best || 1)) * (width - 68);
+    const length = lengthOf(score);
     const paint = { fill: "accent", alpha: SCORE_ALPHAS[index], stroke: "none", radius: 4 };
     const options = { size: font, bold: true, colour: index ? "text" : "ground", key: `points ${index}`, ...MIDDLE };
     left += length;
     return [
       score > 0 && box(`score ${index}`, left - length, y - height / 2, Math.max(1, length - 2), height, paint),
-      length > widthOf(String(score), font) + 4 && text(left - length / 2 - 1, y, score, options),
+      hasRoom(score) && text(left - length / 2 - 1, y, score, options),
     ];
   });
   const total = scores.reduce((sum, score) => sum + score);
-  return [parts, scores.length > 1 && title(x + width, y, total, { size: isNarrow ? 16 : 26, ...END })];
+  const showsTotal = scores.length > 1 || !hasRoom(total);
+  return [parts, showsTotal && title(x + width, y, total, { size: isNarrow ? 16 : 26, ...END })];
 }
 
 /** @param {string[]} plugins @param {number} font */

@@ -5,6 +5,7 @@
 /** @import { Pod, Point, Scene, SentMessage } from "./figure_types.js" */
 /** @import { Route } from "./figure_symbols.js" */
 
+import { distinctName } from "./figure_nodes.js";
 import {
   box,
   card,
@@ -97,12 +98,12 @@ export function drawService(whole, scene) {
   const { width, home, padding, heading, font, isNarrow } = layout;
   const shapes = [
     apiServer(state, layout),
-    hostBox("home", state.home, [0, home.y, home.width, home.height], layout),
+    hostBox("home", state.home, [0, home.y, home.width, home.height], state, layout),
     proxy(state, sent, layout),
     ruleCard(state, layout),
     state.rules.map((rule, index) => rule && ruleRow(rule, ruleY(index), step, rule.ip === chosen, state, layout)),
     client(state, layout),
-    state.hosts.map((host, index) => hostBox(host.key, host, hosts[index], layout)),
+    state.hosts.map((host, index) => hostBox(host.key, host, hosts[index], state, layout)),
     placed.map((each) => backend(each, layout)),
     state.hiddenPods > 0 &&
       label(isNarrow ? padding : width, isNarrow ? height - heading / 2 : home.y - 16, `+${state.hiddenPods} more`, {
@@ -217,14 +218,15 @@ function apiServer(state, { width, api, service, slice, padding, font, heading, 
   ];
 }
 
-/** @param {string} place @param {Host} host @param {number[]} area @param {Layout} layout */
-function hostBox(place, { key, name, pods }, [x, y, width, height], { padding, heading, isNarrow }) {
+/** @param {string} place @param {Host} host @param {number[]} area @param {State} state @param {Layout} layout */
+function hostBox(place, { key, name, pods }, [x, y, width, height], { home, hosts }, { padding, heading, isNarrow }) {
+  const fit = isNarrow ? 110 : 170;
   const meaning = { part: pods.length ? [key, "pods"] : key, object: key, name: `Node ${name}` };
   return group(place, x, y, [
     box("node", 0, 0, width, height, meaning),
-    title(padding, isNarrow ? 21 : 18 + Math.min(6, height / 40), name, {
+    title(padding, isNarrow ? 21 : 18 + Math.min(6, height / 40), distinctName(name, [home, ...hosts], fit, heading), {
       size: heading,
-      fit: isNarrow ? 110 : 170,
+      fit,
       key: "name",
     }),
   ]);
@@ -294,7 +296,7 @@ function ruleRow(
 /** @param {State} state @param {Layout} layout */
 function client({ client: view, clientName, results }, { client: { x, y, size }, padding, font, isNarrow }) {
   const top = isNarrow ? 292 : 262;
-  const lines = results.slice(-2);
+  const lines = results.slice(0, 3);
   return [
     view && pod(`client ${view.key}`, x, y, view, { size }),
     !view &&

@@ -1,0 +1,45 @@
+// @ts-check
+// How shapes update the elements of an SVG. `make js` runs this file with `node --test`.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { FigureCanvas } from "../../kubesim/web/page/figures/figure_render.js";
+import { box, text } from "../../kubesim/web/page/figures/figure_shapes.js";
+
+/** A canvas for one shape, whose element is a mock. */
+function mockCanvas() {
+  const attributes = new Map();
+  const element = {
+    style: {},
+    textContent: "",
+    characterWidth: 10,
+    getAttribute: attributes.get.bind(attributes),
+    setAttribute: attributes.set.bind(attributes),
+    removeAttribute: attributes.delete.bind(attributes),
+    getComputedTextLength: () => element.textContent.length * element.characterWidth,
+  };
+  Object.assign(globalThis, { document: { createElementNS: () => element } });
+  const svg = /** @type {any} */ ({ classList: { toggle() {} }, setAttribute() {}, insertBefore() {} });
+  const canvas = new FigureCanvas(svg);
+  const draw = (/** @type {any} */ shapes) => canvas.draw({ width: 1, height: 1, shapes }, [], false);
+  return { element, draw };
+}
+
+test("the place of a deleted object is no longer a button", () => {
+  const { element, draw } = mockCanvas();
+  const button = () => ["data-object", "role", "tabindex", "aria-label"].filter(element.getAttribute);
+  draw(box("card", 0, 0, 1, 1, { object: "Service default/web", name: "web" }));
+  assert.equal(button().length, 4);
+  draw(box("card", 0, 0, 1, 1));
+  assert.deepEqual(button(), []);
+});
+
+test("a text that was drawn in a hidden tab is shortened once it can be measured", () => {
+  const { element, draw } = mockCanvas();
+  for (const width of [0, 10]) {
+    element.characterWidth = width;
+    draw(text(0, 0, "a-long-name", { fit: 50 }));
+  }
+  assert.equal(element.textContent, "a-lo…");
+});

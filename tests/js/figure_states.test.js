@@ -1,0 +1,126 @@
+// @ts-check
+// States of the figures that no built-in lesson reaches. `make js` runs this file with `node --test`.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { FIGURES } from "../../kubesim/web/page/figures/figure_catalog.js";
+import { allShapes, flatten } from "../../kubesim/web/page/figures/figure_shapes.js";
+
+const POD = { key: "Pod default/a", letter: "A", suffix: "a", state: "ready", caption: "Ready", colour: 1 };
+const LONG_NAMES = ["production-pool-west-1", "production-pool-west-2"];
+
+/** Like the canvas, it rejects repeated keys. @param {string} figure @param {object} state */
+function draw(figure, state, { isNarrow = false, now = 0 } = {}) {
+  const { shapes } = FIGURES[figure].draw(state, { now, messages: [], isNarrow });
+  const keys = flatten(shapes).map(({ tag, key }) => `${tag} ${key}`);
+  assert.deepEqual(keys, [...new Set(keys)]);
+  const all = allShapes(shapes);
+  const words = all.flatMap(({ children }) => (typeof children === "string" ? children : [])).join("|");
+  return { all, words, parts: all.flatMap(({ part }) => part ?? []) };
+}
+
+/** @param {number} replicas */
+function rollout(replicas, images = ["a:1"]) {
+  const sets = images.map((image, revision) => ({ key: image, revision, image, colour: 1, replicas }));
+  const empty = { layers: [], pods: [], terminating: [], history: [], requested: 0, available: 0 };
+  return { ...empty, sets, replicas, maxSurge: 0, maxUnavailable: replicas };
+}
+
+test("the captions of a rollout's limits stay apart with few or no replicas", () => {
+  for (const isNarrow of [false, true]) {
+    for (const replicas of [4, 2, 1, 0]) draw("rolling-update", rollout(replicas), { isNarrow });
+  }
+});
+
+test("the long images of two revisions keep their tags", () => {
+  const { words } = draw("rolling-update", rollout(4, ["kubernetes-bootcamp:v1", "kubernetes-bootcamp:v2"]));
+  assert.match(words, /…[\w-]+:v1.*…[\w-]+:v2/);
+});
+
+function requestPath(changes = {}) {
+  const services = [{ key: "Service default/a", selector: [{ text: "app=a" }] }];
+  const groups = [{ key: "a", workload: POD.key, tags: [], backends: [{ pod: POD }] }];
+  const room = { clients: [], services, groups: [{ key: "a", pods: 1 }] };
+  return draw("request-path", { clients: [], flows: [], policies: [], services, groups, room, ...changes });
+}
+
+test("CoreDNS and the ingress controller can also be the Pods of the drawn Service", () => {
+  requestPath({ dns: { name: "a", address: "", workload: "Deployment default/a", pods: [POD] } });
+  requestPath({ entry: { kind: "ingress", entrances: [], controller: POD } });
+});
+
+test("a selector can be marked while a question hides whether it matches", () => {
+  assert.ok(requestPath().parts.includes("selector"));
+});
+
+const request = (changes = {}) => draw("request", { gates: [], number: 1, outcome: "stored", ...changes });
+
+test("a request names all of its client", () => {
+  assert.match(request({ client: "replicaset-controller" }).words, /replicaset-\|controller/);
+  assert.match(request({ client: "kubelet/node-1" }).words, /kubelet\/\|node-1/);
+});
+
+test("a stored ClusterRoleBinding is not drawn as a RoleBinding", () => {
+  assert.match(request({ kind: "ClusterRoleBinding" }).words, /Cluster\|Role\|Binding/);
+});
+
+test("a deleted collection is drawn like a deleted object", () => {
+  const card = (/** @type {string} */ verb) => request({ verb }).all.find(({ key }) => key === "object");
+  assert.deepEqual(card("deletecollection"), card("delete"));
+});
+
+test("a request that skips admission passes the barrier", () => {
+  const check = { key: "", heading: "", lanes: [{ label: "this request", isChecked: false, isTaken: true }] };
+  const way = (/** @type {string} */ gate) => request({ check, gates: [gate] }).all.find(({ key }) => key === "way");
+  assert.deepEqual(way("skipped"), way("passed"));
+});
+
+test("a score is shown once, however short its bar is", () => {
+  const row = { name: "a", limit: 1, pods: [], small: [], smallShare: 0, verdict: "feasible" };
+  for (const score of [200, 7, 0]) {
+    const state = { nodes: [{ ...row, scores: [score] }], lines: [], plugins: ["NodeAffinity"], bestScore: 200 };
+    assert.deepEqual(draw("scheduler", state).words.match(/\d+/g), [String(score)]);
+  }
+});
+
+function failure(changes = {}) {
+  const node = { status: "Ready", machine: "running", renewed: 0, pods: [POD], containers: [], ...changes };
+  const nodes = LONG_NAMES.map((name, index) => ({ ...node, key: name, name, pods: index ? [] : node.pods }));
+  return { nodes, otherNodes: [], endpointCount: null, unscheduled: [], controllers: [], grace: 50, overdue: 11 };
+}
+
+test("a node sends heartbeats while it shuts down", () => {
+  assert.doesNotMatch(draw("node-failure", failure({ machine: "powered off" })).words, /renew Lease/);
+  assert.match(draw("node-failure", failure({ machine: "shutting down" })).words, /renew Lease/);
+});
+
+test("a node counts its hidden Pods where the count is not cut off", () => {
+  for (const isNarrow of [false, true]) {
+    assert.match(draw("node-failure", failure({ hiddenPods: 4 }), { isNarrow }).words, /\|\+4/);
+  }
+});
+
+test("machines and taints can be marked before a failure", () => {
+  const { parts } = draw("node-failure", failure({ taint: "maintenance" }));
+  assert.ok(parts.includes("machine") && parts.includes("taint"));
+});
+
+test("a long outage is counted in hours", () => {
+  const state = { ...failure(), outage: { began: 0, scale: 360 } };
+  assert.match(draw("node-failure", state, { now: 346 }).words, /\|5:46\|/);
+  assert.match(draw("node-failure", state, { now: 86_400 }).words, /\|24 h\|/);
+});
+
+function service(results = ["1 answered"]) {
+  const [home, ...hosts] = LONG_NAMES.map((name) => ({ key: name, name, pods: [] }));
+  return draw("service", { home, hosts, rules: [], endpoints: [], results });
+}
+
+test("nodes with long names can be told apart", () => {
+  for (const { words } of [draw("node-failure", failure()), service()]) assert.match(words, /…[\w-]+1.*…[\w-]+2/);
+});
+
+test("answered connections are counted beside two kinds of failure", () => {
+  assert.match(service(["6 answered", "1 refused", "3 timed out"]).words, /6 answered\|1 refused\|3 timed out/);
+});
