@@ -18,6 +18,7 @@ from typing import Any
 MOVED = {
     "addons.dns.corefile": "containers.corefile",
     "api.front": "api.connection",
+    "apiserver.auth.policy_rule": "api.policy_rule",
     "apiserver.cel.regexp": "api.regexp",
     "apiserver.http.answers": "apiserver.http.encoding",
     "apiserver.http.bulk": "apiserver.http.response_pacer",

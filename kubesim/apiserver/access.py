@@ -22,6 +22,7 @@ from typing import NamedTuple, Protocol
 import msgspec
 
 from kubesim.api.errors import UnauthorizedError
+from kubesim.api.policy_rule import PolicyRule, rules_of
 from kubesim.api.resources import NODES, Resource
 from kubesim.api.schema.empty_fields import EmptyField
 from kubesim.api.stored import Object, Stored
@@ -37,7 +38,6 @@ from kubesim.apiserver.auth.attributes import (
 from kubesim.apiserver.auth.node import LookupLatest, NodeAuthorizer
 from kubesim.apiserver.auth.node_pods import NodePods
 from kubesim.apiserver.auth.policy import bootstrap_objects
-from kubesim.apiserver.auth.policy_rule import PolicyRule, rules_of
 from kubesim.apiserver.auth.rbac import Grants, RbacIndex
 from kubesim.apiserver.auth.users import ANONYMOUS, CREDENTIAL_ID, MASTERS, User, node_name, with_standard_groups
 from kubesim.apiserver.explanation import Rejection

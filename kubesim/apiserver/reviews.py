@@ -15,12 +15,12 @@ from collections.abc import Callable
 import msgspec
 
 from kubesim.api.errors import BadRequestError, FieldError, MethodNotSupportedError, UnauthorizedError, invalid
+from kubesim.api.policy_rule import object_of
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import BearerToken, Request, Response
 from kubesim.apiserver.auth.attributes import Attributes
-from kubesim.apiserver.auth.policy_rule import object_of
 from kubesim.apiserver.auth.rbac import join_errors
 from kubesim.apiserver.auth.users import BadTokenError, User, node_name, user_info
 from kubesim.apiserver.decoding import decode_unstored

@@ -1,7 +1,7 @@
 """The built-in kubectl: the messages, columns and exit codes of the real one, over any `Client`.
 
 verbs.txt is the table of verbs and flags. `command` parses a command line with it, and `kubectl` calls the verb with a
-`Session`. In a verb, `builder` resolves the objects and `printing` prints them. A `Terminal` provides local I/O, and a
+`Session`. In a verb, `builder` resolves the objects and `printing` prints them. A `Terminal` provides local I/O, and an
 `ApiConnection` the access to the API server.
 """
 

@@ -99,6 +99,7 @@ async def apply(session: Session) -> None:
     for info in infos:
         with continue_on_error(session, info):
             obj, outcome = await apply_one(session, info)
+            _warn_if_deleting(session, obj)
             applied.append(obj)
             if printer.format in ("", "name"):
                 printer.print(obj, outcome)
@@ -117,7 +118,8 @@ def _check(session: Session) -> None:
     dry_run = session.dry_run
     check_files(session)
     check_all(session)
-    on_server, is_forced, prunes = map(command.switch, ("server-side", "force", "prune"))
+    on_server, is_forced = map(command.switch, ("server-side", "force"))
+    prunes = command.switch("prune") and command.verb.name == "apply"
     for is_wrong, words in (
         (command.switch("force-conflicts") and not on_server, "--force-conflicts only works with --server-side"),
         (
@@ -127,10 +129,7 @@ def _check(session: Session) -> None:
         (on_server and is_forced, "--force cannot be used with --server-side"),
         (dry_run == "server" and is_forced, "--dry-run=server cannot be used with --force"),
         (prunes and is_forced, "--force cannot be used with --prune"),
-        (
-            prunes and command.verb.name == "apply" and not (command.switch("all") or command.flag("selector")),
-            PRUNES_ALL,
-        ),
+        (prunes and not (command.switch("all") or command.flag("selector")), PRUNES_ALL),
         (
             prunes and on_server,
             "--prune is in alpha and doesn't currently work on objects created by server-side apply",
@@ -175,9 +174,12 @@ async def apply_one(session: Session, info: Info) -> tuple[Object, str]:
         raise with_source(
             error, f"applying patch:\n{to_json(patch) if patch else ''}\nto:\n{info}\nfor:", source
         ) from None
-    if obj["metadata"].get("deletionTimestamp"):
-        session.warn(f"Detected changes to resource {info.name} which is currently being deleted.")
     return obj, "configured" if patch else "unchanged"
+
+
+def _warn_if_deleting(session: Session, obj: Object) -> None:
+    if field(obj, "metadata.deletionTimestamp"):
+        session.warn(f"Detected changes to resource {obj['metadata']['name']} which is currently being deleted.")
 
 
 async def _live(session: Session, info: Info) -> Object:
@@ -405,6 +407,8 @@ async def diff(session: Session) -> int:
         versions = [(info, *await _before_and_after(session, info)) for info in await from_files(session)]
         texts = [_difference(session, *each) for each in versions]
         results = [after for _, _, after in versions]
+        for obj in results:
+            _warn_if_deleting(session, obj)
         for info in await _left_over(session, await _prunable(session), results):
             texts.append(_difference(session, info, info.object, {}))
     except FAILURES as error:

@@ -7,13 +7,12 @@ Upstream: k8s.io/kubectl/pkg/cmd/auth and certificates, k8s.io/component-helpers
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from contextlib import suppress
-from itertools import product
 
 from kubesim.api import resources as kinds
 from kubesim.api.errors import AlreadyExistsError, ForbiddenError, NotFoundError
-from kubesim.api.meta import with_fields
+from kubesim.api.meta import field, with_fields
+from kubesim.api.policy_rule import object_of, rule_of, uncovered_rules
 from kubesim.api.stored import Object
 from kubesim.kubectl.builder import Info, continue_on_error, discover, from_files, has_files, matching, select
 from kubesim.kubectl.describe.access import RULE_COLUMNS, rule_rows
@@ -21,7 +20,7 @@ from kubesim.kubectl.describe.lines import Fields, bracketed
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.printing import Columns, Printer
 from kubesim.kubectl.session import Session
-from kubesim.kubectl.writing import retry_on_conflict
+from kubesim.kubectl.writing import retry_on_conflict, typed
 
 VERBS = (*kinds.ALL_VERBS, "use", "bind", "impersonate", "approve", "sign", "escalate", "attest", "*")
 URL_VERBS = ("get", "put", "post", "head", "options", "delete", "patch", "*")
@@ -126,7 +125,7 @@ async def reconcile(session: Session) -> None:
 
 
 async def _reconcile(session: Session, info: Info, printer: Printer) -> None:
-    wanted = info.object
+    wanted = typed(info.resource, info.object)
     now = {}
     with suppress(NotFoundError):
         now = await session.send("get", *info[:3])
@@ -134,8 +133,6 @@ async def _reconcile(session: Session, info: Info, printer: Printer) -> None:
     old = now.get(part) or []
     new = wanted.get(part) or []
     extra = []
-    if not isinstance(new, list) or not all(isinstance(each, dict) for each in new):
-        raise KubectlError(f"{info.source}: {part} of {info.text} must be a list of objects")
     if not now:
         how = "create"
         result = wanted
@@ -146,7 +143,9 @@ async def _reconcile(session: Session, info: Info, printer: Printer) -> None:
         missing = []
     else:
         missing = _beyond(old, new, part)
-        extra = _beyond(new, old, part) if session.command.switch(f"remove-extra-{flag}") else []
+        removes = session.command.switch(f"remove-extra-{flag}")
+        is_aggregated = now.get("aggregationRule") and wanted.get("aggregationRule")  # A controller writes its rules.
+        extra = _beyond(new, old, part) if removes and not is_aggregated else []
         marks = {
             key: (wanted["metadata"].get(key) or {}) | now["metadata"].get(key, {}) or None
             for key in ("labels", "annotations")
@@ -154,6 +153,7 @@ async def _reconcile(session: Session, info: Info, printer: Printer) -> None:
         result = with_fields(now, marks, "metadata") | (
             {part: new if extra else old + missing} if extra or missing else {}
         )
+        result = with_fields(result, {"aggregationRule": _aggregation_rule(now, wanted, removes=removes)})
         how = "update" if result != now else ""
     is_protected = Fields(now).metadata.annotations.get(AUTOUPDATE) == "false"
     if how and not is_protected and not session.dry_run:
@@ -185,21 +185,14 @@ def _beyond(have: list[Object], wanted: list[Object], part: str) -> list[Object]
     if part == "subjects":
         known = [each | {"apiGroup": ""} for each in have]  # The server sets this default.
         return [each for each in wanted if each | {"apiGroup": ""} not in known]
-    return [single for rule in wanted for single in _singles(rule) if not any(_covers(each, single) for each in have)]
+    return [object_of(rule) for rule in uncovered_rules([*map(rule_of, have)], map(rule_of, wanted))]
 
 
-def _singles(rule: Object) -> Iterable[Object]:
-    fields = [
-        name for name in ("apiGroups", "resources", "nonResourceURLs", "verbs", "resourceNames") if rule.get(name)
-    ]
-    for words in product(*(rule[name] for name in fields)):
-        yield {name: [word] for name, word in zip(fields, words, strict=True)}
-
-
-def _covers(rule: Object, single: Object) -> bool:
-    names = rule.get("resourceNames")
-    others = ({*words, "*"} & {*rule.get(name, ())} for name, words in single.items() if name != "resourceNames")
-    return all(others) and (not names or single.get("resourceNames", [None])[0] in names)
+def _aggregation_rule(live: Object, desired: Object, *, removes: bool) -> Object | None:
+    """The aggregationRule of a reconciled ClusterRole. With `removes`, it has only the selectors of the manifest."""
+    old, new = (field(each, "aggregationRule.clusterRoleSelectors") or [] for each in (live, desired))
+    selectors = new if removes else old + [each for each in new if each not in old]
+    return {"clusterRoleSelectors": selectors} if new else None
 
 
 def _in_go(item: Object, part: str) -> str:

@@ -1,6 +1,7 @@
 """Resolves the objects of a command line: `deploy web`, `pod/a svc/b`, `pods -l app=web`, `-f web.yaml`.
 
-Built-in kinds are resolved locally; any other name is looked up in the server's discovery API.
+Built-in kinds are resolved locally; any other name is looked up in the server's discovery API. Unlike in the real
+kubectl, short names ignore case, and invalid object names are rejected by the server.
 
 Upstream: k8s.io/cli-runtime/pkg/resource/builder.go and visitor.go, k8s.io/client-go/restmapper.
 """
@@ -8,7 +9,7 @@ Upstream: k8s.io/cli-runtime/pkg/resource/builder.go and visitor.go, k8s.io/clie
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
@@ -19,6 +20,7 @@ from kubesim.api.resources import BY_KIND, CUSTOM_RESOURCE_DEFINITIONS, NAMESPAC
 from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options
+from kubesim.kubectl.command import matching as matching
 from kubesim.kubectl.command import resource_named
 from kubesim.kubectl.documents import Document, documents
 from kubesim.kubectl.errors import FAILURES, KubectlError, RefusedError, namespace_mismatch, quoted, with_source
@@ -117,7 +119,11 @@ async def named(session: Session, words: Sequence[str], *, all_by_default: bool 
             raise KubectlError("name cannot be provided when a selector is specified")
     found: list[Info] = []
     for kind, name in pairs:
-        for resource in await resources_for(session, kind):
+        resources = await resources_for(session, kind)
+        if name and len(resources) > 1:  # A category, such as `all`.
+            unknown = f"the server doesn't have a resource type {quoted(kind)}"
+            session.reject(KubectlError(unknown if "/" in words[0] else "you must specify only one resource"))
+        for resource in resources:
             everywhere = command.switch("all-namespaces")
             if name and everywhere and resource.namespaced:
                 raise KubectlError("a resource cannot be retrieved by name across all namespaces")
@@ -309,16 +315,6 @@ async def resources_for(session: Session, word: str) -> list[Resource]:
     if session.is_step:
         return [resource_named(word)]  # Raises an error that suggests the closest name.
     raise KubectlError(f"the server doesn't have a resource type {quoted(word.partition('.')[0])}")
-
-
-def matching(rows: Iterable[Resource], word: str) -> Resource | None:
-    """The first resource that matches a name. A prefix of the group is enough: `ingresses.networking`."""
-    name, _, group = word.lower().partition(".")
-    for row in rows:
-        is_named = name in (row.plural, row.singular, row.kind.lower()) or name in row.short_names
-        if is_named and (row.group.startswith(group) or group == f"{row.version}.{row.group}"):
-            return row
-    return None
 
 
 async def resource_of(session: Session, obj: Object) -> Resource | None:

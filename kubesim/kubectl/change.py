@@ -7,18 +7,19 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError, UnsupportedMediaTypeError
 from kubesim.api.go_json import syntax_error
 from kubesim.api.meta import field, merged, with_fields
-from kubesim.api.stored import Object
 from kubesim.api.validation.metadata import label_value
 from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.kubectl.builder import Info, continue_on_error, has_files
 from kubesim.kubectl.documents import from_yaml
 from kubesim.kubectl.errors import FAILURES, KubectlError, aggregate, quoted
+from kubesim.kubectl.manifests import encoding_of
 from kubesim.kubectl.patches import PATCH_TYPES, patched
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
@@ -31,6 +32,7 @@ from kubesim.kubectl.writing import (
     new,
     objects_to_change,
     record,
+    retry_on_conflict,
     with_cause,
 )
 
@@ -51,7 +53,10 @@ async def patch(session: Session) -> None:
         raise KubectlError(f"patch needs -p with {'a list of operations' if patch_type == JSON_PATCH else 'an object'}")
     if command.switch("local") and command.arguments:
         raise KubectlError("cannot specify --local and server resources")
-    for info in await objects_to_change(session, command.arguments, needs_objects=False):
+    infos = await objects_to_change(session, command.arguments, needs_objects=False, latest=False)
+    if not infos and not session.failures:
+        session.reject(KubectlError("no objects passed to patch"))
+    for info in infos:
         with continue_on_error(session, info):
             try:
                 if is_local_only(session):
@@ -72,7 +77,9 @@ def _patch_of(session: Session, patch_type: str) -> Any:
         raise KubectlError("cannot specify --patch and --patch-file together")
     if not text and not path:
         raise KubectlError("must specify --patch or --patch-file containing the contents of the patch")
-    text = text or session.read_file(path, "unable to read patch file: ").decode(errors="replace")
+    if path:
+        data = session.read_file(path, "unable to read patch file: ")
+        text = data.decode(encoding_of(data), errors="replace")
     try:
         return json_codec.loads(text)
     except ValueError as error:
@@ -143,7 +150,8 @@ async def _change_metadata(session: Session, what: str, outcome: Callable[[Sessi
     if not changes and not lists:
         raise KubectlError(f"at least one {what} update is required")
     infos = await objects_to_change(session, names, needs_objects=lists or not command.switch("overwrite"))
-    is_single = len(infos) <= 1 and not command.switch("all") and not command.flag("selector")
+    selects = command.switch("all") or command.flag("selector") or command.flag("field-selector")
+    is_single = len(infos) <= 1 and not selects
     if version and not is_single:
         raise KubectlError("--resource-version may only be used with a single resource")
     patch = with_fields({"metadata": {f"{what}s": changes}}, {"resourceVersion": version or None}, "metadata")
@@ -156,7 +164,9 @@ async def _change_metadata(session: Session, what: str, outcome: Callable[[Sessi
                 lines = [f"{key}={value}\n" for key, value in sorted(obj["metadata"][f"{what}s"].items())]
                 session.out("".join(lines) if is_single else " ".join([head, *lines]))
                 continue
-            if not is_local_only(session):
+            if done == "not labeled":
+                obj = info.object
+            elif not is_local_only(session):
                 obj = await session.send("patch", *info[:3], with_cause(session, patch), patch_type=MERGE_PATCH)
             printer.print(obj, done)
 
@@ -191,15 +201,14 @@ async def scale(session: Session) -> None:
         session.reject(
             KubectlError("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
         )
-    infos = await objects_to_change(session, command.arguments, needs_objects=False)
+    infos = await objects_to_change(session, command.arguments, needs_objects=False, latest=False)
     if not infos and not session.failures:
         session.reject(KubectlError("no objects passed to scale"))
     if command.flag("resource-version") and len(infos) > 1:
         raise KubectlError("cannot use --resource-version with multiple resources")
     for info in infos:
         if not is_local_only(session):
-            patch = {**await _precondition(session, info), "spec": {"replicas": replicas}}
-            await session.send("patch", *info[:3], patch, subresource="scale", patch_type=MERGE_PATCH)
+            await _set_replicas(session, info, replicas)
             await record(session, info)
         if command.seconds("timeout") and not session.dry_run:
             await _wait_for_replicas(session, info, replicas)
@@ -217,17 +226,23 @@ async def _wait_for_replicas(session: Session, info: Info, replicas: int) -> Non
         session.reject(error)
 
 
-async def _precondition(session: Session, info: Info) -> Object:
-    """Checks --current-replicas and --resource-version, and returns the precondition to add to the patch."""
+async def _set_replicas(session: Session, info: Info, replicas: int) -> None:
+    if int(session.command.flag("current-replicas")) >= 0 or session.command.flag("resource-version"):
+        await retry_on_conflict(session, info, partial(_update_scale, session, replicas))
+    else:
+        patch = {"spec": {"replicas": replicas}}
+        await session.send("patch", *info[:3], patch, subresource="scale", patch_type=MERGE_PATCH)
+
+
+async def _update_scale(session: Session, replicas: int, info: Info) -> None:
+    """Updates the Scale object if it matches --current-replicas and --resource-version."""
     count = int(session.command.flag("current-replicas"))
     version = session.command.flag("resource-version")
-    if count < 0 and not version:
-        return {}
     present = await session.send("get", *info[:3], subresource="scale")
-    replicas = field(present, "spec.replicas") or 0
+    current = field(present, "spec.replicas") or 0
     revision = present["metadata"]["resourceVersion"]
-    if count >= 0 and count != replicas:
-        raise KubectlError(f"Expected replicas to be {count}, was {replicas}")
+    if count >= 0 and count != current:
+        raise KubectlError(f"Expected replicas to be {count}, was {current}")
     if version and version != revision:
         raise KubectlError(f"Expected resource version to be {version}, was {revision}")
-    return {"metadata": {"resourceVersion": revision}}
+    await session.send("update", *info[:3], with_fields(present, {"replicas": replicas}, "spec"), subresource="scale")

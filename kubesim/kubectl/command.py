@@ -1,6 +1,6 @@
 """Parses a kubectl command line into its verb, flags and arguments.
 
-Upstream: github.com/spf13/cobra and pflag, whose error messages it uses.
+Upstream: github.com/spf13/cobra and pflag, whose error messages it uses. Integers are always decimal.
 """
 
 from __future__ import annotations
@@ -8,7 +8,8 @@ from __future__ import annotations
 import csv
 import re
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
 
 import msgspec
 
@@ -30,7 +31,7 @@ TYPOS_MAX = 2
 
 
 class Command(msgspec.Struct, frozen=True):
-    """`words` are the verb and its arguments, `rest` is what follows `--`; `flags` has only those that were given."""
+    """`words` are the verb and its arguments, `rest` is a command after `--`; `flags` has only those given."""
 
     words: tuple[str, ...]
     flags: dict[str, tuple[str, ...]]
@@ -41,7 +42,7 @@ class Command(msgspec.Struct, frozen=True):
 
     @property
     def arguments(self) -> tuple[str, ...]:
-        """The words after the verb, up to `--`."""
+        """The words after the verb, without `rest`."""
         return self.words[len(self.verb.path) :]
 
     def flag(self, name: str, default: str = "") -> str:
@@ -123,7 +124,8 @@ def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) 
     """Parses the words after `kubectl`. `tolerated` flags are accepted even if the verb does not have them."""
     # Python represents an invalid UTF-8 byte as a lone surrogate. It is kept only in a --from-literal value.
     parts = [
-        part if part.startswith("--from-literal=") else re.sub("[\ud800-\udfff]", "\ufffd", part) for part in parts
+        part if "--from-literal" in (before, part.partition("=")[0]) else re.sub("[\ud800-\udfff]", "\ufffd", part)
+        for before, part in pairwise(["", *parts])
     ]
     verb, others, stranger = find_verb(parts)
     if stranger in NOT_BUILT and not verb.path:
@@ -145,7 +147,11 @@ def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) 
             for flag, value in _long(verb, known, part, queue) if part.startswith("--") else _short(known, part, queue):
                 flags[flag.name] = (*flags.get(flag.name, ()), _checked(flag, value))
         except ValueError as error:
-            raise KubectlError(f"{error}\nSee '{' '.join(('kubectl', *verb.path))} --help' for usage.") from None
+            code = 2 if verb.name == "diff" else 1  # For diff, 1 means that there are differences.
+            usage = f"See '{' '.join(('kubectl', *verb.path))} --help' for usage."
+            raise KubectlError(f"{error}\n{usage}", code) from None
+    if "-- " not in verb.usage and verb.path[:1] != ("create",):
+        words += queue  # The verb takes no container command, so `--` only ends its flags.
     command = Command(tuple(words), flags, tuple(queue), verb, has_dashes)
     if command.switch("help"):
         return command
@@ -252,17 +258,25 @@ def _typos(word: str, name: str) -> int:
     return row[-1]
 
 
+def matching(rows: Iterable[Resource], word: str) -> Resource | None:
+    """The first resource that matches a name. A prefix of the group is enough: `ingresses.networking`."""
+    name, _, group = word.lower().partition(".")
+    for row in rows:
+        is_named = name in (row.plural, row.singular, row.kind.lower()) or name in row.short_names
+        if is_named and (row.group.startswith(group) or group == f"{row.version}.{row.group}"):
+            return row
+    return None
+
+
 # Lookups among the built-in kinds, for validating a command before a cluster exists.
 
 
 def resource_named(name: str) -> Resource:
     """The resource for a name such as `deploy`, `deployment`, `Deployments` or `deployments.apps`."""
-    wanted = name.lower()
-    for row in RESOURCES:
-        if wanted in (row.plural, row.singular, row.qualified, *row.short_names):
-            return row
+    if found := matching(RESOURCES, name):
+        return found
     known = [word for row in RESOURCES for word in (row.plural, row.singular)]
-    raise KubectlError(unknown(f'resource type "{name}"', wanted, known))
+    raise KubectlError(unknown(f'resource type "{name}"', name.lower(), known))
 
 
 def targets(words: tuple[str, ...]) -> list[tuple[Resource, str]]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Sequence
 
+from kubesim.kubectl import login
 from kubesim.kubectl.builder import discover, resource_for
 from kubesim.kubectl.command import find_verb, parse_words
 from kubesim.kubectl.errors import FAILURES, quoted
@@ -21,7 +22,7 @@ from kubesim.kubectl.verbs import Flag, Verb
 PATIENCE_SECONDS = 3
 FILES = ":0"
 NO_FILES = ":4"
-FILE_FLAGS = ("filename", "kustomize", "kubeconfig", "cert", "key", "custom", "client-key", "client-certificate")
+FILE_FLAGS = ("filename", "kustomize", "kubeconfig", "cert", "key", "custom", *login.FILES)
 WORDS = {
     "output": "custom-columns= go-template= json jsonpath= kyaml name wide yaml",
     "dry-run": "client none server",
@@ -33,6 +34,11 @@ NAMES = {  # Verbs whose argument is a name without its kind.
     **dict.fromkeys(("logs", "exec", "attach", "port-forward", "debug", "top pod"), "pods"),
     **dict.fromkeys(("cordon", "uncordon", "drain", "top node"), "nodes"),
     **dict.fromkeys(("certificate approve", "certificate deny"), "csr"),
+}
+FIRST_ARGUMENTS = {  # Verbs that do not start with an arbitrary kind.
+    "auth": "create delete deletecollection get list patch update watch",
+    "rollout": "daemonsets deployments statefulsets",
+    "taint": "nodes",
 }
 SECTIONS = {"context": "contexts", "cluster": "clusters", "user": "users", "credentials": "users"}
 SCRIPTS = {
@@ -94,7 +100,8 @@ async def completions(program: Program, words: Sequence[str], terminal: Terminal
         return sorted(f"--{name}" for name in verb.flags if f"--{name}".startswith(last))
     elif flag := _flag_named(verb, last.partition("=")[0]):
         head = f"{last.partition('=')[0]}="
-    if "--" in before or (flag.name in FILE_FLAGS or flag.name.endswith("file") if flag else verb.name == "cp"):
+    is_file = flag.name in FILE_FLAGS or flag.name.endswith("file") if flag else verb.name in ("cp", "kustomize")
+    if "--" in before or is_file:
         return None
     try:
         # Needs no flags and prints nothing.
@@ -144,6 +151,8 @@ async def _arguments(session: Session, last: str) -> Iterable[str]:
         return [] if given else await _names(session, NAMES[verb.name])
     if "TYPE" not in verb.usage:
         return SCRIPTS if verb.name == "completion" else []
+    if not given and verb.path[0] in FIRST_ARGUMENTS:
+        return FIRST_ARGUMENTS[verb.path[0]].split()
     if given and verb.name != "auth can-i":
         return [name for name in await _names(session, given[0]) if name not in given]
     return [row.plural for row in await discover(session) if "get" in row.verbs]

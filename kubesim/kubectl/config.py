@@ -1,7 +1,7 @@
 """`kubectl config`: reads and changes the kubeconfig, without contacting a server.
 
 A context combines a cluster, a user and a namespace. With several files, an entry is updated in the file that defines
-it, and a new entry is added to the first file.
+it, and a new entry is added to the first file that exists.
 
 Upstream: k8s.io/kubectl/pkg/cmd/config, k8s.io/client-go/tools/clientcmd/config.go.
 """
@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import json
 import posixpath
-from base64 import b64encode
+from base64 import b64decode, b64encode
+from contextlib import suppress
 from typing import Any
 
 from kubesim.api.meta import merged
@@ -223,7 +224,7 @@ async def set_property(session: Session) -> None:
     key = name.rpartition(".")[2]
     if path == CURRENT:
         _set_current(session, text)
-    elif section not in FIELDS:
+    elif section not in FIELDS or not sections.endswith("s"):
         raise KubectlError(f"unable to parse {path} after [] at api.Config")
     else:
         is_field = "." in name and key in FIELDS[section]
@@ -232,7 +233,7 @@ async def set_property(session: Session) -> None:
             raise KubectlError(f"can't set a map to a value: {path} names no field of a {section}")
         if not text and is_field and entry_of(session.config, section, name) is None:
             raise KubectlError(f"current map key `{name}` is invalid")
-        for each in [name] if name else _names(session.config, section):
+        for each in _names(session.config, section) if path == sections else [name]:
             _change(session, section, each, {key: _value(command, key, text) or None} if is_field else None)
     session.say(f"Property {quoted(path)} {verb}.")
 
@@ -242,7 +243,14 @@ def _value(command: Command, key: str, text: str) -> Any:
         if text not in BOOLEANS:
             raise KubectlError(f"strconv.ParseBool: parsing {quoted(text)}: invalid syntax")
         return BOOLEANS[text]
-    return b64encode(text.encode()).decode() if key.endswith("-data") and command.switch("set-raw-bytes") else text
+    if not key.endswith("-data"):
+        return text
+    if command.switch("set-raw-bytes"):
+        return b64encode(text.encode()).decode()
+    try:
+        return b64encode(b64decode("".join(text.splitlines()), validate=True)).decode()
+    except ValueError:
+        raise KubectlError("error decoding input value: illegal base64 data") from None
 
 
 def _arguments(command: Command, count: int) -> tuple[str, ...]:
@@ -263,14 +271,29 @@ def _names(config: Object, section: str) -> list[str]:
 
 
 def _where(session: Session) -> str:
-    return next(iter(session.config_paths), "the kubeconfig")
+    return _default_path(session) or "the kubeconfig"
+
+
+def _default_path(session: Session) -> str:
+    """The first file that exists, else the last one. "" is the in-memory kubeconfig."""
+    path = ""
+    for path in session.config_paths:
+        with suppress(OSError):
+            session.terminal.read_file(path)
+            break
+    return path
+
+
+def _files(session: Session) -> dict[str, Object]:
+    files = {path: read_config(session.terminal, [path]) for path in session.config_paths}
+    return files or {"": session.program.config}
 
 
 def _file_with(session: Session, section: str, name: str) -> tuple[str, Object]:
-    """The path and content of the file that has an entry, else of the first file. "" is the in-memory kubeconfig."""
-    files = [(path, read_config(session.terminal, [path])) for path in session.config_paths]
-    files = files or [("", session.program.config)]
-    return next((file for file in files if entry_of(file[1], section, name) is not None), files[0])
+    """The path and content of the file that has an entry, else of the default file."""
+    files = _files(session)
+    path = next((path for path in files if entry_of(files[path], section, name) is not None), _default_path(session))
+    return path, files[path]
 
 
 def _change(session: Session, section: str, name: str, fields: Object | None) -> None:
@@ -283,8 +306,11 @@ def _change(session: Session, section: str, name: str, fields: Object | None) ->
 
 
 def _set_current(session: Session, name: str) -> None:
-    path, config = _file_with(session, "context", "")
-    _save(session, path, {**config, CURRENT: name})
+    files = _files(session)
+    path = _default_path(session)
+    if not name:
+        path = next((each for each in files if files[each].get(CURRENT)), path)
+    _save(session, path, {**files[path], CURRENT: name})
 
 
 def _save(session: Session, path: str, config: Object) -> None:

@@ -41,7 +41,7 @@ from kubesim.kubectl.writing import (
 
 Form = Callable[[Session, str], Object]
 SERVICE_TYPES = {name.lower(): name for name in ("ClusterIP", "NodePort", "LoadBalancer", "ExternalName")}
-INGRESS_RULE = r"([\w*.-]*)(/[^=]*)=([\w-]+:[\w-]+)(,tls)?=?([\w.-]*)"
+INGRESS_RULE = r"([\w*.-]*)(/[^=]*)=([\w-]+:[\w-]+)(, *tls)?=?([\w.-]*)"
 
 
 async def create(session: Session) -> None:

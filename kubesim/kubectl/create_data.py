@@ -8,7 +8,8 @@ from __future__ import annotations
 import hashlib
 import posixpath
 from base64 import b64encode
-from collections.abc import Iterable, Iterator
+from codecs import BOM_UTF8
+from collections.abc import Iterable, Iterator, Mapping
 
 from kubesim.api.key_pair import key_pair_error
 from kubesim.api.meta import with_fields
@@ -133,10 +134,20 @@ def entries(
             yield key, value.encode(errors="surrogateescape")
     environment = {} if folder else session.terminal.environment  # A kustomization cannot read variables.
     for path in env_files:
-        for line in _read(session, posixpath.join(folder, path)).decode("utf-8-sig", "replace").splitlines():
-            key, equals, value = line.lstrip().partition("=")
-            if line.strip() and not key.startswith("#"):
-                yield check_variable(key), (value if equals else environment.get(key, "")).encode()
+        yield from _of_env_file(session, posixpath.join(folder, path), environment)
+
+
+def _of_env_file(session: Session, path: str, environment: Mapping[str, str]) -> Iterator[tuple[str, bytes]]:
+    for number, data in enumerate(_read(session, path).removeprefix(BOM_UTF8).split(b"\n"), start=1):
+        try:
+            data.decode()
+        except UnicodeDecodeError:
+            words = f"env file {path} contains invalid utf8 bytes at line {number}: [{' '.join(map(str, data))}]"
+            session.reject(KubectlError(words))
+        line = data.decode(errors="replace").removesuffix("\r").lstrip()
+        key, equals, value = line.partition("=")
+        if line and not key.startswith("#"):
+            yield check_variable(key), (value if equals else environment.get(key, "")).encode()
 
 
 def _of_file(session: Session, source: str, folder: str) -> Iterator[tuple[str, bytes]]:
@@ -145,6 +156,8 @@ def _of_file(session: Session, source: str, folder: str) -> Iterator[tuple[str, 
         raise KubectlError("key names or file paths cannot contain '='")
     if equals and not (key and name):
         raise KubectlError(f"file path for key name {key} missing" if key else f"key name for file path {name} missing")
+    if not name:
+        raise KubectlError("error reading : no such file or directory")
     path = posixpath.join(folder, with_slashes(name))
     inside = session.terminal.list_folder(path)
     if inside is None:

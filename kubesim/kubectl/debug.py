@@ -5,6 +5,7 @@ Upstream: k8s.io/kubectl/pkg/cmd/debug.
 
 from __future__ import annotations
 
+import csv
 from hashlib import sha256
 
 from kubesim.api.image_names import REFERENCE
@@ -107,6 +108,10 @@ async def _in_pod(session: Session, info: Info) -> tuple[str, str]:
 async def _in_copy(session: Session, info: Info) -> tuple[str, str]:
     command = session.command
     images = _pairs(session.command, "set-image")
+    for container, image in images.items():
+        if not REFERENCE.fullmatch(image):
+            words = f"invalid image name {quoted(image)} for container {quoted(container)}: invalid reference format"
+            session.reject(KubectlError(words))
     name = session.command.flag("container")
     spec = with_fields(info.object["spec"], {"ephemeralContainers": None})
     spec = spec if command.switch("same-node") else with_fields(spec, {"nodeName": None})
@@ -172,6 +177,8 @@ def _container(session: Session, before: Object, target: Info) -> Object:
     command = session.command
     profile = session.command.flag("profile")
     security = {} if (profile, target.resource) == ("general", NODES) else PROFILES[profile]
+    if added := field(security, "capabilities.add"):
+        security = {"capabilities": {"add": [*(field(before, "securityContext.capabilities.add") or ()), *added]}}
     given = {
         "image": command.flag("image"),
         "imagePullPolicy": command.flag("image-pull-policy"),
@@ -207,12 +214,16 @@ def _custom(session: Session) -> Object:
 
 
 def _pairs(command: Command, flag: str) -> dict[str, str]:
-    for pair in command.values(flag):
+    """Parses `a=1,b=2`. The value of a single pair may contain commas."""
+    pairs: list[str] = []
+    for text in command.flags.get(flag, ()):
+        pairs += [text] if text.count("=") == 1 else next(csv.reader(text.splitlines()), [])
+    for pair in pairs:
         if "=" not in pair:
             raise command.misused(
                 f'invalid argument {quoted(pair)} for "--{flag}" flag: {pair} must be formatted as key=value'
             )
-    return dict(pair.partition("=")[::2] for pair in command.values(flag))
+    return dict(pair.partition("=")[::2] for pair in pairs)
 
 
 def _new_name(session: Session, info: Info) -> str:

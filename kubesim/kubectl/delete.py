@@ -10,7 +10,7 @@ from contextlib import suppress
 from kubesim.api.errors import ApiError, ForbiddenError, MethodNotSupportedError, NotFoundError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
-from kubesim.kubectl.builder import Info, continue_on_error, from_files, read, select
+from kubesim.kubectl.builder import Info, continue_on_error, from_files, has_files, read, select
 from kubesim.kubectl.command import BOOLEANS
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.printing import DRY_RUN, Printer
@@ -124,7 +124,8 @@ async def replace(session: Session) -> None:
     """Replaces live objects with those from files."""
     command = session.command
     printer = Printer(session)
-    check_files(session)
+    if command.switch("force") or not has_files(session):  # Otherwise arguments are ignored, as upstream.
+        check_files(session)
     if command.switch("force"):
         await _replace_by_force(session, printer)
         return
@@ -151,6 +152,8 @@ async def _replace_by_force(session: Session, printer: Printer) -> None:
     deleted = []
     if session.failures:
         return
+    if not infos:
+        raise KubectlError("no objects passed to replace")
     options = delete_options(session, int(session.command.flag("grace-period")) or 1)
     for info in infos:
         with continue_on_error(session, info, "deleting"), suppress(NotFoundError):

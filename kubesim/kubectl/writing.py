@@ -30,14 +30,17 @@ TRIES_ON_CONFLICT = 5
 NO_RESOURCE = "one or more resources must be specified as <resource> <name> or <resource>/<name>"
 
 
-async def objects_to_change(session: Session, words: Sequence[str], *, needs_objects: bool = True) -> list[Info]:
+async def objects_to_change(
+    session: Session, words: Sequence[str], *, needs_objects: bool = True, latest: bool = True
+) -> list[Info]:
     """The objects to change. A step skips reading them where it can, so that a fault hits its write."""
     command = session.command
     check_all(session)
     if command.switch("local") and session.dry_run == "server":
         raise KubectlError("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
     reads = needs_objects or not session.is_step or is_local_only(session) or bool(command.flag("output"))
-    return [info if reads else info._replace(object={}) for info in await select(session, words, reads=reads)]
+    infos = await select(session, words, reads=reads, latest=latest)
+    return [info if reads else info._replace(object={}) for info in infos]
 
 
 def check_all(session: Session) -> None:

@@ -9,6 +9,8 @@ import pytest
 from kubesim.api.errors import ApiError
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import KubectlError
+from kubesim.kubectl.command import parse_words, resource_named
+from kubesim.kubectl.shell import StudentShell
 
 
 @pytest.mark.cluster(nodes=0)
@@ -224,3 +226,76 @@ async def test_unusual_forms_of_commands_have_the_results_of_the_real_kubectl(cl
     for line, code, expected in UNUSUAL_COMMANDS:
         output = await cluster.kubectl(line, stdin=VARIABLES, check=False)
         assert (output.code, expected in repr(output)) == (code, True), (line, output)
+
+
+ROLE = "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: r}, %s}"
+FILES = {
+    "empty": "",
+    "latin1": b"A=p\xe4ss\n",
+    "separators": "A=a\fb\r\n",
+    "utf16": "data: {a: b}".encode("utf-16"),
+    "held": "{apiVersion: v1, kind: ConfigMap, metadata: {name: held, finalizers: [a.b/c]}}",
+    "pod": "{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {containers: "
+    "[{name: p, image: a, securityContext: {capabilities: {add: [CHOWN]}}}]}}",
+    "wide": ROLE % "rules: [{verbs: [get], nonResourceURLs: [/a/*]}]",
+    "narrow": ROLE % "rules: [{verbs: [get], nonResourceURLs: [/a/b]}]",
+    "scalar": ROLE % "rules: [{verbs: get, nonResourceURLs: [/b]}]",
+    "null": ROLE % "rules: [{verbs: [get], apiGroups: [null], resources: [pods]}]",
+    "aggregated": ROLE % "aggregationRule: {clusterRoleSelectors: [{matchLabels: {a: b}}]}",
+    "float": "{apiVersion: apps/v1, kind: ControllerRevision, metadata: {name: c}, revision: 1, data: {a: 1500000.5}}",
+}
+# Commands that run in this order, and a part of their output.
+UNUSUAL_FORMS = {
+    "k create cm a; k delete cm --all -- a": "name cannot be provided",
+    "k label cm a -- x=1": "a labeled",
+    "k create deploy web --image=a; k delete all web": "only one resource",
+    "k delete all/web": 'resource type "all"',
+    "k create role r --verb=get --resource=cm,deploy; k create rolebinding r --role=r --user=ann": "created",
+    "k create role s --verb=get,patch --resource=deploy/scale; k create rolebinding s --role=s --user=ann": "created",
+    "k label cm a x=1 --as=ann": "not labeled",
+    "k label cm --field-selector=metadata.name=a --list": "Listing labels",
+    "k scale deploy web --replicas=2 --current-replicas=1 --as=ann": "cannot update",
+    "k create deploy b --image=a --dry-run=client -o yaml | k scale -f - --replicas=2 --dry-run=client": "b scaled",
+    "k patch -f held -p 'data: {a: b}' --dry-run=client": "held patched",
+    "k patch cm a --patch-file=utf16": "a patched",
+    "k patch -f empty -p {}": "no objects passed",
+    "k replace -f empty --force": "no objects passed",
+    "k create -f held; k replace cm held -f held": "held replaced",
+    "k delete -f held --wait=false; k apply --server-side -f held": "currently being deleted",
+    "k diff -f held --server-side --prune --prune-allowlist=core/v1/Pod": "currently being deleted",
+    "k diff --typo; echo code $?": "code 2",
+    "k create cm b --from-env-file=latin1": "invalid utf8 bytes at line 1",
+    "k create cm b --from-env-file=separators -o jsonpath=[{.data.A}]": "[a\fb]",
+    "k create cm c --from-file=empty,": "error reading :",
+    "k create ingress a --rule='a/=web:80, tls=key' -o yaml": "secretName: key",
+    "k create sa default; k create -f pod; k debug p --copy-to=q --set-image=p=A": "invalid image name",
+    "k debug p --copy-to=q -c p --env=A=a,b -- sh; k get pod q -o jsonpath='{..add[*]} {..value}'": "N SYS_PTRACE a,b",
+    "k create -f wide; k auth reconcile -f narrow -o jsonpath='[{..nonResourceURLs[*]}]'": "[/a/*]",
+    "k auth reconcile -f scalar": "cannot unmarshal string",
+    "k auth reconcile -f null": "Resources:[pods]",
+    "k auth reconcile -f aggregated -o yaml": "clusterRoleSelectors",
+    "k auth reconcile -f aggregated --remove-extra-permissions -o yaml": "/a/*",
+    "k create -f float; k describe -f float": "1.5000005e+06",
+    "k __complete kustomize ''; k __complete --certificate-authority ''": ":0\n:0",
+    "k __complete auth can-i l": "list",
+    "k config set users.a.client-key-data %": "illegal base64",
+    "k config unset userz; k config unset users.; k config get-users": "kubesim",
+    "export KUBECONFIG=first:$HOME/.kube/config; k config set-context b; cat first": "No such file",
+    "touch first; k config unset current-context; k config current-context": "is not set",
+}
+
+
+async def test_unusual_forms_of_commands_are_handled() -> None:
+    async with SimCluster(0, without=("scheduler", "controller-manager")) as cluster:
+        shell = StudentShell(cluster.kubectl, files=FILES)
+        outputs = {line: "".join((await shell.run(line))[:2]) for line in UNUSUAL_FORMS}
+    assert {line: text for line, text in outputs.items() if UNUSUAL_FORMS[line] not in text} == {}
+
+
+def test_a_check_accepts_a_kind_as_kubectl_prints_it() -> None:
+    assert resource_named("deployment.apps") == resource_named("deploy")
+
+
+def test_a_literal_keeps_bytes_that_are_not_utf8() -> None:
+    command = parse_words(["create", "cm", "a", "--from-literal", "a=\udcff"])
+    assert command.flag("from-literal") == "a=\udcff"

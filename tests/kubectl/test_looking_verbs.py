@@ -101,7 +101,7 @@ async def test_a_context_with_a_token_is_another_user(cluster: SimCluster) -> No
     # The client certificate of the default user takes precedence over a token.
     assert (await shell.run("k auth can-i list pods --token=$(k create token default)")).stdout == "yes\n"
     await shell.run(
-        """export KUBECONFIG=mine:$HOME/.kube/config
+        """touch mine; export KUBECONFIG=mine:$HOME/.kube/config
         k config set-credentials robot --token=$(k create token default); k config set-context kubesim --user=robot"""
     )
     assert (await shell.run("k auth whoami -o jsonpath={..username}")).stdout == "system:serviceaccount:default:default"

@@ -16,13 +16,13 @@ from base64 import b64decode
 from kubesim.api.errors import ApiError, forbidden, not_found
 from kubesim.api.meta import with_fields
 from kubesim.api.pem import pem_blocks
+from kubesim.api.policy_rule import PolicyRule, compact_rules, quote_slice, rules_of, uncovered_rules
 from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CLUSTER_ROLES, ROLES
 from kubesim.api.stored import Object
 from kubesim.apiserver.access import Authorizer
 from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, PluginContext, Target
 from kubesim.apiserver.admission.plugin import Attributes as Admitted
 from kubesim.apiserver.auth.attributes import Attributes
-from kubesim.apiserver.auth.policy_rule import PolicyRule, compact_rules, quote_slice, rules_of, uncovered_rules
 from kubesim.apiserver.auth.rbac import GROUP_SUFFIX, RBAC_KINDS, join_errors
 from kubesim.apiserver.auth.users import MASTERS, User, user_info
 

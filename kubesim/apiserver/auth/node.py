@@ -12,13 +12,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from kubesim.api.policy_rule import PolicyRule
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_ATTACHMENTS, Resource
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Request
 from kubesim.apiserver.auth.attributes import name_of
 from kubesim.apiserver.auth.node_pods import NodePods
-from kubesim.apiserver.auth.policy_rule import PolicyRule
 from kubesim.apiserver.auth.rbac import Grant, Grants
 
 READS = ("get", "list", "watch")

@@ -11,14 +11,14 @@ from collections.abc import Iterable
 
 import msgspec
 
+from kubesim.api.policy_rule import (
+    PolicyRule,
+    rules_of,
+)
 from kubesim.api.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES, Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.attributes import Attributes, Decision
 from kubesim.apiserver.auth.policy import AGGREGATED, LABEL
-from kubesim.apiserver.auth.policy_rule import (
-    PolicyRule,
-    rules_of,
-)
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX, User
 
 RBAC_KINDS = (ROLES, ROLE_BINDINGS, CLUSTER_ROLES, CLUSTER_ROLE_BINDINGS)

@@ -13,13 +13,13 @@ from collections.abc import Callable
 from typing import Any
 
 from kubesim.api.errors import BadRequestError, FieldError, conflict, invalid, not_found
+from kubesim.api.policy_rule import quote_slice
 from kubesim.api.resources import NODES, PODS, SECRETS, SERVICE_ACCOUNTS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import ISSUER, LEGACY, LEGACY_ISSUER, Token, TokenSigner, make_token, parse_token
 from kubesim.api.validation.field import invalid as invalid_field
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
-from kubesim.apiserver.auth.policy_rule import quote_slice
 from kubesim.apiserver.auth.users import CREDENTIAL_ID, BadTokenError, User, service_account_user
 from kubesim.apiserver.decoding import decode_unstored
 from kubesim.apiserver.registry.object_meta import ensure_namespace_matches_request

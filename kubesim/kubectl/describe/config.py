@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import re
 from base64 import b64decode
-from typing import Any
 
+from kubesim.api.patch import go_text
 from kubesim.api.quantity import NANO, Amount, format_amount, parse, value
 from kubesim.api.stored import Object
 from kubesim.kubectl.describe.lines import (
     Context,
     Fields,
     Lines,
-    bracketed,
     dated_conditions,
     go_bool,
     head,
@@ -128,11 +127,11 @@ def any_kind(obj: Fields, _: Context) -> Lines:
 def _content(fields: Object) -> Lines:
     for name, content in sorted(fields.items()):
         if not isinstance(content, dict | list):
-            yield f"{_title(name)}:\t{_in_go(content)}"
+            yield f"{_title(name)}:\t{go_text(content)}"
             continue
         yield f"{_title(name)}:"
         for item in content if isinstance(content, list) else [content]:
-            yield from indented(_content(item) if isinstance(item, dict) else [_in_go(item)])
+            yield from indented(_content(item) if isinstance(item, dict) else [go_text(item)])
 
 
 def _title(name: str) -> str:
@@ -141,11 +140,3 @@ def _title(name: str) -> str:
         return name
     words = WORD.findall(name)
     return " ".join(word.upper() if word.upper() in ACRONYMS else word[0].upper() + word[1:] for word in words)
-
-
-def _in_go(content: Any) -> str:
-    if isinstance(content, dict):
-        return "map" + bracketed(f"{key}:{_in_go(each)}" for key, each in sorted(content.items()))
-    if isinstance(content, list):
-        return bracketed(map(_in_go, content))
-    return "<nil>" if content is None else go_bool(content) if isinstance(content, bool) else str(content)

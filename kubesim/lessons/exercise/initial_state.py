@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
+from kubesim.api.policy_rule import PolicyRule
 from kubesim.api.stored import Object
-from kubesim.apiserver.auth.policy_rule import PolicyRule
 from kubesim.apiserver.auth.rbac import Grant
 
 

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
+from kubesim.api.policy_rule import ALL, PolicyRule, breakdown_rule, uncovered_rules
 from kubesim.api.resources import NAMESPACES, RESOURCES
-from kubesim.apiserver.auth.policy_rule import ALL, PolicyRule, breakdown_rule, uncovered_rules
 from kubesim.apiserver.auth.rbac import Grant, RbacIndex, Subject, describe_subject, subjects_of
 from kubesim.apiserver.auth.users import AUTHENTICATED, SERVICE_ACCOUNT_PREFIX, User, with_standard_groups
 from kubesim.lessons.exercise.schema import Permissions

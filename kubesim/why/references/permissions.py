@@ -9,10 +9,10 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator
 
+from kubesim.api.policy_rule import ALL, PolicyRule, rules_of
 from kubesim.api.stored import Stored
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.policy import bootstrap_objects
-from kubesim.apiserver.auth.policy_rule import ALL, PolicyRule, rules_of
 from kubesim.apiserver.auth.rbac import RBAC_KINDS, Grant, Grants, RbacIndex, Subject, bound_subjects, subjects_of
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX, User
 from kubesim.sim import Record

@@ -10,13 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cache
 
+from kubesim.api.policy_rule import object_of, rules_of, uncovered_rules
 from kubesim.api.resources import CLUSTER_ROLE_BINDINGS as BINDING_ROW
 from kubesim.api.resources import CLUSTER_ROLES as ROLE_ROW
 from kubesim.api.resources import ROLE_BINDINGS, ROLES, Resource
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.policy.cluster_roles import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES
 from kubesim.apiserver.auth.policy.controller_roles import CONTROLLER_ROLES, NAMESPACE_ROLE_BINDINGS, NAMESPACE_ROLES
-from kubesim.apiserver.auth.policy_rule import object_of, rules_of, uncovered_rules
 
 __all__ = ["AGGREGATED", "LABEL", "bootstrap_objects", "reconciled"]
 
