@@ -105,7 +105,7 @@ async def get_contexts(session: Session) -> None:
         if (context := entry_of(config, "context", name)) is None:
             session.fail(KubectlError(f"context {name} not found"))
         else:
-            cells = ["*" * (name == config[CURRENT]), name, *(context.get(key, "") for key in FIELDS["context"])]
+            cells = ["*" * (name == config[CURRENT]), name, *(str(context.get(key) or "") for key in FIELDS["context"])]
             rows.append([name] if output else cells)
     session.out(Columns().text(rows))
 
@@ -264,7 +264,10 @@ def _section(command: Command) -> str:
 
 
 def _names(config: Object, section: str) -> list[str]:
-    return sorted(entry["name"] for entry in config.get(f"{section}s") or ())
+    names = [entry["name"] for entry in config.get(f"{section}s") or ()]
+    if not all(isinstance(name, str) for name in names):
+        raise KubectlError(f"error loading config file: the name of a {section} must be a string")
+    return sorted(names)
 
 
 # -- files ------------------------------------------------------------------------------------------------
@@ -315,7 +318,7 @@ def _set_current(session: Session, name: str) -> None:
 
 def _save(session: Session, path: str, config: Object) -> None:
     if path:
-        session.write_file(path, to_yaml(_tidy(config)).encode())
+        session.write_file(path, to_yaml(_tidy(config)).encode(), mode=0o600)  # It may contain credentials.
     else:
         session.program.config = _tidy(config)
 
@@ -324,9 +327,13 @@ def _tidy(config: Object) -> Object:
     """A copy as kubectl writes it: entries sorted by name, fields in upstream's order, and null for empty lists."""
     tidy: Object = {"kind": "Config", "apiVersion": "v1"}
     for section, order in FIELDS.items():
-        entries = {name: ALWAYS[section] | (entry_of(config, section, name) or {}) for name in _names(config, section)}
+        entries = {name: ALWAYS[section] | _non_empty_fields(config, section, name) for name in _names(config, section)}
         tidy[f"{section}s"] = [
             {"name": name, section: {key: fields[key] for key in order if key in fields} | fields}
             for name, fields in entries.items()
         ] or None
     return tidy | {key: value for key, value in config.items() if key not in tidy}
+
+
+def _non_empty_fields(config: Object, section: str, name: str) -> Object:
+    return {key: value for key, value in (entry_of(config, section, name) or {}).items() if value not in (None, "")}

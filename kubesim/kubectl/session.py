@@ -112,10 +112,10 @@ class Session:
         except OSError as error:
             raise KubectlError(problem + open_error(path, error)) from None
 
-    def write_file(self, path: str, data: bytes) -> None:
+    def write_file(self, path: str, data: bytes, mode: int = 0o666) -> None:
         """Writes a file. Raises KubectlError if that fails."""
         try:
-            self.terminal.write_file(path, data)
+            self.terminal.write_file(path, data, mode)
         except OSError as error:
             raise KubectlError(open_error(path, error)) from None
 

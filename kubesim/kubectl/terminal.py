@@ -69,9 +69,10 @@ class Terminal:
         """The content of a file; raises FileNotFoundError or another OSError."""
         return read_file(self.folder / path)
 
-    def write_file(self, path: str, data: bytes) -> None:
-        """Writes a file and creates its parent directories; raises OSError."""
+    def write_file(self, path: str, data: bytes, mode: int = 0o666) -> None:
+        """Writes a file and creates its parent directories; raises OSError. `mode` applies to a new file."""
         (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / path).touch(mode)
         (self.folder / path).write_bytes(data)
 
     def download(self, url: str) -> bytes:
@@ -144,7 +145,7 @@ class StepTerminal(Terminal):
             self.consent.check_read(self.folder / path)
         return super().list_folder(path)
 
-    def write_file(self, path: str, data: bytes) -> None:  # noqa: ARG002
+    def write_file(self, path: str, data: bytes, mode: int = 0o666) -> None:  # noqa: ARG002
         """Raises an error: a step cannot write files."""
         raise KubectlError(f"a step cannot write files: {path}")
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -11,6 +12,7 @@ from kubesim.cluster import SimCluster
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import parse_words, resource_named
 from kubesim.kubectl.shell import StudentShell
+from kubesim.system import IS_WINDOWS
 
 
 @pytest.mark.cluster(nodes=0)
@@ -231,6 +233,8 @@ async def test_unusual_forms_of_commands_have_the_results_of_the_real_kubectl(cl
 ROLE = "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: r}, %s}"
 FILES = {
     "empty": "",
+    "nulls": "{contexts: [{name: dev, context: {namespace: null}}], users: [{name: a, user: {client-key: null}}]}",
+    "number": "contexts: [{name: a}, {name: 2}]",
     "latin1": b"A=p\xe4ss\n",
     "separators": "A=a\fb\r\n",
     "utf16": "data: {a: b}".encode("utf-16"),
@@ -278,6 +282,9 @@ UNUSUAL_FORMS = {
     "k create -f float; k describe -f float": "1.5000005e+06",
     "k __complete kustomize ''; k __complete --certificate-authority ''": ":0\n:0",
     "k __complete auth can-i l": "list",
+    "k config get-contexts --kubeconfig=nulls": "dev",
+    "k config view --flatten --kubeconfig=nulls": "user: {}",
+    "k config get-contexts --kubeconfig=number": "must be a string",
     "k config set users.a.client-key-data %": "illegal base64",
     "k config unset userz; k config unset users.; k config get-users": "kubesim",
     "export KUBECONFIG=first:$HOME/.kube/config; k config set-context b; cat first": "No such file",
@@ -299,3 +306,11 @@ def test_a_check_accepts_a_kind_as_kubectl_prints_it() -> None:
 def test_a_literal_keeps_bytes_that_are_not_utf8() -> None:
     command = parse_words(["create", "cm", "a", "--from-literal", "a=\udcff"])
     assert command.flag("from-literal") == "a=\udcff"
+
+
+@pytest.mark.skipif(IS_WINDOWS, reason="Windows has no file modes")
+@pytest.mark.cluster(nodes=0)
+async def test_only_its_owner_can_read_a_new_kubeconfig(cluster: SimCluster, tmp_path: Path) -> None:
+    cluster.kubectl.folder = tmp_path
+    await cluster.kubectl("config set-credentials ann --token=secret --kubeconfig=new")
+    assert (tmp_path / "new").stat().st_mode & 0o777 == 0o600

@@ -138,7 +138,7 @@ class Console(Terminal):
         """The content of a file; raises OSError."""
         return read_file(self._shell.files, self.absolute(path))
 
-    def write_file(self, path: str, data: bytes) -> None:
+    def write_file(self, path: str, data: bytes, mode: int = 0o666) -> None:  # noqa: ARG002 (there is one user)
         """Writes a file and creates its parent directories; raises OSError."""
         write_file(self._shell.files, self.absolute(path), data)
 
