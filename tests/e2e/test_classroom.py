@@ -80,6 +80,12 @@ def test_a_teacher_sees_who_needs_help(classroom: Classroom, browser: Any) -> No
     browser.run("document.querySelector('#tidy').click()")
     browser.until("document.querySelectorAll('.student').length === 29")
     assert browser.pale_texts() == []
+    for name in ("student-07", "student-09", "student-20"):
+        classroom.tell(name, "student", goals=[{"say": "the shop answers", "holds": True}])
+    browser.reads("#headline", "No student needs help.")
+    for row in classroom.roster.rows():
+        classroom.tell(row["cluster"], "bridge", state="offline")
+    browser.reads("#headline", "No cluster is online.")
     assert browser.complaints == []
 
 

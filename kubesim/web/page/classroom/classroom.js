@@ -21,8 +21,9 @@ function news(rows, url) {
   const present = rows.filter((row) => row.online), struck = rows.filter(isInTrouble), away = rows.length - present.length;
   const working = present.filter((row) => row.goals.length), solved = working.filter((row) => row.solved);
   const gone = [working.length && `${solved.length} of ${working.length} have solved their exercise.`, away && `${many(away, "cluster")} ${away === 1 ? "is" : "are"} offline.`].filter(Boolean).join(" ");
-  if (!present.length) return ["No cluster has joined yet.", `Students join with: kubesim exercise start EXERCISE --classroom ${url} --student NAME`];
+  if (!present.length) return [away ? "No cluster is online." : "No cluster has joined yet.", `Students join with: kubesim exercise start EXERCISE --classroom ${url} --student NAME`];
   if (!struck.length && solved.length < working.length) return [`${working.length - solved.length} working, none stuck.`, gone];
+  if (!struck.length && solved.some((row) => row.troubles.length)) return ["No student needs help.", gone];
   if (!struck.length) return [present.length === 1 ? `${present[0].cluster} is healthy.` : `All ${present.length} clusters are healthy.`, gone || "All nodes are Ready, all components are running, and no Pod is failing."];
   if (struck.length > 1) return [`${struck.length} of ${many(present.length, "cluster")} have problems: ${some(struck.map((row) => row.cluster))}.`, gone];
   const [{ cluster, lastFault }] = struck;
