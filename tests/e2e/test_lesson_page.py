@@ -95,6 +95,25 @@ def test_a_question_hides_what_would_answer_it(browser: Browser, report: Report)
     assert browser.run(STOP) == 4
 
 
+def test_enter_follows_a_link_in_an_answer(browser: Browser, report: Report) -> None:
+    open_lesson(browser, report("node-failure"), "stop=3")
+    browser.push("Within a few seconds")
+    browser.run("const reply = document.querySelector('.reply'); reply.innerHTML = '<a href=#stop=9>x</a>'")
+    browser.run("reply.firstChild.focus()")
+    browser.press("Enter")
+    browser.until(f"{STOP} === 9")
+
+
+def test_an_exported_sentence_is_wrapped_also_without_spaces(browser: Browser, report: Report) -> None:
+    open_lesson(browser, report("node-failure"))
+    browser.run("document.querySelector('.say').innerHTML = 'one<br>two ' + '节点'.repeat(150)")
+    browser.run("URL.createObjectURL = (blob) => { window.saved = blob; }")
+    browser.run("document.querySelector('#export-svg').click()")
+    texts = ElementTree.fromstring(browser.run("saved.text()")).findall(".//{*}text")
+    lines = [line for text in texts if re.search("one|节", line := "".join(text.itertext()))]
+    assert (lines[0][:7], len(lines) > 2) == ("one two", True)
+
+
 def test_selecting_a_pod_shows_its_name_its_manifest_and_why_at_that_stop(browser: Browser, report: Report) -> None:
     browser.resize(1366, 768)
     open_lesson(browser, report("node-failure"), "stop=8")

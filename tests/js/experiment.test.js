@@ -98,6 +98,13 @@ test("the prose of a shared link is only formatted text", async () => {
   await assert.rejects(sharedTrials(packed.slice(0, 40)), /truncated/);
 });
 
+test("a shared link keeps strikethrough, headings and email links", async () => {
+  const about = [["h4", {}, ["s", {}, "x"], ["a", { href: "mailto:a@b", target: "_blank", rel: "noreferrer" }, "y"]]];
+  const data = { experiment: { settings, about, hint: [], conclusion: [] }, outcomes: {} };
+  const packed = gzipSync(JSON.stringify(data)).toString("base64url");
+  assert.deepEqual((await sharedTrials(packed)).experiment.about, about);
+});
+
 test("bars are stacked, and a line is not", () => {
   const row = [steps({ 0: 0, 5: 1 }), steps({ 0: 3, 5: 2 }), steps({ 0: 8 })];
   assert.deepEqual(stack(chart("bars", "bars", "line").layers, row), [row[0], steps({ 0: 3 }), row[2]]);

@@ -5,9 +5,10 @@
 /** @import { PageData } from "./experiment_types.js" */
 
 import { unpackedText } from "../shared/dom.js";
+import { SAFE_LINK } from "../shared/prose.js";
 import { Trials } from "./trials.js";
 
-const TAGS = new Set("p em strong code pre br ul ol li blockquote table thead tbody tr th td".split(" "));
+const TAGS = new Set("p h4 em strong s code pre br hr ul ol li blockquote table thead tbody tr th td".split(" "));
 const CORRUPTED = "the link is truncated or corrupted. Ask for it again, and copy all of it.";
 
 /** @param {string} packed */
@@ -29,6 +30,6 @@ function formattedText(node) {
   if (typeof node === "string") return node;
   const [tag, { href }, ...children] = node;
   const content = children.map(formattedText);
-  if (tag === "a" && /^https?:\/\//.test(href)) return [tag, { href, target: "_blank", rel: "noreferrer" }, ...content];
+  if (tag === "a" && SAFE_LINK.test(href)) return [tag, { href, target: "_blank", rel: "noreferrer" }, ...content];
   return [TAGS.has(tag) ? tag : "span", {}, ...content];
 }

@@ -4,7 +4,7 @@
 /** @import { Trials } from "./trials.js" */
 
 import { make } from "../shared/dom.js";
-import { proseElements } from "../shared/prose.js";
+import { proseWithoutRunButtons } from "../shared/prose.js";
 import { goalsMet, isSolution } from "./trials.js";
 
 /** @param {string} label @param {() => void} onclick */
@@ -42,13 +42,13 @@ export class StatusView {
 
   #sentences() {
     const { experiment, outcome, outcomes, keys, search, searchError } = this.trials;
-    if (isSolution(outcome)) return ["All goals are met.", ...proseElements(experiment.conclusion)];
-    if (searchError) return [searchError, ...proseElements(this.#showsHint ? experiment.hint : [])];
+    if (isSolution(outcome)) return ["All goals are met.", ...proseWithoutRunButtons(experiment.conclusion)];
+    if (searchError) return [searchError, ...proseWithoutRunButtons(this.#showsHint ? experiment.hint : [])];
     if (search) {
       const progress = make("progress", { value: outcomes.size, max: keys.length, "aria-label": "Search" });
       return ["Searching for a solution.", `Combinations checked: ${outcomes.size} of ${keys.length}.`, progress];
     }
-    const advice = proseElements(this.#showsHint ? experiment.hint : "Change one setting at a time.");
+    const advice = proseWithoutRunButtons(this.#showsHint ? experiment.hint : "Change one setting at a time.");
     if (!outcome?.results) return ["", ...advice];
     const total = outcome.results.length;
     return [total > 1 ? `${goalsMet(outcome)} of ${total} goals met.` : "The goal is not met.", ...advice];

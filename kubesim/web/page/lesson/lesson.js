@@ -129,7 +129,8 @@ export class Lesson {
     if (known) return known;
     const card = questionCard(this.stop.ask);
     for (const type of ["click", "keydown"]) {
-      card.addEventListener(type, () => {
+      card.addEventListener(type, ({ target }) => {
+        if (/** @type {Element} */ (target).closest("a")) return;
         this.#offerDetails();
         if (!this.isWaitingForAnswer) $("stop-next").focus({ preventScroll: true });
       });

@@ -4,9 +4,9 @@
 /** @import { ProseNode } from "../shared/prose.js" */
 
 import { unpackedText } from "../shared/dom.js";
+import { SAFE_LINK } from "../shared/prose.js";
 
 const INLINE_TAGS = ["strong", "em", "code", "s", "br"];
-const SAFE_LINK = /^(https?:\/\/|mailto:)/i;
 
 /** @param {string} text The parameter `stops` of the link. */
 export async function sharedLesson(text) {

@@ -14,6 +14,8 @@ const PNG_WIDTH = 2400;
 const PAGE_ATTRIBUTE = /^(class|style|pathLength|role|tabindex|aria-.*|data-.*)$/;
 const TEXT_PROPERTIES = ["font-family", "font-size", "font-weight", "text-anchor"];
 const STROKE_PROPERTIES = ["width", "dasharray", "dashoffset", "linecap", "linejoin"].map((name) => `stroke-${name}`);
+// A line may end after a space, and within Chinese and Japanese text, which has none.
+const LINE_BREAK = /(?<=[ \p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}])/u;
 const NOT_IN_XML = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
 
 /** @typedef {{words: string, style: CSSStyleDeclaration, width: number}} TextRun */
@@ -103,11 +105,12 @@ function paint(pen, name, colour, opacity = 1) {
 /** The words of an element, each with the spaces after it. @param {CanvasRenderingContext2D} pen @param {Element} element @param {number} size @returns {TextRun[]} */
 function runsOf(pen, element, size) {
   return [...element.childNodes].flatMap((node) => {
-    if (node instanceof Element) return node.localName === "svg" ? [] : runsOf(pen, node, size);
+    const isBreak = node instanceof HTMLBRElement;
+    if (node instanceof Element && !isBreak) return node.localName === "svg" ? [] : runsOf(pen, node, size);
     const style = getComputedStyle(element);
     pen.font = `${style.fontStyle} ${style.fontWeight} ${size}px ${style.fontFamily}`;
-    return (node.textContent ?? "")
-      .split(/(?<= )/)
+    return (isBreak ? " " : (node.textContent ?? ""))
+      .split(LINE_BREAK)
       .map((words) => ({ words, style, width: pen.measureText(words).width }));
   });
 }
@@ -130,7 +133,7 @@ function paragraph(pen, element, size, width, top) {
   const lines = [[]];
   for (const run of runsOf(pen, element, size)) {
     const line = lines[lines.length - 1];
-    if (line.at(-1)?.words.endsWith(" ") && widthOf([...line, run]) > width) lines.push([run]);
+    if (LINE_BREAK.test(line.at(-1)?.words ?? "") && widthOf([...line, run]) > width) lines.push([run]);
     else line.push(run);
   }
   const step = size * LINE_HEIGHT;

@@ -6,12 +6,21 @@ import { make, whole } from "./dom.js";
 /** @typedef {string | any[]} ProseNode A text, or `[tag, attributes, ...children]`. */
 /** @typedef {string | ProseNode[]} Prose Rendered Markdown, or a plain text. */
 
+export const SAFE_LINK = /^(https?:\/\/|mailto:)/i;
+
 /**
  * @param {Prose} prose
  * @returns {(string | Element)[]}
  */
 export function proseElements(prose) {
   return typeof prose === "string" ? [prose] : prose.map(proseElement);
+}
+
+/** The same, but commands are ordinary code blocks. @param {Prose} prose */
+export function proseWithoutRunButtons(prose) {
+  const holder = make("div", {}, ...proseElements(prose));
+  for (const button of holder.querySelectorAll("[data-command]")) button.replaceWith(...button.childNodes);
+  return [...holder.childNodes];
 }
 
 /** @param {ProseNode} node */

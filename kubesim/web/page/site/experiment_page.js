@@ -11,7 +11,7 @@ import { StatusView } from "../experiment/status_view.js";
 import { isSolution } from "../experiment/trials.js";
 import { TriedView } from "../experiment/tried_view.js";
 import { $, make, theme } from "../shared/dom.js";
-import { proseElements } from "../shared/prose.js";
+import { proseWithoutRunButtons } from "../shared/prose.js";
 import { loadStyles, loadTrials, prepareNeighbours } from "./experiment_files.js";
 import { KEY, LOCAL, link, SITE } from "./link.js";
 import { tell } from "../workspace/panels.js";
@@ -47,7 +47,7 @@ function createPage(trials) {
   const tried = new TriedView(trials);
   const goals = ["the goal", "both goals"][measurements.length - 1] ?? "all goals";
   const task = make("span", {}, ` Find settings that meet ${goals}.`);
-  const introduction = [make("h1", {}, title), make("div", { class: "prose" }, ...proseElements(about), task)];
+  const introduction = [make("h1", {}, title), make("div", { class: "prose" }, ...proseWithoutRunButtons(about), task)];
   const label = "Switch light or dark theme";
   const switcher = { type: "button", class: "plain-button theme-button", title: label, "aria-label": label };
   const footer = make("footer", {}, make("button", { ...switcher, onclick: theme }));
