@@ -77,6 +77,7 @@ PROGRAMS = {
     "test_recorded_runs": ("kubectl",),
     "test_report": ("chromium",),
     "test_view_apiserver": ("chromium",),
+    "test_page_scripts": ("chromium", "npm"),
     "test_panel": ("chromium", "npm"),
     "test_view_etcd": ("chromium",),
     "test_view_scheduler": ("chromium",),

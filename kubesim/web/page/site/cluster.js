@@ -6,6 +6,7 @@ import { tell } from "../workspace/panels.js";
 import { storage } from "./storage.js";
 
 const LOCK_SECONDS = 5; // The page before a reload lets go within a moment.
+const ANSWER_SECONDS = 0.3; // How long another tab has to report that it stores this cluster.
 const REMOVE_SECONDS = 3; // An unfinished transaction of the worker blocks the removal until the page is unloaded.
 const asked = new Map();
 let worker, count = 0, keeps = false;
@@ -53,11 +54,22 @@ export async function open({ figure = "", subject = "", ...start }) {
 }
 
 function isOnlyTab() {
-  if (!navigator.locks) return true; // Only pages from HTTPS and localhost have locks.
+  if (!navigator.locks) return isFirstOnChannel(); // Only pages from HTTPS and localhost have locks.
   return new Promise((resolve) => {
     const hold = () => new Promise(() => resolve(true));
     navigator.locks.request(`${SITE} ${KEY}`, { signal: AbortSignal.timeout(LOCK_SECONDS * 1000) }, hold).catch((error) => resolve(error.name === "SecurityError"));
   });
+}
+
+async function isFirstOnChannel() {
+  const channel = new BroadcastChannel(`${SITE} ${KEY}`);
+  const isFirst = await new Promise((resolve) => {
+    channel.onmessage = ({ data }) => data === "taken" && resolve(false);
+    channel.postMessage("request");
+    setTimeout(resolve, ANSWER_SECONDS * 1000, true);
+  });
+  if (isFirst) channel.onmessage = ({ data }) => data === "request" && channel.postMessage("taken");
+  return isFirst;
 }
 
 // It asks nothing of the worker, which may be stuck. A terminated worker can still finish saving the cluster after it

@@ -59,11 +59,11 @@ export function leadOnInTopic() {
   return { label, action: () => location.assign(address) };
 }
 
-// A lesson's notes may mention lessons that a teacher's course does not have.
+// A lesson's notes may mention lessons and experiments that a teacher's course does not have.
 export function unlinkAbsentLessons() {
   const ids = all.topics.flatMap((topic) => topic.items).map(({ id }) => id);
-  for (const anchor of document.querySelectorAll('a[href^="?lesson="]')) {
-    if (!ids.includes(`lesson/${new URL(anchor.href).searchParams.get("lesson")}`)) anchor.replaceWith(anchor.textContent);
+  for (const anchor of document.querySelectorAll('a[href^="?lesson="], a[href^="?experiment="]')) {
+    if (!ids.includes(anchor.search.slice(1).replace("=", "/"))) anchor.replaceWith(anchor.textContent);
   }
 }
 

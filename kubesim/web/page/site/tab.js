@@ -4,7 +4,7 @@
 import { $, make, unpackedText } from "../shared/dom.js";
 import { KEY, LOCAL, OWN_COURSE, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
 import { entitle, frame, offer, read, showOnePanel, tell } from "../workspace/panels.js";
-import { markDone, savePosition } from "./progress.js";
+import { doneSteps, markDone, savePosition } from "./progress.js";
 
 const isEmbedded = link.embed !== null;
 const isOneStop = link.embed === "stop";
@@ -12,7 +12,8 @@ const isExperiment = link.kind === "experiment" || Boolean(link.sharedResults);
 let linkKey = KEY; // The keys of the clusters of a lesson, or of one run of an experiment, begin with it.
 // An embed is a guest on another page: it loads nothing large unasked, and keeps nothing.
 const keptClusters = () => (isEmbedded ? [] : listed("kept").filter((key) => `${key}/`.startsWith(`${linkKey}/`)));
-let worker, isLive;
+const timeOr = (seconds) => (new URL(location).searchParams.has("t") ? link.seconds : seconds);
+let worker, isLive, isInCourse;
 
 // A new build deletes the files of the one that an open page has loaded. An import then fails with a TypeError.
 const RELOAD = "The network may be down, or the site may have been updated. Reload the page.";
@@ -95,7 +96,7 @@ function tryStop(stops, settings, shown = {}) {
   const number = 1 + Math.max(0, ...listed("kept").filter((key) => key.startsWith(`${linkKey}/`)).map((key) => Number(key.split("/")[3])));
   chooseCluster(clusterKey(stop, number));
   const address = addressAt(stop, number);
-  if (seconds !== stops[stop - 1].seconds) address.searchParams.set("t", seconds);
+  if (seconds !== stops[stop - 1]?.seconds) address.searchParams.set("t", seconds);
   if (!isEmbedded) history.replaceState(null, "", address);
   return goLive({ figure, subject, seconds, settings }, true);
 }
@@ -140,12 +141,13 @@ function followStops(player) {
     const { key, ctrlKey, metaKey, altKey } = event;
     player.contentWindow.dispatchEvent(new KeyboardEvent("keydown", { key, ctrlKey, metaKey, altKey }));
   });
+  const completeAtLastStop = () => link.kind === "lesson" && "isLast" in dataset && markDone(link.step);
+  completeAtLastStop();
   new MutationObserver(() => {
     if (!$("bar").classList.contains("has-recording")) return; // The cluster is loading.
     history.replaceState(null, "", addressAt(dataset.stop));
-    if (link.shared || isExperiment) return;
-    savePosition(dataset.stop);
-    if ("isLast" in dataset) markDone(link.step);
+    if (isInCourse) savePosition(dataset.stop);
+    completeAtLastStop();
   }).observe(player.contentDocument.documentElement, { attributeFilter: ["data-stop"] });
 }
 
@@ -198,11 +200,12 @@ async function showStep() {
     tell(`There is no ${link.kind} "${link.name}" on this site. Choose one from the library.`);
     return showLibrary();
   }
-  const isInCourse = !isEmbedded && library.showPosition();
+  isInCourse = !isEmbedded && library.showPosition();
   if (isInCourse) savePosition(link.stop);
   if (shown) return setOnward(await shown, isInCourse ? library.leadOn() : library.leadOnInTopic());
   if (link.cluster !== null) chooseCluster(clusterKey(link.stop, link.cluster));
-  return showCluster(library.item.title, { seconds: 0, ...lesson?.stops[link.stop - 1], ...(link.seconds && { seconds: link.seconds }) });
+  const stop = lesson?.stops[link.stop - 1];
+  return showCluster(library.item.title, { ...stop, seconds: timeOr(stop?.seconds ?? 0) });
 }
 
 async function showSharedRecording(lesson) {
@@ -231,7 +234,6 @@ async function showRun() {
   if (link.course && !isEmbedded) (await import("./library.js")).showPosition();
   linkKey = `${KEY} ${encodeURIComponent(settings)}`;
   chooseCluster(clusterKey(link.stop, link.cluster));
-  const timeOr = (seconds) => (new URL(location).searchParams.has("t") ? link.seconds : seconds);
   if (link.watch === null || link.cluster === "0") return showCluster(title, { seconds: timeOr(run.from), settings });
   if (isEmbedded) await askBeforeLoading("Watch this run");
   const recording = await recordRun(run);
@@ -288,5 +290,8 @@ if (isEmbedded) {
   Object.assign($("home"), { href: whole, target: "_blank", title: "Open in a new tab" });
   $("library").hidden = true;
 }
+// The back/forward cache restores a list of steps with its old check marks.
+const doneCount = doneSteps().length;
+addEventListener("pageshow", ({ persisted }) => persisted && !link.step && !isLive && doneSteps().length !== doneCount && location.reload());
 tell("");
 await begin().catch((error) => tell(`This page cannot be loaded: ${describeFailure(error)}`));

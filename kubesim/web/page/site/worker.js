@@ -5,6 +5,7 @@ import { storage } from "./storage.js";
 
 const KEEP_SECONDS = 5, KEEP_AFTER_INPUT_SECONDS = 0.15;
 const REST_SECONDS_MIN = 0.02; // Timers that are nearer to each other share a turn.
+const UNREADABLE = 'This browser cannot read its storage, so this is a new cluster, and it is not saved. Reload to try again, or use "Download" to save your work.';
 const INPUT = /^(keys|run|write|edited|do\/(?!(exercise|lesson|yaml)$).*)$/;
 
 const say = (...messages) => postMessage(messages);
@@ -28,15 +29,16 @@ async function download() {
 
 async function open(wanted) {
   const { openTab, remember } = await loadOnce();
-  const kept = wanted.key && !wanted.isReset ? await clusters.get(wanted.key).catch(() => undefined) : undefined;
+  let isReadable = true; // A cluster that could not be read must not be overwritten.
+  const kept = wanted.key && !wanted.isReset ? await clusters.get(wanted.key).catch(() => { isReadable = false; }) : undefined;
   say({ progress: { text: kept ? "Restoring your cluster …" : "Booting the cluster …" } });
   const opened = openTab(JSON.stringify(await withCourse(wanted.start)), kept ?? new Uint8Array());
   remember().then(() => say({ remembered: true }), () => {}); // Without room it is loaded again next time.
   if (typeof opened === "string") throw new Error(opened);
-  [tab, key, before] = [opened, wanted.keeps && wanted.key, performance.now()];
+  [tab, key, before] = [opened, isReadable && wanted.keeps && wanted.key, performance.now()];
   turn();
   keepIn(KEEP_AFTER_INPUT_SECONDS);
-  return opened.notice;
+  return isReadable ? opened.notice : UNREADABLE;
 }
 
 // Records a run of an experiment. The latest recording is stored, for a reload and for the return from its cluster.

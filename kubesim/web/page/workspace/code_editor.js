@@ -8,9 +8,16 @@ import { make } from "../shared/dom.js";
 import { loadPreference, savePreference } from "../shared/preferences.js";
 
 const VI_PREFERENCE = "vi-keys";
+const UNSAVED = "E37: No write since last change (add ! to override)";
 const LABEL = "File contents. Press Escape, then Tab, to leave.";
 
-/** @typedef {{change?: () => void, save?: () => void, close: (isSaved: boolean) => void}} Handlers */
+/**
+ * @typedef {object} Handlers
+ * @property {() => void} [change]
+ * @property {() => void} [save]
+ * @property {(isSaved: boolean) => void} close
+ * @property {() => string | undefined} storedText What `:q!` keeps; undefined if the file is saved as it is typed.
+ */
 
 /** @type {Promise<any> | undefined} */
 let library;
@@ -27,13 +34,14 @@ async function loadLibrary({ addressOf, hasPackages }) {
   /** @type {(view: any) => Handlers} */
   const handlersOf = (view) => view.getOption("handlers");
   CodeMirror.commands.save = (/** @type {any} */ view) => handlersOf(view).save?.();
-  for (const [name, prefix, isSaved] of /** @type {const} */ ([
-    ["wq", "wq", true],
-    ["xit", "x", true],
-    ["quit", "q", false],
-  ])) {
-    CodeMirror.Vim.defineEx(name, prefix, (/** @type {any} */ view) => handlersOf(view).close(isSaved));
-  }
+  const saveAndClose = (/** @type {any} */ view) => handlersOf(view).close(true);
+  CodeMirror.Vim.defineEx("wq", "wq", saveAndClose);
+  CodeMirror.Vim.defineEx("xit", "x", saveAndClose);
+  CodeMirror.Vim.defineEx("quit", "q", (/** @type {any} */ view, /** @type {{input: string}} */ { input }) => {
+    const stored = handlersOf(view).storedText();
+    if (stored === undefined || stored === view.getValue() || input.includes("!")) handlersOf(view).close(false);
+    else view.openNotification(make("span", { role: "alert" }, UNSAVED), { bottom: true });
+  });
   CodeMirror.Vim.map("ZZ", ":wq");
   return CodeMirror;
 }
@@ -42,6 +50,7 @@ export class CodeEditor {
   /** @type {any} */
   #view;
   #lastKey = "";
+  #viMode = "";
   /** @type {number[]} */
   #problemLines = [];
 
@@ -87,6 +96,7 @@ export class CodeEditor {
     this.area.setSelectionRange(0, 0);
     this.#view?.setValue(text);
     this.#view?.clearHistory();
+    if (this.#view && this.viKeys.checked) this.#showViMode();
   }
 
   // CodeMirror can measure its text only while it is visible, so call this whenever the editor is shown.
@@ -142,14 +152,20 @@ export class CodeEditor {
         origin !== "setValue" && this.handlers.change?.(),
     );
     this.#view.on("vim-mode-change", (/** @type {{mode: string}} */ { mode }) => {
-      this.status.textContent =
-        mode === "normal" ? "i inserts, :wq saves and closes, :q! discards" : `-- ${mode.toUpperCase()} --`;
+      this.#viMode = mode;
+      this.#showViMode();
     });
     this.footer.append(make("label", {}, this.viKeys, " vi keys"));
     this.#view.setCursor(this.#view.posFromIndex(this.area.selectionStart));
     this.#applyKeys();
     this.markProblems(this.#problemLines);
     if (hadFocus) this.focus();
+  }
+
+  #showViMode() {
+    const isAutosaved = this.handlers.storedText() === undefined;
+    const help = isAutosaved ? "u undoes; the file is saved as you type" : ":wq saves and closes, :q! discards";
+    this.status.textContent = this.#viMode === "normal" ? `i inserts, ${help}` : `-- ${this.#viMode.toUpperCase()} --`;
   }
 
   #switchKeys() {

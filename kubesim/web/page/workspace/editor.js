@@ -48,6 +48,7 @@ export class Editor {
       change: () => this.changed(),
       save: () => this.write(),
       close: (isSaved) => this.close(isSaved),
+      storedText: () => (this.awaited ? (this.written ?? this.saved) : undefined),
     });
     this.code.element.addEventListener("focusout", () => this.save());
     this.list = make("ul", { id: "problems", "aria-label": "Problems", "aria-live": "polite" });
@@ -89,15 +90,20 @@ export class Editor {
 
   /** @param {string} path */
   async open(path) {
+    const text = await this.ask("read", { path }).catch((error) => tell(`${path} could not be opened: ${error.message}`));
     await this.save();
+    this.files.value = this.path;
+    if (text === undefined || this.awaited) return;
+    if (this.code.text !== this.saved && !confirm(`${this.path} is not saved. Discard your changes?`)) return;
     this.path = path;
     this.isChosen = true;
-    this.show("");
+    this.files.value = path;
+    this.show(text ?? "");
     await this.refresh();
   }
 
   async create() {
-    const path = prompt("Name of the new file", "new.yaml")?.trim();
+    const path = prompt("Name of the new file", "new.yaml")?.trim().replace(/^[~.]\/+/, "");
     if (path) await this.open(path);
     this.code.focus();
   }
@@ -131,6 +137,7 @@ export class Editor {
 
   async apply() {
     await this.save();
+    if (this.code.text !== this.saved) return; // The notice says why it was not saved.
     this.terminal.run(`kubectl apply -f ${this.path.startsWith("/") ? "" : "~/"}${quoted(this.path)}`);
   }
 

@@ -42,10 +42,22 @@ export async function showExercise(place, ask) {
     };
     if (first.prose.parts) pane.showParts(first.prose.parts, first.position, ask);
     show(first);
-    setInterval(() => document.hidden || refresh(), POLL_SECONDS * 1000);
+    poll(refresh);
     return first;
   }
   return undefined;
+}
+
+/** One request at a time, so that slow ones leave a connection for the terminal. @param {Refresh} refresh */
+function poll(refresh) {
+  let isWaiting = false;
+  setInterval(() => {
+    if (document.hidden || isWaiting) return;
+    isWaiting = true;
+    refresh().finally(() => {
+      isWaiting = false;
+    });
+  }, POLL_SECONDS * 1000);
 }
 
 // A part is redrawn only when its data changes, so that focus, selection and a half-typed answer are kept.

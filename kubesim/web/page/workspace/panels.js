@@ -91,9 +91,8 @@ export function entitle(title) {
 
 // The commands of a lesson's text are for an installed kubesim, so they are no buttons unless `runs`.
 export async function read(prose, runs = false) {
-  const { proseElements } = await import("../shared/prose.js");
-  $("reading").replaceChildren(...proseElements(prose));
-  if (!runs) for (const button of $("reading").querySelectorAll("[data-command]")) button.replaceWith(...button.childNodes);
+  const { proseElements, proseWithoutRunButtons } = await import("../shared/prose.js");
+  $("reading").replaceChildren(...(runs ? proseElements(prose) : proseWithoutRunButtons(prose)));
 }
 
 function toggleTerminal() {

@@ -89,8 +89,11 @@ function kindOf(task) {
 /** @param {(command: string) => void} run */
 function onRunButton(run) {
   $("text-panel").addEventListener("click", ({ target }) => {
-    const command = /** @type {Element} */ (target).closest("[data-command]")?.getAttribute("data-command");
-    if (command && getSelection()?.isCollapsed) run(command); // A selection is for copying.
+    const button = /** @type {Element} */ (target).closest("[data-command]");
+    if (!button) return;
+    const selection = getSelection();
+    const isCopying = !selection?.isCollapsed && selection?.containsNode(button, true);
+    if (!isCopying) run(button.getAttribute("data-command") ?? "");
   });
 }
 

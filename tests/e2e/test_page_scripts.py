@@ -1,0 +1,191 @@
+"""The scripts of the site and the workspace in a real browser, with stubs in place of a cluster and a recording."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+import pytest
+
+from kubesim.serve.browser.site.bundle import write
+from kubesim.serve.browser.site.pages import index_page, page_files
+from kubesim.serve.dashboard.editor_library import editor_files
+from tests.e2e.browser import Browser
+from tests.e2e.visitor import EDITOR, Student, serving
+
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
+
+STUBS = {
+    "lesson-drain.json": b'{"title": "One stop", "stops": [{"seconds": 30}]}',
+    "film-drain.html": b'<html data-stop="1" data-seconds="30" data-is-last>',
+    "lesson-quota.json": b'{"title": "No stops", "stops": []}',
+    "film-quota.html": b'<html data-seconds="30">',
+    "dashboard.html": b"",
+    "empty.html": b"""<link rel="stylesheet" href="style.css">
+        <p id="bar"><p id="name"><p id="notice"><i id="notice-text"></i></p><main id="panels"></main>""",
+    "site/loading.js": b"""export const isRemembered = () => true, withCourse = (start) => start;
+        const tab = { turn: () => '{"messages": [], "wait": 1}', kept: () => ({ toJs: () => "new", destroy() {} }) };
+        export const loadKubesim = () => ({ openTab: () => tab, remember: async () => {} });""",
+}
+WORKER = """window.Worker = class {
+  postMessage({ path, body }) { if (path === "open") top.opened = body; }
+  terminate() {}
+}"""
+WORKSPACE = """import("./workspace/workspace.js").then(async ({ Workspace }) => {
+  Object.assign(window, { files: { "a.yaml": "a", "b.yaml": "b" }, runs: [], polls: [] });
+  window.setInterval = (poll) => polls.push(poll);
+  const prose = { question: [["p", {}, "Text"], ["pre", { isCommand: true }, "ls"]], hints: [] };
+  window.answers = {
+    about: () => ({ text: [] }),
+    files: () => Object.keys(files),
+    read: ({ path }) => files[path] ?? null,
+    write: ({ path, text }) => { files[path] = text; },
+    run: ({ text }) => runs.push(text),
+    edited: (body) => { window.edited = body; },
+    "do/exercise": () => ({ title: "T", goals: [], hintsLeft: 0, prose }),
+  };
+  const ask = async (path, body) => (path in answers ? answers[path](body) : []);
+  await new Workspace({ ask, hearers: {}, addressOf: String, hasPackages: async () => true }).show("", "editor");
+})"""
+FAIL = "() => { throw new Error('the cluster is not running'); }"
+STORED = "Object.values(localStorage).join()"
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    directory = tmp_path_factory.mktemp("pages")
+    write(directory, page_files() | editor_files() | STUBS | {"index.html": index_page(".")})
+    with serving(directory) as (address, _):
+        yield address
+
+
+@pytest.fixture
+def workspace(root: str, browser: Browser) -> Browser:
+    browser.open(f"{root}empty.html")
+    browser.run(WORKSPACE)
+    Student(browser).until(f"({EDITOR}.focus(), {EDITOR}.getValue() === 'a')")
+    return browser
+
+
+@pytest.fixture
+def student(browser: Browser) -> Student:
+    browser.before_every_page(WORKER)
+    return Student(browser)
+
+
+def create_file(browser: Browser, name: str) -> None:
+    browser.run(f"void (window.prompt = () => {json.dumps(name)})")
+    browser.push("New file")
+
+
+def test_the_editor_keeps_an_unsaved_text_and_does_not_apply_the_old_file(workspace: Browser) -> None:
+    workspace.run(f"answers.write = {FAIL}; window.confirm = () => false; {EDITOR}.replaceSelection('new ')")
+    workspace.push("Apply")
+    create_file(workspace, "b.yaml")
+    assert workspace.run(f"[{EDITOR}.getValue(), runs]") == ["new a", []]
+    workspace.run("void (window.confirm = () => true)")
+    create_file(workspace, "b.yaml")
+    assert workspace.run(f"{EDITOR}.getValue()") == "b"
+
+
+def test_the_editor_does_not_show_an_unread_file_as_empty(workspace: Browser) -> None:
+    workspace.run(f"void (answers.read = {FAIL})")
+    create_file(workspace, "b.yaml")
+    assert workspace.run(f"{EDITOR}.getValue()") == "a"
+
+
+def test_a_file_name_may_begin_with_a_tilde(workspace: Browser) -> None:
+    create_file(workspace, "~/b.yaml")
+    workspace.push("Apply")
+    assert workspace.run("runs") == ["kubectl apply -f ~/b.yaml"]
+
+
+def test_vi_discards_changes_only_when_forced_and_offers_that_only_for_a_commands_file(workspace: Browser) -> None:
+    workspace.run("document.querySelector('[type=checkbox]').click()")
+    offers_discarding = ":q! discards" in workspace.text()
+    workspace.run("kubesim.hearers.edit({ path: 'web.yaml', text: 'web' })")
+    assert ":q! discards" in workspace.text()
+    workspace.strike("x:q\r")
+    assert (offers_discarding, workspace.run("window.edited")) == (False, None)
+    workspace.strike(":q!\r")
+    assert workspace.run("edited") == {"text": None}
+    workspace.strike(":w\r:q\r")
+    assert workspace.run("edited") == {"text": "eb"}
+
+
+def test_only_a_selection_within_a_command_prevents_running_it(workspace: Browser) -> None:
+    workspace.run("getSelection().selectAllChildren(document.querySelector('[data-command] code'))")
+    workspace.push("ls")
+    assert workspace.run("runs") == []
+    workspace.run("getSelection().selectAllChildren(document.querySelector('.prose p'))")
+    box = workspace.run("document.querySelector('[data-command]').getBoundingClientRect().toJSON()")
+    corner = (box["x"] + 3, box["y"] + 3)
+    workspace.drag(corner, corner)
+    assert workspace.run("runs") == ["ls"]
+
+
+def test_polls_of_the_goals_do_not_overlap(workspace: Browser) -> None:
+    """A browser has six connections to a server, and the terminal needs one."""
+    workspace.run("window.pending = 0; answers['do/exercise'] = () => new Promise(() => pending++)")
+    assert workspace.run("[...polls, ...polls].forEach((poll) => poll()); pending") == 1
+
+
+def test_a_lesson_with_one_stop_is_completed_and_the_back_button_shows_that(root: str, student: Student) -> None:
+    student.browser.open(f"{root}?course")
+    student.sees("By topic")
+    student.browser.open(f"{root}?lesson=drain")
+    student.until(f"{STORED}.includes('lesson/drain')")
+    student.browser.run("history.back()")
+    student.sees("· 1 of")
+
+
+def test_a_lesson_outside_the_course_does_not_replace_the_position(root: str, student: Student) -> None:
+    student.browser.open(f"{root}?lesson=drain&course=control-plane")
+    student.until("(frames[0].document.documentElement.dataset.stop = 2, location.search.includes('stop=2'))")
+    assert "control-plane" not in student.browser.run(STORED)
+
+
+def test_a_lesson_without_stops_starts_a_cluster(root: str, student: Student) -> None:
+    student.browser.open(f"{root}?lesson=quota")
+    student.until("frames[0].document.documentElement.dataset.seconds")
+    student.click("Try it yourself")
+    assert student.until("opened")["start"]["seconds"] == 30
+
+
+def test_a_cluster_may_start_at_second_zero(root: str, student: Student) -> None:
+    student.browser.open(f"{root}?lesson=drain&stop=1&cluster=1&t=0")
+    assert student.until("opened")["start"]["seconds"] == 0
+
+
+def test_without_https_only_the_first_tab_stores_its_cluster(root: str, student: Student, browser: Browser) -> None:
+    browser.before_every_page("delete Navigator.prototype.locks")
+    browser.open(f"{root}?sandbox")
+    assert student.until("opened")["keeps"]
+    browser.before_every_page("window.setTimeout = () => {}")  # The second tab waits for the answer.
+    browser.run("opened = null; document.body.appendChild(document.createElement('iframe')).src = '?sandbox&second'")
+    assert not student.until("opened")["keeps"]
+
+
+def test_a_stored_cluster_that_cannot_be_read_is_not_overwritten(root: str, browser: Browser) -> None:
+    browser.open(f"{root}empty.html")
+    browser.run(f"window.said = []; postMessage = (all) => said.push(...all); IDBObjectStore.prototype.get = {FAIL}")
+    browser.run("import('./site/worker.js')")
+    for path in ("open", "keep"):
+        browser.run(f"onmessage({{ data: {{ path: '{path}', body: {{ start: {{}}, key: 'plain', keeps: true }} }} }})")
+    assert {"kept": True} not in browser.run("said")
+    assert "not saved" in str(browser.run("said"))
+
+
+def test_links_to_absent_steps_become_text(root: str, browser: Browser) -> None:
+    browser.open(f"{root}empty.html")
+    links = "".join(f'<a href="?{each}">x</a>' for each in ("lesson=no", "experiment=no", "experiment=placement"))
+    browser.run(f"bar.innerHTML = '{links}'; import('./site/library.js').then((it) => it.unlinkAbsentLessons())")
+    assert browser.run("[...document.links].map((link) => link.search)") == ["?experiment=placement"]
+
+
+def test_the_commands_in_an_experiments_text_have_no_run_button(root: str, browser: Browser) -> None:
+    browser.open(f"{root}empty.html")
+    conclusion = [["ul", {}, ["li", {}, ["pre", {"isCommand": True}, "kubectl get pods"]]]]
+    trials = json.dumps({"experiment": {"conclusion": conclusion}, "outcome": {"results": []}})
+    browser.run(f"import('./experiment/status_view.js').then((it) => {{ window.view = new it.StatusView({trials}); }})")
+    assert browser.run("view.update(); view.element.querySelector('pre').innerHTML") == "<code>kubectl get pods</code>"
