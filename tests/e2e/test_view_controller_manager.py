@@ -59,6 +59,8 @@ def test_a_reconcile_shows_its_trigger_cache_values_and_rule(browser: Browser, r
     assert "kubesim/controllers/replica_set.py:" in text_of(browser, "#rule")
     assert "SCALE_UP(" in text_of(browser, "#rule mark")
     assert serious_violations(browser) == []
+    browser.run("document.querySelector('#rule button').click()")
+    assert not browser.run("document.querySelector('#rule').open")
     assert browser.complaints == []
 
 

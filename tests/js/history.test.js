@@ -1,6 +1,7 @@
 // @ts-check
 // The state of a cluster after any turn. `make js` runs this file with `node --test`.
 
+import "./fake_page.js";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
@@ -13,8 +14,6 @@ const rowAt = (turn) => ({
   shows: { [`Pod ${turn}`]: { type: "Pod", turn }, [`Pod ${turn - 1}`]: null },
 });
 const rows = Array.from({ length: 7000 }, (_, index) => rowAt(index + 1));
-// Node.js 20 lacks it.
-Map.groupBy ??= () => new Map();
 
 test("a long history gives the same pictures in any order", () => {
   const history = new History([rowAt(0)], rows);

@@ -1,13 +1,12 @@
 // @ts-check
 // Stepping through the history of a running cluster.
 
+import "./fake_page.js";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as settled } from "node:timers/promises";
 import { Run } from "../../kubesim/web/page/details/run.js";
 import { Rewind } from "../../kubesim/web/page/live/live_rewind.js";
-
-Map.groupBy ??= () => new Map(); // Node.js 20 lacks it, and these runs have nothing to group.
 
 /** A run with a line at each time. @param {number[]} times */
 function runOf(times, firstTurn = 1) {

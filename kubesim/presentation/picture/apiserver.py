@@ -14,6 +14,7 @@ from kubesim.presentation.picture.actors import APISERVER, METHODS
 from kubesim.presentation.picture.component import ComponentBuilder, Step
 from kubesim.presentation.picture.request_stages import Fields, StageView, stages_of, status_of
 from kubesim.sim import Record
+from kubesim.sim.outages import OutageChange
 
 REFUSAL = "refusal"
 ROUTINE_CODES = (404, 409)  # Clients expect these, and handle them.
@@ -44,7 +45,7 @@ class RequestView(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class ApiServerBuilder(ComponentBuilder):
-    """Builds the entries for `view_apiserver.js`: `watch/RESOURCE` with its watchers, and the last refusal."""
+    """Builds the entries for `view_apiserver.js`: `watch/RESOURCE` with its watchers, `refusal` and `replicas`."""
 
     name = APISERVER
     events = (REQUEST, WATCHES)
@@ -62,6 +63,11 @@ class ApiServerBuilder(ComponentBuilder):
                 self.put(REFUSAL, {"t": record.time_ns / 1e9, "what": step.what, "why": step.why})
         else:
             self._update_watches(record.fields)
+
+    @override
+    def on_outages(self, change: OutageChange) -> None:
+        if replicas := change.replicas.get(APISERVER):
+            self.put("replicas", list(replicas))
 
     def _update_watches(self, fields: Fields) -> None:
         before = self._watches.get(fields["server"], {})

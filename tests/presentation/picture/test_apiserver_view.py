@@ -1,9 +1,17 @@
 """The API server's part of the view model."""
 
 from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.picture.view_model import ViewModel
+from kubesim.sim.outages import OutageChange
 from kubesim.web.run_data import data_of
 from tests.presentation.picture.views import steps_of
 from tests.presentation.stops.lessons import rows_of
+
+
+def test_the_view_lists_replicated_api_servers():
+    replicas = ["apiserver/apiserver-0", "apiserver/apiserver-1"]
+    row = ViewModel().detail(OutageChange(replicas={"apiserver": replicas}))
+    assert row["views"]["apiserver"] == {"replicas": replicas}
 
 
 def test_each_command_precedes_its_request():

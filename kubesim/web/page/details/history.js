@@ -39,6 +39,7 @@ function overviewOf(entries) {
   /** @type {Map<string, string[]>} */
   const services = new Map([...all("Service").keys()].map((key) => [key, []]));
   for (const slice of all("Slice").values()) services.get(slice.service)?.push(...slice.pods);
+  for (const [key, endpoints] of services) services.set(key, [...new Set(endpoints)]); // Slices can overlap.
   const { ready = 0, wanted = 0, off } = entries.get("Cluster") ?? {};
   return { entries, off: new Set(off), nodes: all("Node"), allPods, pods, services, ready, wanted };
 }
@@ -70,6 +71,17 @@ function applyRows(before, rows, turn) {
   }
   return { ...before, ...(entries !== before.entries && overviewOf(entries)), turn, revision, objects, views };
 }
+
+/** Whether a component is on a control plane host that is off. Replicas have separate hosts. @param {string} name @param {Picture} picture */
+export function isHostOff(name, { off, views }) {
+  const hasReplicas = views.get("apiserver")?.has("replicas");
+  /** @type {Record<string, boolean | undefined>} */
+  const isSeparate = { clients: true, apiserver: hasReplicas, etcd: hasReplicas || views.get("etcd")?.has("members") };
+  return off.has("control-plane") && !isSeparate[name];
+}
+
+/** Whether a component of the control plane is not running. @param {string} name @param {Picture} picture */
+export const isStopped = (name, picture) => picture.off.has(name) || isHostOff(name, picture);
 
 export class History {
   /**

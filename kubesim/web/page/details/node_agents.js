@@ -7,7 +7,7 @@
 import { partsOf, podSymbol } from "../panel/links.js";
 import { make, mark } from "../shared/dom.js";
 import { countBefore } from "./history.js";
-import { nameOf } from "./objects.js";
+import { nameOf, qualifiedNameOf } from "./objects.js";
 import { ruleLink } from "./rule.js";
 import { card, chip, column, heading, more, note, timeSince, timeUntil } from "./widgets.js";
 import { clock, span } from "../shared/words.js";
@@ -24,14 +24,17 @@ function entriesOf(type, { entries }) {
   return (groups.get(type) ?? []).map(([, entry]) => entry);
 }
 
-/** Leaves out the pod-template-hash: `web-…-krrfl`. @param {string} name */
-const shorten = (name) => name.replace(/-[a-z0-9]{7,10}(?=-[a-z0-9]{5}$)/, "-…");
+/** Leaves out the pod-template-hash, which has no vowels: `web-…-krrfl`. @param {string} name */
+const shorten = (name) => name.replace(/-[^aeiou.-]{7,10}(?=-[a-z0-9]{5}$)/, "-…");
 
 /** @param {string} key @param {Picture} picture */
 const subjectName = (key, picture) => make("b", { title: key }, podSymbol(picture, key), " ", shorten(nameOf(key)));
 
+/** A node that is shutting down still has power. @param {string} node @param {Picture} picture */
+const isPoweredOff = (node, { nodes }) => nodes.get(`Node ${node}`)?.hasPower === false;
+
 /** @param {string} program @param {string} node @param {Scene} scene */
-const isDown = (program, node, { picture }) => picture.off.has(`Node ${node}`) || picture.off.has(`${program}/${node}`);
+const isDown = (program, node, { picture }) => isPoweredOff(node, picture) || picture.off.has(`${program}/${node}`);
 
 /** @param {string} node @param {Scene} scene @returns {any[]} */
 function probesOn(node, scene) {
@@ -60,7 +63,7 @@ function proxyOf(node, scene) {
   );
   let trouble = own || scene.entries.has(`cut/${node}`) ? "disconnected" : "";
   if (isDown("kube-proxy", node, scene)) trouble = "not running";
-  return { own, services, trouble, isStale: Boolean(own?.isStale) && !scene.picture.off.has(`Node ${node}`) };
+  return { own, services, trouble, isStale: Boolean(own?.isStale) && !isPoweredOff(node, scene.picture) };
 }
 
 /** A captioned list, shortened to its first items. @template T @param {string} caption @param {T[]} items @param {(item: T) => Node} draw */
@@ -136,7 +139,7 @@ function drawService({ key, clusterIP, count, endpoints, dependsOnNode }, pictur
   );
   return card(
     false,
-    make("p", {}, make("b", {}, nameOf(key)), " ", make("code", {}, clusterIP)),
+    make("p", {}, make("b", {}, qualifiedNameOf(key)), " ", make("code", {}, clusterIP)),
     count ? make("ul", { class: "endpoints" }, ...rows) : note("No endpoints: connections fail."),
     count > rows.length ? note(`and ${count - rows.length} more. `) : "",
     dependsOnNode ? note("A traffic policy or topology hint can limit this node to some of them.") : "",

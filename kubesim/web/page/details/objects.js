@@ -2,6 +2,8 @@
 
 export const keyOf = ({ kind, namespace, name }) => (namespace ? `${kind} ${namespace}/${name}` : `${kind} ${name}`);
 export const nameOf = (key) => key.split(/[ /]/).at(-1);
+// `web` in the default namespace, and `shop/web` in another.
+export const qualifiedNameOf = (key) => key.replace(/^\S+ (default\/)?/, "");
 
 const isObject = (value) => value !== null && typeof value === "object" && !Array.isArray(value);
 
@@ -32,24 +34,34 @@ export function restore(changes) {
 const BOOKKEEPING = /^metadata\.(resourceVersion|generation|uid)$|\.(observedGeneration|last\w+Time|startedAt)$/;
 const VALUE_MAX = 60;
 
+// The items of a list by their names; undefined unless each has a unique one. Taints can differ only in their effect.
+function itemsByName(list = []) {
+  if (!Array.isArray(list) || !list.every(isObject)) return undefined;
+  const nameOfItem = ({ name, type, key, effect }) => name ?? type ?? [key, effect].filter(Boolean).join(":");
+  const items = new Map(list.map((item) => [nameOfItem(item), item]));
+  return items.size === list.length && !items.has("") ? items : undefined;
+}
+
+function shortValue(value) {
+  const text = typeof value === "string" ? value : JSON.stringify(value);
+  return text.length > VALUE_MAX ? `${text.slice(0, VALUE_MAX)}…` : text;
+}
+
 // What a change has written, field by field: `status.phase: Running`, `status.conditions[Ready].status: True`.
-export function writtenFields({ patch, old, object }) {
+export function writtenFields({ old, object }) {
   if (!object) return ["deleted"];
   if (!old) return ["created"];
   const found = [];
   const walk = (path, value, before) => {
     if (BOOKKEEPING.test(path) || JSON.stringify(value) === JSON.stringify(before)) return;
-    const names = Array.isArray(value) && value.every((each) => isObject(each) && (each.type ?? each.name ?? each.key));
-    if (names) {
-      for (const each of value) {
-        const name = each.type ?? each.name ?? each.key;
-        walk(`${path}[${name}]`, each, (Array.isArray(before) ? before : []).find((other) => (other.type ?? other.name ?? other.key) === name));
-      }
-      if (value.length < (before?.length ?? 0)) found.push(`${path}: ${before.length - value.length} removed`);
-    } else if (isObject(value) && Object.keys(value).length) for (const [name, inner] of Object.entries(value)) walk(path ? `${path}.${name}` : name, inner, before?.[name]);
-    else if (value === null) found.push(`${path} is removed`);
-    else found.push(`${path}: ${(typeof value === "string" ? value : JSON.stringify(value)).slice(0, VALUE_MAX)}`);
+    const items = itemsByName(value);
+    const oldItems = itemsByName(before);
+    const fields = isObject(value) ? Object.keys({ ...value, ...(isObject(before) && before) }) : [];
+    if (value === undefined) found.push(`${path} is removed`);
+    else if (items && oldItems) for (const name of new Set([...items.keys(), ...oldItems.keys()])) walk(`${path}[${name}]`, items.get(name), oldItems.get(name));
+    else if (fields.length) for (const name of fields) walk(path ? `${path}.${name}` : name, value[name], before?.[name]);
+    else found.push(`${path}: ${shortValue(value)}`);
   };
-  walk("", patch, old);
+  walk("", object, old);
   return found;
 }

@@ -3,7 +3,7 @@
 
 /** @typedef {{key: string, tab?: string}} PanelChoice */
 
-const COMPONENTS = ["apiserver", "controller-manager", "etcd", "scheduler"];
+const COMPONENTS = ["apiserver", "clients", "controller-manager", "etcd", "scheduler"];
 /** @type {PanelChoice} */
 export const LOG = { key: "cluster", tab: "log" };
 

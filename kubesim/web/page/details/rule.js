@@ -35,6 +35,7 @@ async function showRule(run, id) {
   const dialog = /** @type {HTMLDialogElement} */ ($("rule"));
   $("rule-name").textContent = `Rule ${id}`;
   $("rule-source").replaceChildren("Loading the source code …");
+  $("rule-close").onclick = () => dialog.close();
   dialog.showModal();
   const sources = await sourcesOf(run);
   const rule = sources?.rules[id];

@@ -37,7 +37,8 @@ function mergeGroups(steps) {
     const writes = group.flatMap((step) => step.writes).sort((a, b) => a.turn - b.turn);
     return { ...main, writes, related: group.filter((step) => step !== main) };
   });
-  return merged.sort((a, b) => a.turn - b.turn);
+  // A step with a negative rank has no text. It can remain after a busy cluster has dropped the rest of its group.
+  return merged.filter(({ rank = 0 }) => rank >= 0).sort((a, b) => a.turn - b.turn);
 }
 
 /** The components that act in a beat. @param {Beat} beat @returns {string[]} */
@@ -56,7 +57,8 @@ export const textOfMoment = ({ step, beat }) => step?.what ?? textOfLine(beat.li
 export class Run {
   /** @type {Beat[]} */ beats = [];
   /** @type {Knot[]} */ knots = [];
-  /** @type {Map<number, Beat>} By revision: the beat that describes it. */ beatOf = new Map();
+  /** @type {Map<Change | number, Beat>} The beat that describes a change, or a revision that has none. */ beatOf =
+    new Map();
   /** @type {Map<string, Stop[]>} */ #stops = new Map();
   /** @type {Picture[] | undefined} */ #pictures;
   /** @type {number} */ #droppedUntil;
@@ -148,7 +150,7 @@ export class Run {
       const ownTurn = Math.min(beat.line.turn, this.history.turnAt(beat.t + SAME_TIME_SECONDS) + 1);
       first = Math.max(first, Math.min(ownTurn, beat.writes[0]?.turn ?? ownTurn));
       beat.first = first;
-      for (const revision of revisions) this.beatOf.set(revision, beat);
+      for (const revision of revisions) this.beatOf.set(this.writeOf(revision, beat.t) ?? revision, beat);
     }
     const end = (this.history.rows.at(-1)?.turn ?? 0) + 1;
     for (const beat of this.beats) beat.last = Math.max(beat.first, (this.beats[beat.number + 1]?.first ?? end) - 1);
@@ -159,8 +161,8 @@ export class Run {
       const isCommand = beat.line.style === "step" && change.by === "kubectl";
       change.beat = beat.number;
       beat.changes.push(change);
-      if (this.beatOf.has(change.rev)) continue;
-      this.beatOf.set(change.rev, beat);
+      if (this.beatOf.has(change)) continue;
+      this.beatOf.set(change, beat);
       if (isCommand) beat.writes.push(change);
     }
   }
@@ -321,7 +323,10 @@ export class Run {
    * @param {any} line @returns {Beat | undefined}
    */
   causeOf(line) {
-    const reasons = [...line.reasons].map((revision) => this.beatOf.get(revision));
+    const reasons = [...line.reasons].map((revision) => {
+      const writes = this.byRevision.get(revision) ?? []; // Several after an etcd restore.
+      return this.beatOf.get(writes.findLast((write) => write.beat <= line.beat) ?? writes[0] ?? revision);
+    });
     const known = reasons.filter((beat) => beat && beat.number < line.beat);
     if (known.length || ["fault", "step"].includes(line.style)) return known.at(-1);
     const last = (/** @type {(other: any) => boolean} */ isCause) =>

@@ -179,7 +179,7 @@ function watchColumn(scene, request) {
 
 /** Without traced requests, as in a recording of a real cluster, only the writes are known. @param {Scene} scene */
 function writesColumn({ run, picture }) {
-  const writes = run.changes.filter((change) => !change.initial && change.turn <= picture.turn).slice(-8);
+  const writes = run.changes.filter((change) => change.request && change.turn <= picture.turn).slice(-8);
   const rows = writes.map(({ request, name, by }) =>
     make("p", {}, make("code", {}, `${request} ${name}`), " ", note(by)),
   );

@@ -5,7 +5,8 @@
 
 import { objectLink, podSymbol } from "../panel/links.js";
 import { make } from "../shared/dom.js";
-import { nameOf } from "./objects.js";
+import { isStopped } from "./history.js";
+import { nameOf, qualifiedNameOf } from "./objects.js";
 import { ruleLink } from "./rule.js";
 import { card, chip, column, facts, heading, more, note, timeUntil } from "./widgets.js";
 import { clock } from "../shared/words.js";
@@ -23,7 +24,7 @@ const kindOf = (key) => SHORT_KINDS.get(key.split(" ")[0]) ?? key.split(" ")[0];
 const entriesOf = (scene, type) => [...scene.entries].filter(([, entry]) => entry.type === type);
 
 /** @param {Scene} scene @param {string} key */
-const objectButton = (scene, key) => objectLink(scene, key, `${kindOf(key)} ${nameOf(key)}`);
+const objectButton = (scene, key) => objectLink(scene, key, `${kindOf(key)} ${qualifiedNameOf(key)}`);
 
 // -- the ownership tree ------------------------------------------------------------------------------------------
 
@@ -149,6 +150,7 @@ function queues({ step, isActive }) {
 
 /** The running timers, the earliest first. Equal timers of several objects form a group. @param {Scene} scene */
 function runningTimers(scene) {
+  if (isStopped("controller-manager", scene.picture)) return [];
   const all = entriesOf(scene, "Timer").map(([, timer]) => timer);
   const running = all.filter((timer) => timer.until > scene.moment.t && scene.isShown(timer.object));
   const groups = Map.groupBy(running, (timer) => `${timer.text} ${Math.round(timer.until)}`);

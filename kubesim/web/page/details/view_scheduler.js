@@ -5,6 +5,7 @@
 
 import { objectLink } from "../panel/links.js";
 import { make, mark } from "../shared/dom.js";
+import { isStopped } from "./history.js";
 import { nameOf } from "./objects.js";
 import { ruleLink } from "./rule.js";
 import { card, column, heading, more, note } from "./widgets.js";
@@ -70,7 +71,7 @@ export function attemptStep({ step, isActive, entries, run, picture }) {
 
 /** @param {Scene} scene @param {Attempt | undefined} current The attempt that is happening now. */
 function queueColumn(scene, current) {
-  const isOff = scene.picture.off.has("scheduler");
+  const isOff = isStopped("scheduler", scene.picture);
   let isListed = false;
   const parts = Object.entries(PLACES).flatMap(([place, title]) => {
     /** @type {{pods: {pod: string, note: string}[], count: number} | undefined} */

@@ -4,7 +4,8 @@
 // The cluster's answer: an object, or a Blob for a file. TypeError: no cluster answers; any other error: it refuses.
 export async function ask(path, body) {
   const response = await fetch(path, body && { method: "POST", body: JSON.stringify(body) });
-  if (response.status === 401) throw new Error(await response.text());
+  const isJson = response.headers.get("Content-Type")?.startsWith("application/json");
+  if (!response.ok && !isJson) throw new Error(await response.text());
   if (!response.ok) throw new Error((await response.json()).message ?? response.statusText);
   return response.headers.has("Content-Disposition") ? response.blob() : response.json();
 }

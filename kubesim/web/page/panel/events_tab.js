@@ -9,13 +9,15 @@ import { clock } from "../shared/words.js";
 import { partsOf } from "./links.js";
 import { Loader, positionOf } from "./loader.js";
 
+const SAME_TIME_SECONDS = 0.0005; // Revisions order only one instant, because they repeat after an etcd restore.
+
 /** @typedef {{time: string, type: string, reason: string, message: string, count: number, by: string}} ShortEvent */
 
 /** See `events_by_object` in kubesim/web/explanations.py. @param {Context} context @returns {ShortEvent[]} */
 function recordedEvents({ key, run, moment, host }) {
   const { seconds, revision = Infinity } = run.figurePosition(moment);
   const writes = [...host.details.events[key]];
-  const earlier = writes.filter(({ t, rev }) => t <= seconds && rev <= revision);
+  const earlier = writes.filter(({ t, rev }) => t < seconds - SAME_TIME_SECONDS || (t <= seconds && rev <= revision));
   const latest = new Map(earlier.map((event) => [event.id, event]));
   return [...latest.values()].sort((a, b) => a.t - b.t).map((event) => ({ ...event, time: clock(event.t) }));
 }

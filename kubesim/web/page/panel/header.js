@@ -4,12 +4,13 @@
 /** @import { Picture } from "../details/types.js" */
 /** @import { Context } from "./panel_types.js" */
 
+import { isHostOff } from "../details/history.js";
 import { make, mark } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
 import { COMPONENTS } from "./components.js";
 import { partsOf, podSymbol } from "./links.js";
 
-const SCALED_KINDS = ["Deployment", "ReplicaSet", "StatefulSet"];
+const SCALED_KINDS = ["Deployment", "ReplicaSet", "ReplicationController", "StatefulSet"];
 
 /** @typedef {{text: string, sign?: string}} State `sign` is the name of a mark. */
 
@@ -19,6 +20,7 @@ function nodeState(key, { nodes, off, objects }) {
   const { name } = partsOf(key);
   const problem = [
     !hasPower && "powered off",
+    off.has(key) && "shutting down",
     isCut && "disconnected",
     off.has(`kubelet/${name}`) && "kubelet stopped",
     off.has(`runtime/${name}`) && "container runtime stopped",
@@ -52,8 +54,9 @@ export function stateOf(key, picture) {
   if (pod) return { text: [pod.caption, pod.node && `on ${partsOf(pod.node).name}`].filter(Boolean).join(", ") };
   if (object.metadata.deletionTimestamp) return { sign: "ending", text: "Terminating" };
   const endpoints = picture.services.get(key)?.length;
-  if (endpoints) return { sign: "running", text: `${endpoints} ready ${endpoints === 1 ? "Pod" : "Pods"}` };
-  if (endpoints === 0 && object.spec?.selector) return { sign: "failed", text: "no ready Pods" };
+  if (endpoints) return { sign: "running", text: `${endpoints} ready ${endpoints === 1 ? "endpoint" : "endpoints"}` };
+  const selectsPods = object.spec?.selector && object.spec.type !== "ExternalName";
+  if (endpoints === 0 && selectsPods) return { sign: "failed", text: "no ready Pods" };
   const { kind } = partsOf(key);
   const { spec, status = {} } = object;
   if (kind === "Job") return jobState(status);
@@ -63,10 +66,12 @@ export function stateOf(key, picture) {
 }
 
 /** @param {string} name @param {Picture} picture @returns {State} */
-function componentState(name, { off }) {
+function componentState(name, picture) {
+  const { off } = picture;
   if (off.has(name)) return { sign: "failed", text: "not running" };
-  if (off.has("control-plane") && name !== "clients") return { sign: "failed", text: "the control plane host is off" };
-  const replicas = [...off].filter((each) => each.startsWith(`${name}/`)).map((each) => each.slice(name.length + 1));
+  if (isHostOff(name, picture)) return { sign: "failed", text: "the control plane host is off" };
+  const hosts = new Set([...off].map((each) => each.replace(`${name}/`, ""))); // `etcd/etcd-1` runs on `etcd-1`.
+  const replicas = [...hosts].filter((host) => host.replace(/-\d+$/, "") === name);
   return replicas.length ? { sign: "failed", text: `${replicas.join(", ")} not running` } : { text: "" };
 }
 

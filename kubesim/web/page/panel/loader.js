@@ -30,7 +30,7 @@ export class Loader {
   #isLoading = false;
   #loadedAt = -Infinity;
   #duration = 0;
-  #timer = 0;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */ #timer;
   #seconds = 0;
 
   /** Keeps an answer about the context's moment up to date. @param {Context} context @param {Request["load"]} load */

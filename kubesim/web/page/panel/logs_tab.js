@@ -3,6 +3,7 @@
 
 /** @import { Context } from "./panel_types.js" */
 
+import { isHostOff, isStopped } from "../details/history.js";
 import { heading, note } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
@@ -19,7 +20,8 @@ function obstacleOf({ key, picture, isPresent }) {
   if (!isPresent) return NOT_RECORDED;
   const pod = picture.allPods.get(key);
   if (!pod) return "Only an existing Pod has logs.";
-  if (picture.off.has("control-plane") || picture.off.has("etcd")) return "The API server cannot answer requests now.";
+  if (isHostOff("apiserver", picture) || isStopped("etcd", picture))
+    return "The API server cannot answer requests now.";
   const node = picture.nodes.get(pod.node);
   const isUnreachable = node && (!node.hasPower || node.isCut);
   return isUnreachable ? `The logs are on ${partsOf(pod.node).name}, which the API server cannot reach.` : "";

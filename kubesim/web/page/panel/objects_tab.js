@@ -3,6 +3,7 @@
 
 /** @import { Context } from "./panel_types.js" */
 
+import { qualifiedNameOf } from "../details/objects.js";
 import { heading, note, redraw } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 import { stateOf } from "./header.js";
@@ -10,7 +11,8 @@ import { objectLink, panelButton, partsOf } from "./links.js";
 
 const FIRST_KINDS = ["Deployment", "StatefulSet", "DaemonSet", "CronJob", "Job", "Pod", "Service", "Node"];
 const BUILT_IN_KEYS = [
-  / (kube-|kubeadm:|system[:-])/,
+  /(?<!Node) (kube-|kubeadm:|system:)/,
+  /^PriorityClass system-/,
   /^(Namespace |ServiceAccount \S+\/)default$/,
   /^(Service|ServiceCIDR|Endpoints|EndpointSlice) (default\/)?kubernetes$/,
   /\/kube-root-ca\.crt$/,
@@ -37,7 +39,7 @@ function isBuiltIn(key, { picture }) {
 
 /** @param {string} key @param {Context} context */
 function objectItem(key, context) {
-  const label = key.replace(/^\S+ (default\/)?/, "");
+  const label = qualifiedNameOf(key);
   return make("li", {}, objectLink(context, key, label), note(stateOf(key, context.picture).text));
 }
 

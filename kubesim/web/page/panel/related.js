@@ -10,18 +10,21 @@ import { objectLink, partsOf } from "./links.js";
 
 const LINKS_MAX = 30;
 
-/** @param {string} key @param {Picture} picture */
-function ownerOf(key, { objects }) {
+/** An object's owners that exist, its controller first. @param {string} key @param {Picture} picture */
+function directOwners(key, { objects }) {
   const { ownerReferences = [], namespace } = objects.get(key)?.object.metadata ?? {};
-  const keys = [...ownerReferences].flatMap(({ kind, name }) => [`${kind} ${namespace}/${name}`, `${kind} ${name}`]);
-  return keys.find((each) => objects.has(each));
+  const references = [...ownerReferences].sort((a, b) => Number(!a.controller) - Number(!b.controller));
+  return references.flatMap(({ kind, name, uid }) => {
+    const keys = [`${kind} ${namespace}/${name}`, `${kind} ${name}`];
+    return keys.filter((each) => objects.has(each) && objects.get(each)?.object.metadata.uid === uid);
+  });
 }
 
 /** The chain of owners, the topmost first. @param {string} key @param {Picture} picture */
 function ownersOf(key, picture) {
   /** @type {string[]} */
   const owners = [];
-  for (let next = ownerOf(key, picture); next && !owners.includes(next); next = ownerOf(next, picture)) {
+  for (let [next] = directOwners(key, picture); next && !owners.includes(next); [next] = directOwners(next, picture)) {
     owners.unshift(next);
   }
   return owners;
@@ -42,13 +45,15 @@ export function relatedObjects(context) {
   const { key, picture } = context;
   const { objects, allPods, services } = picture;
   const node = allPods.get(key)?.node;
-  const owned = [...objects.keys()].filter((each) => !allPods.has(each) && ownerOf(each, picture) === key);
+  const owned = [...objects.keys()].filter((each) => !allPods.has(each) && directOwners(each, picture).includes(key));
   const owners = new Set([key, ...owned]);
-  const pods = [...allPods].filter(([, pod]) => pod.node === key || owners.has(pod.owner)).map(([each]) => each);
+  const isOwned = (/** @type {string} */ pod) => directOwners(pod, picture).some((owner) => owners.has(owner));
+  const pods = [...allPods.keys()].filter((pod) => allPods.get(pod).node === key || isOwned(pod));
+  const endpoints = services.get(key)?.filter((each) => each.startsWith("Pod ")); // The others are addresses.
   return [
     ...links(context, "Owned by", ownersOf(key, picture)),
     ...links(context, "Scheduled to", node ? [node] : []),
     ...links(context, "Owns", owned),
-    ...links(context, "Pods", services.get(key) ?? pods),
+    ...links(context, "Pods", endpoints ?? pods),
   ];
 }

@@ -49,7 +49,10 @@ export class Scheduling {
     this.#context = context;
     this.element.hidden = !pod;
     if (!pod || !this.element.hasAttribute("open")) return;
-    const step = run.steps.get("scheduler")?.findLast(({ turn, data }) => turn <= picture.turn && data.pod === key);
-    this.#answer.request(`${step?.turn} ${pod.node}`, "", () => attemptTables(context, step));
+    const uidAt = (/** @type {number} */ turn) => run.changeOf(key, turn)?.object?.metadata.uid;
+    const uid = uidAt(picture.turn);
+    const last = run.steps.get("scheduler")?.findLast(({ turn, data }) => turn <= picture.turn && data.pod === key);
+    const step = last && uidAt(last.turn) === uid ? last : undefined; // A StatefulSet reuses the names of its Pods.
+    this.#answer.request(`${uid} ${last?.turn} ${pod.node}`, "", () => attemptTables(context, step));
   }
 }

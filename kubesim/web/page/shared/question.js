@@ -65,7 +65,7 @@ export function questionCard(question, onContinue) {
     reveal(canBeChecked ? accept.some((word) => containsWord(field.value, word)) : undefined);
   };
   const submitOnEnter = (/** @type {KeyboardEvent} */ event) => {
-    if (event.key !== "Enter") return;
+    if (event.key !== "Enter" || event.isComposing) return;
     event.preventDefault();
     submit();
   };

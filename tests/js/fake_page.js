@@ -1,0 +1,37 @@
+// @ts-check
+// The part of a browser that is needed to read the text of a view in Node.js. Importing this module installs it.
+
+class FakeElement extends EventTarget {
+  /** @type {(FakeElement | string)[]} */ childNodes = [];
+  /** @type {Map<string, string>} */ attributes = new Map();
+  dataset = {};
+  value = "";
+  classList = new Set();
+  isConnected = true;
+
+  /** @returns {string} */
+  get textContent() {
+    return this.childNodes.map((child) => (child instanceof FakeElement ? child.textContent : child)).join("");
+  }
+
+  append = (/** @type {(FakeElement | string)[]} */ ...children) => this.childNodes.push(...children);
+  setAttribute = (name = "", value = "") => this.attributes.set(name, value);
+  hasAttribute = (name = "") => this.attributes.has(name);
+  removeAttribute = (name = "") => this.attributes.delete(name);
+  contains = () => false;
+  querySelectorAll = () => [];
+}
+
+const create = () => new FakeElement();
+Object.assign(globalThis, { document: { createElement: create, createElementNS: create } });
+
+// Node.js 20 lacks it.
+Map.groupBy ??= (items, keyOf) => {
+  const groups = new Map();
+  for (const [index, item] of [...items].entries()) {
+    const key = keyOf(item, index);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key).push(item);
+  }
+  return groups;
+};

@@ -1,0 +1,238 @@
+// @ts-check
+// The text of the panel's header, tabs and tables.
+
+import "./fake_page.js";
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as wait } from "node:timers/promises";
+import { writtenFields } from "../../kubesim/web/page/details/objects.js";
+import { addressOfPanel, panelOfAddress } from "../../kubesim/web/page/details/panel_address.js";
+import { Run } from "../../kubesim/web/page/details/run.js";
+import { ask } from "../../kubesim/web/page/live/server.js";
+import { TablesTab } from "../../kubesim/web/page/panel/components.js";
+import { EventsTab } from "../../kubesim/web/page/panel/events_tab.js";
+import { headerOf } from "../../kubesim/web/page/panel/header.js";
+import { partsOf } from "../../kubesim/web/page/panel/links.js";
+import { LogsTab } from "../../kubesim/web/page/panel/logs_tab.js";
+import { ObjectsTab } from "../../kubesim/web/page/panel/objects_tab.js";
+import { relatedObjects } from "../../kubesim/web/page/panel/related.js";
+import { Scheduling } from "../../kubesim/web/page/panel/scheduling.js";
+import { make } from "../../kubesim/web/page/shared/dom.js";
+import { questionCard } from "../../kubesim/web/page/shared/question.js";
+
+const POD = "Pod default/web-0";
+const SERVICE = "Service default/web";
+const MANAGER = "component controller-manager";
+const REPLICATED = { apiserver: { replicas: ["apiserver/apiserver-0"] } };
+
+/** The creation of an object, at the second and revision `turn`. @param {string} key @param {any} fields */
+function created(key, fields = {}, turn = 1) {
+  const patch = { ...fields, metadata: { namespace: partsOf(key).namespace, ...fields.metadata } };
+  return { ...partsOf(key), verb: "ADDED", turn, t: turn, rev: turn, patch };
+}
+
+/** The panel of `key` at second 50. @param {string} key @param {any} data @returns {any} */
+function contextOf(key, { off = [], shown = {}, ...data }) {
+  const run = new Run({ lines: [{ text: "" }], changes: [], end: 100, shown: { Cluster: { off }, ...shown }, ...data });
+  const moment = run.momentAt({ seconds: 50, revision: data.revision });
+  return { key, run, moment, picture: moment.picture, host: { details: data } };
+}
+
+/** @param {any} view @param {any} context */
+async function textOf(view, context) {
+  view.show(context);
+  await wait(0);
+  return view.element.textContent;
+}
+
+const header = (key = "", data = {}) => make("p", {}, ...headerOf(contextOf(key, data), true)).textContent;
+const related = (key = "", data = {}) => make("p", {}, ...relatedObjects(contextOf(key, data))).textContent;
+const tables = (key = "", data = {}) => textOf(new TablesTab(), contextOf(key, data));
+
+/** @param {object} spec @param {string[][]} slices */
+function serviceWith(spec, ...slices) {
+  const entries = slices.map((pods) => ({ type: "Slice", service: SERVICE, pods }));
+  return { changes: [created(SERVICE, { spec })], shown: { [SERVICE]: { type: "Service" }, ...entries } };
+}
+
+const taint = (effect = "") => ({ key: "k", effect });
+/** @type {Record<string, [any, any, string[]]>} */
+const FIELD_CHANGES = {
+  "a changed item": [[{ name: "a", value: 1 }], [{ name: "a", value: 2 }], ["x[a].value: 2"]],
+  "a replaced item": [[{ name: "a" }], [{ name: "b" }], ["x[b].name: b", "x[a] is removed"]],
+  "a field that an item loses": [[{ name: "a", args: ["v"] }], [{ name: "a" }], ["x[a].args is removed"]],
+  "a taint that shares its key": [[taint("A"), taint("B")], [taint("B")], ["x[k:A] is removed"]],
+  "items that share a type": [[{ type: "R" }], [{ type: "R" }, { type: "R" }], ['x: [{"type":"R"},{"type":"R"}]']],
+  "a list that contained null": [[null], [{ name: "a" }], ['x: [{"name":"a"}]']],
+  "a shortened value": ["", "a".repeat(61), [`x: ${"a".repeat(60)}…`]],
+};
+for (const [name, [before, x, expected]] of Object.entries(FIELD_CHANGES)) {
+  test(`the field changes show ${name}`, () => {
+    const change = { old: { x: before }, object: { x } };
+    assert.deepEqual(writtenFields(change), expected);
+  });
+}
+
+test("a Pod in two EndpointSlices counts once", () => {
+  assert.match(header(SERVICE, serviceWith({}, [POD], [POD])), /1 ready/);
+});
+
+test("an endpoint that is only an address is not a Pod", () => {
+  assert.match(related(SERVICE, serviceWith({}, [POD])), /web-0/);
+  assert.equal(related(SERVICE, serviceWith({}, ["10.0.0.1"])), "");
+  assert.match(header(SERVICE, serviceWith({}, ["10.0.0.1"])), /1 ready endpoint/);
+});
+
+test("an ExternalName Service needs no endpoints", () => {
+  assert.match(header(SERVICE, serviceWith({ selector: {} })), /no ready/);
+  assert.doesNotMatch(header(SERVICE, serviceWith({ selector: {}, type: "ExternalName" })), /no ready/);
+});
+
+test("a ReplicationController shows its ready Pods", () => {
+  const key = "ReplicationController default/web";
+  assert.match(header(key, { changes: [created(key)] }), /0 of 1 Pod ready/);
+});
+
+test("a replica whose host is off is not running", () => {
+  for (const off of [["etcd/etcd-2"], ["etcd-2"], ["etcd-2", "etcd/etcd-2"]]) {
+    assert.equal(header("component etcd", { off }), "etcdetcd-2 not running");
+  }
+});
+
+test("replicas do not run on the control plane host", () => {
+  const off = ["control-plane"];
+  assert.match(header("component apiserver", { off }), /is off/);
+  assert.equal(header("component apiserver", { off, views: REPLICATED }), "API server");
+  assert.equal(header("component etcd", { off, views: { etcd: { members: [] } } }), "etcd");
+});
+
+test("logs can be read through an API server on another host", async () => {
+  const changes = [created(POD, { spec: { containers: [] } })];
+  const data = { off: ["control-plane"], changes, shown: { [POD]: { type: "Pod" } } };
+  const logs = (views = {}) => textOf(new LogsTab(), { ...contextOf(POD, { ...data, views }), isPresent: true });
+  assert.match(await logs(), /cannot answer/);
+  assert.match(await logs(REPLICATED), /Read at/);
+});
+
+test("the kubelet runs while its node shuts down", async () => {
+  const node = (hasPower = false) => ({
+    off: ["Node a"],
+    changes: [created("Node a")],
+    shown: { "Node a": { type: "Node", ready: "False", hasPower } },
+  });
+  assert.match(await tables("Node a", node(false)), /not running/);
+  assert.doesNotMatch(await tables("Node a", node(true)), /not running/);
+  assert.match(header("Node a", node(true)), /shutting down/);
+});
+
+test("only a hash is left out of a Pod's name", async () => {
+  const waiting = (name = "") => ({ views: { nodes: { "wait/1": { node: "a", object: `Pod x/${name}`, text: [] } } } });
+  assert.match(await tables("Node a", waiting("web-f5cd4cc65-krrfl")), /web-…-krrfl/);
+  assert.match(await tables("Node a", waiting("node-exporter-krrfl")), /node-exporter-krrfl/);
+});
+
+test("a scheduler whose host is off has no queue", async () => {
+  const views = { scheduler: { active: { pods: [], count: 1 } } };
+  assert.match(await tables("component scheduler", { views }), /Active/);
+  assert.match(await tables("component scheduler", { views, off: ["control-plane"] }), /not queued/);
+});
+
+test("a stopped controller manager has no timers", async () => {
+  const views = { "controller-manager": { a: { type: "Timer", object: POD, until: 90, text: "evicted" } } };
+  assert.match(await tables(MANAGER, { views }), /evicted/);
+  assert.doesNotMatch(await tables(MANAGER, { views, off: ["controller-manager"] }), /evicted/);
+});
+
+test("the tables distinguish equal names in two namespaces", async () => {
+  const owners = { "Job default/web": { type: "Owner" }, "Job shop/web": { type: "Owner" } };
+  const views = { "controller-manager": owners, nodes: { "rules/a": { key: "Service shop/web", endpoints: [] } } };
+  assert.match(await tables(MANAGER, { views }), /Job webJob shop\/web/);
+  assert.match(await tables("Node a", { views }), /shop\/web/);
+});
+
+test("a reconcile whose described decisions were dropped is not shown", async () => {
+  const steps = [{ component: "controller-manager", what: "", group: "a", rank: -1 }];
+  assert.match(await tables(MANAGER, { details: [{ turn: 1, t: 1, steps }] }), /no decisions/);
+});
+
+test("a change without a request is not listed as one", async () => {
+  assert.doesNotMatch(await tables("component apiserver", { changes: [created(POD)] }), /undefined/);
+});
+
+test("a user's object is not built in because of its name", async () => {
+  const list = (key = "") => textOf(new ObjectsTab(), contextOf("cluster", { changes: [created(key)] }));
+  for (const key of ["Pod kube-system/a", "PriorityClass system-node-critical", "ClusterRole system:node"]) {
+    assert.match(await list(key), /Built-in/);
+  }
+  for (const key of ["Pod system-test/a", "Node kube-worker"]) assert.doesNotMatch(await list(key), /Built-in/);
+});
+
+/** @param {object[]} ownerReferences */
+function ownedPod(...ownerReferences) {
+  const owners = ["a", "b"].map((uid) => created(`App ${uid}`, { metadata: { uid } }));
+  return { changes: [...owners, created(POD, { metadata: { ownerReferences } })], shown: { [POD]: { type: "Pod" } } };
+}
+
+test("every owner lists its Pod, which names its controller", () => {
+  const data = ownedPod({ kind: "App", name: "a", uid: "a" }, { kind: "App", name: "b", uid: "b", controller: true });
+  assert.deepEqual(
+    ["App a", "App b", POD].map((key) => related(key, data)),
+    ["Podsweb-0", "Podsweb-0", "Owned byApp b"],
+  );
+});
+
+test("a new object with the name of a deleted owner is not the owner", () => {
+  assert.equal(related(POD, ownedPod({ kind: "App", name: "a", uid: "earlier" })), "");
+});
+
+test("a Pod does not show the scheduling of an earlier Pod with its name", async () => {
+  const steps = [{ component: "scheduler", data: { pod: POD, chosen: "node-1", passed: [], rejected: [] } }];
+  const explain = (turn = 0) => {
+    const view = new Scheduling();
+    view.element.setAttribute("open", "");
+    const data = { changes: [created(POD, { metadata: { uid: "a" } }, turn)], details: [{ turn: 2, t: 2, steps }] };
+    return textOf(view, contextOf(POD, { ...data, shown: { [POD]: { type: "Pod" } } }));
+  };
+  assert.match(await explain(1), /chose node-1/);
+  assert.match(await explain(3), /no scheduling attempt/);
+});
+
+test("an earlier Event is shown although an etcd restore has lowered the revision", async () => {
+  const events = { [POD]: [{ t: 10, rev: 70, reason: "Started" }] };
+  for (const revision of [undefined, 49]) {
+    const context = contextOf(POD, { events, changes: [created(POD, {}, 50)], revision });
+    assert.match(await textOf(new EventsTab(), context), /Started/);
+  }
+});
+
+test("a cause is found although an etcd restore repeats its revision", () => {
+  const changes = [1, 11].map((turn) => ({ ...created(POD, {}, turn), rev: 7 }));
+  const lines = [1, 11].flatMap((turn) => [
+    { turn, seconds: turn, revisions: [7] },
+    { turn: turn + 9, seconds: turn + 9, reasons: [7] },
+  ]);
+  const { run } = contextOf(POD, { changes, lines });
+  assert.equal(run.causeOf(run.lines[3])?.t, 11);
+  assert.equal(run.causeOf(run.lines[1])?.t, 1);
+});
+
+test("the URL of each component's panel opens it again", () => {
+  for (const component of ["etcd", "clients"]) {
+    const panel = { key: `component ${component}`, tab: "tables" };
+    assert.deepEqual(panelOfAddress(new URLSearchParams(addressOfPanel({ ...panel, component }))), panel);
+  }
+});
+
+test("the server's error is shown whether it is JSON or text", async ({ mock }) => {
+  for (const response of [Response.json({ message: "no" }, { status: 400 }), new Response("no", { status: 500 })]) {
+    mock.method(globalThis, "fetch", async () => response);
+    await assert.rejects(ask("do/why", {}), { message: "no" });
+  }
+});
+
+test("the Enter that ends an input method's composition does not submit the answer", () => {
+  const [, field] = questionCard({ question: "", choices: [], prose: { question: [], answer: [] } }).childNodes;
+  const enter = Object.assign(new Event("keydown", { cancelable: true }), { key: "Enter", isComposing: true });
+  field.dispatchEvent(enter);
+  assert.equal(enter.defaultPrevented, false);
+});
