@@ -201,7 +201,9 @@ class Dashboard:
         while (found := self._news.feed().after(place)) is not None:
             next_, news = found
             frames = figure.read()
-            pace = {key: value for key, value in self._news.clock().items() if key != "seconds"}
+            pace = self._news.clock()
+            if not pace["isPaused"]:
+                del pace["seconds"]  # The page advances a running clock itself.
             if next_ != place or pace != clock or frames:
                 content = json_codec.dumps({**news, "clock": self._news.clock(), "figure": frames})
                 await response.write(b"id: %s\ndata: %s\n\n" % (str(next_).encode(), content))

@@ -115,6 +115,17 @@ async def test_the_event_stream_resumes_after_a_lost_connection(cluster: SimClus
         assert len(lines) == len(set(lines))
 
 
+async def test_a_step_in_which_nothing_happens_moves_the_clock_of_the_page(cluster: SimCluster) -> None:
+    async with opened(cluster) as browser:
+        await browser.post("do/pause")
+        place = json.loads((await browser.get("cluster"))[1])["place"]
+        async with browser.session.get(f"{browser.base}events?after={place}") as response:
+            await event(response)
+            await browser.post("do/step", {"seconds": 0.01})
+            _, news = await event(response)
+        assert news["clock"]["seconds"] == cluster.sim.clock.now()
+
+
 async def test_the_page_shows_the_history_from_before_it_was_opened(cluster: SimCluster) -> None:
     await cluster.kubectl.run("create deployment web --image=nginx")
     cluster.faults.crash("node-3")
