@@ -107,6 +107,7 @@ def test_ctrl_c_cleans_up_and_leftovers_of_a_killed_run_are_removed_later(cluste
     assert name not in cluster.kubectl("get", "namespaces", "-o", "name")
 
 
+@pytest.mark.full("real-time")
 def test_a_namespace_is_recorded_until_ctrl_c_and_its_draft_runs(cluster: Served) -> None:
     cluster.kubesim("start", "-p", "demo")
     cluster.kubectl("create", "namespace", "shop")

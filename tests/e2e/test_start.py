@@ -109,6 +109,7 @@ def test_a_stopped_cluster_resumes_with_its_state(shell: Shell) -> None:
     shell.kubectl("wait", "--for=condition=Ready", "node/gpu", "--timeout=30s")
 
 
+@pytest.mark.full("programs")
 def test_modules_in_the_working_directory_are_not_imported(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
     """`python -m` puts the working directory before the standard library, and it may contain a random.py."""
     folder = shell.kubeconfig.parent / "exercises"
@@ -227,6 +228,7 @@ def test_ssh_runs_a_shell_on_a_node_and_passes_on_input_and_exit_code(shell: She
     assert typed.returncode == 5
 
 
+@pytest.mark.full("programs")
 def test_a_stopped_node_becomes_not_ready_and_recovers_when_started(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "2")
     shell.kubesim("node", "stop", "node-2")
@@ -241,6 +243,7 @@ def test_a_stopped_node_becomes_not_ready_and_recovers_when_started(shell: Shell
     assert "there is no node" in shell.kubesim("node", "stop", "node-2", expect=2)
 
 
+@pytest.mark.full("programs")
 def test_unrelated_kubeconfig_entries_are_preserved(shell: Shell) -> None:
     shell.kubeconfig.write_text(THEIRS)
     shell.kubeconfig.chmod(0o640)
@@ -255,6 +258,7 @@ def test_unrelated_kubeconfig_entries_are_preserved(shell: Shell) -> None:
     assert after == before | {"current-context": ""}
 
 
+@pytest.mark.full("programs")
 def test_start_succeeds_after_the_previous_process_was_killed(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     pid = shell.state()["pid"]
@@ -265,6 +269,7 @@ def test_start_succeeds_after_the_previous_process_was_killed(shell: Shell) -> N
     assert shell.state()["pid"] != pid
 
 
+@pytest.mark.full("programs")
 def test_ctrl_c_ends_the_foreground_with_130(shell: Shell) -> None:
     command = [sys.executable, "-m", "kubesim.cli.main", "start", "--nodes", "1", "--foreground"]
     with subprocess.Popen(

@@ -17,6 +17,7 @@ from kubesim.labs import load_lab
 from kubesim.labs.checker import check_lab
 from kubesim.labs.errors import CRASH
 from kubesim.labs.library import library
+from tests.tiers import full_cases
 
 SOLUTIONS = Path(__file__).with_name("solutions")
 LABS = list(library())
@@ -41,7 +42,7 @@ def test_every_stage_has_a_wrong_solution_whose_rule_has_hints(name: str) -> Non
     assert [mistake["rule"] for mistake in MISTAKES[name] if not lab.hints(mistake["rule"])] == []
 
 
-@pytest.mark.parametrize("name", LABS)
+@pytest.mark.parametrize("name", full_cases("searches", LABS, in_ci=["scheduler"]))
 def test_the_starter_fails_the_first_stage_without_crashing(name: str) -> None:
     lab = load_lab(name)
     [stage] = check_lab(lab, lab.directory / "starter").stages

@@ -19,7 +19,7 @@ from kubesim.apiserver.http import HttpServer
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
-from kubesim.controllers.manager import ALL_CONTROLLERS
+from kubesim.controllers.manager import ALL_CONTROLLERS, ALLOCATING_CONTROLLERS
 from kubesim.etcd import Member
 from kubesim.interop.realcluster import components
 from kubesim.interop.realcluster.cluster_time import ServerVersion, get_server_version, skew_warning, version_of
@@ -174,7 +174,7 @@ async def test_a_simulated_kubelet_refuses_the_name_of_a_real_node(kernel: str, 
 
 
 def test_every_controller_alias_refers_to_an_existing_controller() -> None:
-    names = {kind.name for kind in ALL_CONTROLLERS}
+    names = {kind.name for kind in ALLOCATING_CONTROLLERS}
     assert set(components.ALIASES.values()) <= names
 
 
