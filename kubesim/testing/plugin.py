@@ -124,7 +124,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
             undoing.callback(setattr, item, "obj", item.obj)
             item.obj = synchronous(item.obj, item.stash.get(WORLD, None))
         if is_ours and is_async:
-            # Another plugin for coroutines may have made a subclass of this item, with a method of its own.
+            # Another async plugin may have subclassed this item and overridden `runtest`.
             item.runtest = partial(pytest.Function.runtest, item)  # type: ignore[method-assign]
             undoing.callback(delattr, item, "runtest")
         result = yield

@@ -137,7 +137,8 @@ class RollingUpdateFigure(Figure):
                 del self._rollouts[key_of(write)]
             elif change.old.object["spec"].get("template") != change.object["spec"].get("template"):
                 rollout.has_begun = True
-                rollout.available_lowest, rollout.total_highest = rollout.available(), rollout.total()
+                rollout.available_lowest = rollout.available()
+                rollout.total_highest = rollout.total()
                 rollout.history.clear()
                 self._remember(rollout)
 
