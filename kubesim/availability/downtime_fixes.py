@@ -52,6 +52,7 @@ class Exposure(NamedTuple):
     budgets: Sequence[Stored]
     autoscalers: Sequence[Stored] = ()
     neighbours: Sequence[tuple[Workload, Object]] = ()  # The other workloads of the namespace, with their objects.
+    claims: Sequence[Stored] = ()  # The PersistentVolumeClaims of the namespace.
 
     @property
     def pods(self) -> int:
@@ -137,9 +138,11 @@ def _for_strategy(exposure: Exposure) -> Fix | None:
     if isinstance(limit, str):
         rounded = math.floor if workload.kind == "Deployment" else math.ceil
         limit = rounded(int(limit.removesuffix("%")) * desired_replicas(exposure.object) / 100)
-    if limit <= exposure.spare:
+    # The other workloads of the Service roll out at the same time, so their Pods do not count.
+    spare = min(exposure.spare, desired_replicas(exposure.object) - exposure.needed)
+    if limit <= spare:
         return None
-    return Fix(workload.subject, max_unavailable_field(workload), f"Lower it to at most {exposure.spare}.")
+    return Fix(workload.subject, max_unavailable_field(workload), f"Lower it to at most {spare}.")
 
 
 def _for_readiness(exposure: Exposure) -> Fix | None:
@@ -174,9 +177,18 @@ def _for_pinning(exposure: Exposure, key: str) -> Fix | None:
     terms = field(spec, f"affinity.podAffinity.{REQUIRED}") or ()
     if is_together and any(term["topologyKey"] in (key, HOSTNAME) for term in terms):
         return exposure.fix("affinity.podAffinity", "It keeps the replicas together. Remove it, or make it preferred.")
+    if is_together and _has_single_node_claim(exposure):
+        return exposure.fix("volumes[].persistentVolumeClaim", SHARED_CLAIM)
     if _count_domains([node for node in nodes if _is_eligible(read(spec, PodSpec), node)], key) > 1:
         return None
-    return for_node_selection(exposure.workload, exposure.object)
+    return for_node_selection(exposure.workload, exposure.object, needs_zones=key == ZONE)
+
+
+def _has_single_node_claim(exposure: Exposure) -> bool:
+    """Whether the replicas share a PVC that only one node can mount."""
+    names = [field(each, "persistentVolumeClaim.claimName") for each in exposure.template["spec"].get("volumes") or ()]
+    claims = (each for each in exposure.claims if each.name in names)
+    return any(each.object["spec"]["accessModes"] == ["ReadWriteOnce"] for each in claims)
 
 
 def _count_domains(nodes: Sequence[PlacedNode], key: str) -> int:

@@ -43,7 +43,7 @@ SHOWN = "The expectations describe the finding, so they are met for as long as t
 REJECTED = "It shows the command that the API server rejects, and has no further expectations."
 NOT_SHOWN = (
     "This scenario does not show the failure, so the application can appear to work: it applies hooks together with "
-    "the other objects, has no NetworkPolicies, and sends no requests. The finding is inferred from the manifests."
+    "the other objects, has no NetworkPolicies, and sends no requests."
 )
 # Deployment tools keep a copy of the whole object in these annotations.
 COPY_ANNOTATIONS = (LAST_APPLIED, "kapp.k14s.io/original", "objectset.rio.cattle.io/applied")

@@ -165,8 +165,8 @@ def _is_restricted_by_labels(reasons: Sequence[Statement]) -> bool:
     return False
 
 
-def for_node_selection(workload: Workload, obj: Object) -> Fix | None:
-    """The fix for Pods that may run on too few nodes; None if the workload does not restrict its nodes."""
+def for_node_selection(workload: Workload, obj: Object, *, needs_zones: bool = False) -> Fix | None:
+    """The fix for Pods that may run on too few nodes or zones; None if the workload does not restrict its nodes."""
     spec = pod_template(obj)["spec"]
     selector = {key for key in spec.get("nodeSelector", ()) if key not in ("kubernetes.io/os", "kubernetes.io/arch")}
     restrictions = {
@@ -174,7 +174,8 @@ def for_node_selection(workload: Workload, obj: Object) -> Fix | None:
         "nodeSelector": selector,
         "affinity.nodeAffinity": field(spec, f"affinity.nodeAffinity.{REQUIRED}"),
     }
-    advice = "Select a label that several nodes have. To test with the labels of your real nodes, pass --on."
+    nodes = "nodes in several zones" if needs_zones else "several nodes"
+    advice = f"Select a label that {nodes} have. To test with the labels of your real nodes, pass --on."
     names = (name for name, is_set in restrictions.items() if is_set)
     return next((Fix(workload.subject, pod_field(workload, name), advice) for name in names), None)
 
@@ -203,7 +204,8 @@ def for_budgets(budgets: Sequence[Stored]) -> Fix | None:
             "Job or DaemonSet blocks all evictions, even after it has finished."
         )
         return Fix(subject_name(budgets[0]), "spec.selector", advice)
-    if not field(budgets[0].object, "status.expectedPods"):
+    has_limit = budgets[0].object["spec"].keys() & {"minAvailable", "maxUnavailable"}
+    if has_limit and not field(budgets[0].object, "status.expectedPods"):
         advice = "Set it to a number. Neither maxUnavailable nor a percentage works for Pods without a controller."
         return Fix(subject_name(budgets[0]), "spec.minAvailable", advice)
     if budgets[0].object["spec"].get("maxUnavailable") not in (None, 0, "0%"):

@@ -10,7 +10,15 @@ from msgspec.structs import replace
 
 from kubesim.api.conditions import condition
 from kubesim.api.meta import field
-from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, JOBS, POD_DISRUPTION_BUDGETS, PODS, SERVICES, Resource
+from kubesim.api.resources import (
+    HORIZONTAL_POD_AUTOSCALERS,
+    JOBS,
+    PERSISTENT_VOLUME_CLAIMS,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    SERVICES,
+    Resource,
+)
 from kubesim.api.stored import Object, Stored
 from kubesim.availability import downtime_fixes, fixes
 from kubesim.availability.application import Application, ServiceGroup
@@ -251,6 +259,7 @@ class Inspector:
                 for each, obj in self._objects.items()
                 if each.namespace == workload.namespace and each not in workloads
             ],
+            [each for each in self._cluster.all(PERSISTENT_VOLUME_CLAIMS) if each.namespace == workload.namespace],
         )
         fix = downtime_fixes.for_downtime(exposure)
         cause = [downtime_fixes.describe_exposure(exposure, fix)]

@@ -26,6 +26,7 @@ def as_junit(report: Report, saved: Sequence[Saved]) -> str:
     ]
     skipped += [(each.subject, "available", f"Not tested: {each.reason}.") for each in report.untested]
     mentioned = {name for finding, _ in saved for name in (finding.subject, finding.fix.object, *finding.services)}
+    mentioned |= {name for finding, _ in saved for name in finding.workloads}
     mentioned |= {subject for subject, _, _ in skipped}
     passed = [name for name in (*report.workloads, *report.services) if name not in mentioned]
     if not report.sequences:

@@ -149,8 +149,8 @@ def _min_domains(demand: Demand, *, of_zones: bool) -> int:
 
 def _zone_names(demands: Sequence[Demand], pools: Sequence[Pool], stated: int | None) -> list[str]:
     named = _named(each for pool in pools for term in pool.members.values() for each in term if is_zone(each.key))
-    needed = 1
-    if any(is_zone(key) for each in demands for key in _keys(each)):
+    needed = max(1, len(named))
+    if any(is_zone(key) for each in demands if each.kind != "StorageClass" for key in _keys(each)):
         needed = max(ZONES_IF_USED, len(named), *(_min_domains(each, of_zones=True) for each in demands))
     total = stated or needed
     return list(dict.fromkeys([*named, *(f"zone-{index + 1}" for index in range(total))]))[:total]

@@ -10,6 +10,7 @@ import pytest
 from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from kubesim.availability.acceptance import Known, Review, is_known, known_mistakes
 from kubesim.availability.findings import (
@@ -178,3 +179,5 @@ def test_the_junit_report_is_well_formed_for_any_text(text: str) -> None:
     suite = ElementTree.fromstring(as_junit(report, [(finding, Path(text))]).encode())[0]
     assert [suite.get(name) for name in ("tests", "failures", "skipped")] == ["4", "1", "2"]
     assert len(suite.findall("testcase")) == 4
+    outage = replace(finding, workloads=(f"Pod {text}",))
+    assert 'tests="3"' in as_junit(report, [(outage, None)])  # A workload whose Pods were down does not pass.

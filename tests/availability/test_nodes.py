@@ -166,7 +166,7 @@ def other(kind, **fields):
 def test_the_zones_that_a_storage_class_allows_exist():
     allowed = [{"matchLabelExpressions": [{"key": ZONE, "values": [zone]}]} for zone in "ab"]
     nodes = nodes_for([workload(), other("StorageClass", allowedTopologies=allowed)])
-    assert values_of(nodes, ZONE) == ["a", "b", "zone-1", "a"]
+    assert values_of(nodes, ZONE) == ["a", "b", "a"]
 
 
 def test_huge_pages_are_added_to_the_memory():

@@ -111,6 +111,29 @@ def test_pod_affinity_is_not_blamed_if_the_replicas_were_apart() -> None:
     assert for_downtime(Exposure(WEB, obj, (WEB,), 1, sequence, placement([1, 1]), ())).field == "spec.maxUnavailable"
 
 
+@pytest.mark.parametrize("kind", [DisruptionKind.DRAIN, DisruptionKind.CRASH])
+@pytest.mark.parametrize("mode", ["ReadWriteOnce", "ReadWriteMany"])
+def test_a_shared_pvc_is_blamed_if_only_one_node_can_mount_it(kind: DisruptionKind, mode: str) -> None:
+    obj = web({"volumes": [{"persistentVolumeClaim": {"claimName": "data"}}]})
+    claim = SimpleNamespace(name="data", object={"spec": {"accessModes": [mode]}})
+    exposure = Exposure(WEB, obj, (WEB,), 1, (Disruption(kind, ("a1",)),), placement([2, 0]), (), claims=[claim])
+    assert for_downtime(exposure).field.endswith("persistentVolumeClaim") == (mode == "ReadWriteOnce")
+
+
+def test_pods_that_select_one_zone_are_advised_to_select_several() -> None:
+    sequence = (Disruption(DisruptionKind.ZONE_LOSS, ("a1", "a2"), "a"),)
+    exposure = Exposure(WEB, web({"nodeSelector": {ZONE: "a"}}), (WEB,), 1, sequence, placement([1, 1], [0]), ())
+    assert "several zones" in for_downtime(exposure).advice
+
+
+def test_a_canary_does_not_allow_a_larger_max_unavailable() -> None:
+    obj = web({}, replicas=2, strategy={"rollingUpdate": {"maxUnavailable": 2}})
+    canary = WEB._replace(name="canary")
+    nodes = Placement((PlacedNode("a1", {}, "", (canary, WEB, WEB)),))
+    exposure = Exposure(WEB, obj, (WEB, canary), 1, (Disruption(DisruptionKind.ROLLOUT),), nodes, ())
+    assert for_downtime(exposure).advice == "Lower it to at most 1."
+
+
 def test_the_advised_min_domains_exist() -> None:
     sequence = (Disruption(DisruptionKind.CRASH, ("a1",)),)
     fix = for_downtime(Exposure(WEB, web(spread()), (WEB,), 3, sequence, placement([3, 2, 0]), ()))
@@ -147,3 +170,6 @@ async def test_the_fix_for_a_pdb_that_expects_no_pods_depends_on_what_it_selects
     assert for_downtime(exposure).field == "spec.selector"
     assert for_downtime(exposure._replace(neighbours=[(WEB, web({}, replicas=0))])).field == "spec.maxUnavailable"
     assert "without a controller" in for_budgets(budgets).advice
+    await cluster.kubectl.run("""patch pdb other -p '{"spec": {"maxUnavailable": null}}'""")
+    await cluster.run_for(1)
+    assert "use maxUnavailable: 1" in for_budgets(cluster.all(POD_DISRUPTION_BUDGETS)).advice
