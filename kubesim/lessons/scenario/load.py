@@ -35,7 +35,7 @@ from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.nodes import scheduler_of
 from kubesim.lessons.scenario.overrides import FLAGS, SPEC_FIELDS, OverrideError, parse_override, with_fields_overridden
 from kubesim.lessons.scenario.parameters import CASE, Parameter, as_text, expand_manifest, is_declaration
-from kubesim.lessons.scenario.paths import problem_with
+from kubesim.lessons.scenario.paths import problem_with, warning_about
 from kubesim.lessons.scenario.problems import problems_of, words_of
 from kubesim.lessons.scenario.quoting import explain_syntax_error, truncated_sentences
 from kubesim.lessons.scenario.schema import ETCD_LEADER, Check, ClusterSpec, Expectation, Metadata, Scenario, Spec, Step
@@ -358,6 +358,7 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool, needs_stops: boo
                 if name == ANY and len(step.fault.names) == 2:
                     continue
                 yield partial(_check_target, loaded, index, to_camel(step.fault.verbs[0]), name)
+        yield partial(_check_latency, loaded, index, step)
         yield partial(_check_etcd, loaded, index, step)
         if step.when is not None:
             yield partial(check_check, loaded, schema, step.when, "spec", "steps", index, "when")
@@ -389,6 +390,9 @@ def _check_traffic(loaded: Loaded) -> None:
         if traffic.source not in ("", *senders) and not traffic.source.startswith("pod/") and not adds_nodes:
             problem = f"{unknown(f'node {traffic.source!r}', traffic.source, senders)} (write a Pod as pod/NAME)"
             raise ScenarioError(f"{loaded.locate('spec', 'traffic', index, 'from')}: traffic.{index}.from: {problem}")
+        if isinstance(traffic.rate, list) and traffic.rate != sorted(traffic.rate, key=lambda point: point.after):
+            problem = "the points are not in time order; each `after` counts from the start of the load"
+            loaded.consent.warn(f"{loaded.locate('spec', 'traffic', index, 'rate')}: traffic.{index}.rate: {problem}")
 
 
 def _check_figure(loaded: Loaded, index: int, name: str) -> None:
@@ -483,6 +487,12 @@ def _check_time(loaded: Loaded, index: int, step: Step) -> None:
         raise ScenarioError(f"{where}: this is after the end of the run (until)")
 
 
+def _check_latency(loaded: Loaded, index: int, step: Step) -> None:
+    if step.fault and step.fault.slow and step.fault.seconds and not step.fault.latency:
+        where = loaded.locate("spec", "steps", index, "fault")
+        loaded.consent.warn(f"{where}: steps.{index}.fault: slow ignores seconds; write latency instead")
+
+
 def _check_etcd(loaded: Loaded, index: int, step: Step) -> None:
     if step.etcd is None:
         return
@@ -540,10 +550,14 @@ def check_check(loaded: Loaded, schema: Schema, check: Check, *path: str | int) 
         parsed = parse_check(check)
     except CheckError as error:
         raise ScenarioError(f"{where}: {field}: {error}") from None
+    if parsed.most is not None and parsed.least > parsed.most:
+        loaded.consent.warn(f"{where}: {field}.count: min is more than max, so this check never holds")
     problems = []
     for text, wanted in check.where.items():
-        problem = problem_with(text, wanted, parsed.resource, schema)
-        if problem:
-            problems.append(f"{loaded.locate(*path, 'where', text)}: {field}.where: {text}: {problem}")
+        entry = f"{loaded.locate(*path, 'where', text)}: {field}.where: {text}"
+        if problem := problem_with(text, wanted, parsed.resource, schema):
+            problems.append(f"{entry}: {problem}")
+        elif warning := warning_about(text, wanted, parsed.resource, schema):
+            loaded.consent.warn(f"{entry}: {warning}")
     if problems:
         raise ScenarioError("\n".join(problems))

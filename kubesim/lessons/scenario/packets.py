@@ -23,7 +23,10 @@ FAILURES = {LOST: TIMED_OUT, "unresolved": NO_NAME}
 
 
 class PacketStep(Model):
-    """Test connections. They run one after another, take no virtual time and have no side effects."""
+    """Test connections. They run one after another, take no virtual time and have no side effects.
+
+    The network needs a moment to apply a command's change, so test it in a later step, with `after: 2s`.
+    """
 
     from_: str = Field(alias="from", description="A Pod (NAME or NAMESPACE/NAME), a node, or `outside`.")
     to: str = Field(description="A Service, pod/NAME, a node, a name or an address, optionally with :PORT.")

@@ -24,6 +24,7 @@ INTRODUCTION = """\
 A scenario is a directory with a `scenario.yaml`, the manifests that it applies, and a `lesson.md`. The file describes
 the cluster, the steps with their times, and the expected results. `kubesim new scenario FOLDER` creates a small working
 one, `kubesim run FOLDER` runs it, and `kubesim scenarios show node-failure` shows one from the library.
+If a built-in lesson has the name of your directory, write `./FOLDER`.
 
 - Durations are written as for kubectl: `90`, `90s`, `1m30s`, `2h`, `7d`, `250ms`. Times count from the end of the
   cluster's boot.
@@ -34,7 +35,7 @@ one, `kubesim run FOLDER` runs it, and `kubesim scenarios show node-failure` sho
 - `--set FIELD=VALUE` changes a field below `spec` for one run: `--set cluster.nodes=5`, `--set steps.1.at=30s`.
   The value is YAML, as in the file, except that `09` and `1e3` stay text. To keep `1.10`, `010` or `no` as text, quote
   it twice: `--set "parameters.TAG='1.10'"`.
-- Unknown fields are errors, and so is comparing a built-in field with a value of the wrong type: a condition's status
+- Unknown fields are errors, and so is confusing a string with a number or a boolean in a check: a condition's status
   is a string, so write `"False"` with quotes. All errors in a file are reported at once, each with its line.
 - The spelling of a string value is not validated. `status.phase: running` matches no Pod, because the phase is
   `Running`, so a `never` with that check always passes. So does an exercise's `access` goal with `allowed: false` and a

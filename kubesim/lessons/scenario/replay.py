@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Self
 
-from pydantic import Field, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.values import Quantity, Seconds
@@ -47,6 +47,11 @@ class ReplaySettings(Model):
     same_output: list[int] = Field(
         default=[], description="The steps, counted from 0, whose commands must print the same in a comparison."
     )
+
+    @field_validator("skip_commands")
+    @classmethod
+    def _without_program(cls, reasons: dict[str, str]) -> dict[str, str]:
+        return {line.removeprefix("kubectl "): reason for line, reason in reasons.items()}
 
     @model_validator(mode="after")
     def _distinct_stand_ins(self) -> Self:

@@ -9,7 +9,7 @@ from functools import partial
 from kubesim.api.consent import CALLS_URL
 from kubesim.api.errors import BadRequestError
 from kubesim.api.stored import Object
-from kubesim.cluster import SimCluster
+from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.etcd.balancer import Balancer
 from kubesim.etcd.snapshot import StoreState
 from kubesim.history.appendix import appendix_of
@@ -134,8 +134,14 @@ class ScenarioRun(StagedRun):
     async def _send(self, number: int, packet: PacketStep) -> str:
         if self.loaded.variation.may_differ:
             packet = packet.model_copy(update={"answered": None})
+        where = f"{self.loaded.locate('spec', 'steps', number, 'packet')}: steps.{number}.packet"
         try:
             return await send(self.cluster, packet)
         except ValueError as error:
-            where = self.loaded.locate("spec", "steps", number, "packet")
-            raise ScenarioError(f"{where}: steps.{number}.packet: {error}") from None
+            raise ScenarioError(f"{where}: {error}") from None
+        except NotReachedError as error:
+            message = f"{where}: {error}"
+            step = self.scenario.spec.steps[number]
+            if step.kubectl or not (step.at or step.after):
+                message += "\nIf the network has not applied a change yet, use a separate step with `after: 2s`."
+            raise NotReachedError(message) from None

@@ -48,7 +48,7 @@ class Taint(Model):
 class NodeSpec(Model):
     """One node of the cluster."""
 
-    name: str = Field(pattern=NODE_NAME, description="The node name, which is also its hostname.")
+    name: str = Field(pattern=NODE_NAME, description="A DNS name, which is also the node's hostname.")
     cpu: Quantity = Field("2", description="CPU that Pods may request, as a quantity.")
     memory: Quantity = Field(
         "4Gi", description="Memory capacity. 100 MiB less is allocatable, because of the eviction threshold."
@@ -64,7 +64,9 @@ class NodeSpec(Model):
         "61255492Ki", description="Ephemeral storage, for images and writable layers. 90 % is allocatable."
     )
     resources: dict[str, Quantity] = Field(
-        default={}, description="Other resources: `nvidia.com/gpu: 2`, `hugepages-2Mi: 1Gi`."
+        default={},
+        description="Other resources, in whole units, or the node cannot register: `nvidia.com/gpu: 2`, "
+        "`hugepages-2Mi: 1Gi`.",
     )
     allocatable: dict[str, Quantity] = Field(
         default={}, description="Allocatable resources: `{memory: 3Gi}`. The others then equal their capacity."
@@ -154,12 +156,6 @@ class Count(Model):
     min: int = Field(0, ge=0, description="The minimum.")
     max: int | None = Field(None, ge=0, description="The maximum; default: unlimited.")
 
-    @model_validator(mode="after")
-    def _possible(self) -> Self:
-        if self.max is not None and self.min > self.max:
-            raise ValueError("min is more than max")
-        return self
-
 
 class Check(Model):
     """A condition on the objects of the cluster."""
@@ -247,7 +243,7 @@ class Step(Model):
     """An action of the scenario, at a given time or when a condition is met."""
 
     at: Seconds | None = Field(None, description="This long after the start.")
-    after: Seconds | None = Field(None, description="This long after the previous step.")
+    after: Seconds | None = Field(None, description="This long after the start of the previous step.")
     when: Check | None = Field(None, description="As soon as this check passes.")
     timeout: Seconds | None = Field(
         None, description="With `when`: run the step anyway after this long. Without it, an unmet `when` fails the run."
@@ -255,7 +251,7 @@ class Step(Model):
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
     say: str = Field("", description="Introduces a step that has no `stops`.")
     ask: Questions = Field(default=[], description="Questions for a step that has no `stops`.")
-    kubectl: Lines = Field(default=[], description="kubectl commands, without the word kubectl.")
+    kubectl: Lines = Field(default=[], description="One kubectl command or a list, without the word kubectl. No pipes.")
     fault: Fault | None = Field(None, description="A fault to inject or repair, or a list of them.")
     registry: RegistryActions = Field(default=[], description="Changes to the image registries.")
     etcd: Literal["save", "restore", "restore --bump-revision"] | None = Field(
@@ -263,7 +259,9 @@ class Step(Model):
         description="Save a snapshot or restore the latest one: see the lesson etcd-restore. Needs `etcdMembers`.",
     )
     packet: PacketStep | None = Field(None, description="Test connections, and how many must succeed.")
-    refused: str = Field("", description="The command must fail, with this text in its error or output.")
+    refused: str = Field(
+        "", description="Each command that is not interrupted must fail, with this text in its error or output."
+    )
     may_fail: bool = Field(False, description="The run continues if a command fails.")
     interrupt_after: Seconds | None = Field(None, description="Interrupt a command that takes longer, and continue.")
     stops: list[Stop] | None = Field(
@@ -283,6 +281,11 @@ class Step(Model):
     hide: list[HiddenComponent] | None = Field(
         None, description="Accepted for older scenarios. It has no effect.", json_schema_extra=DEPRECATED
     )
+
+    @field_validator("kubectl")
+    @classmethod
+    def _without_program(cls, lines: list[str]) -> list[str]:
+        return [line.removeprefix("kubectl ") for line in lines]
 
     @model_validator(mode="after")
     def _one_time(self) -> Self:
@@ -443,7 +446,7 @@ class Traffic(Model):
     to: str = Field(min_length=1, description="A name or a URL: `web`, `http://web.shop:8080/cart`, `node-1:30080`.")
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
     at: Seconds = Field(0, description="When the load starts.")
-    until: Seconds | None = Field(None, description="When it stops; at the latest, one `timeout` before the run ends.")
+    until: Seconds | None = Field(None, description="When it stops; at the latest, one `timeout` before `spec.until`.")
     rate: float | list[RatePoint] = Field(
         0, description="Requests per second, regardless of responses (an open loop), or a load curve."
     )
@@ -462,8 +465,6 @@ class Traffic(Model):
             raise ValueError("a rate must be a number from 0 to 10000")
         if self.until is not None and self.until < self.at:
             raise ValueError("until is before at")
-        if isinstance(self.rate, list) and self.rate != sorted(self.rate, key=lambda point: point.after):
-            raise ValueError("the points of a load curve must be in time order")
         try:
             split_url(self.to)
         except ValueError:
@@ -494,7 +495,7 @@ class Counterexample(Model):
     state: dict[str, dict[str, Any]] = Field(
         min_length=1,
         description="Facts by object, such as `Deployment/web: {ready: 3, podsPerNode: [2, 1, 0]}`. Only the listed "
-        "facts are compared, so you can delete those that do not matter.",
+        "facts are compared, so you can delete those that do not matter. With a misspelled one, the run passes.",
     )
 
 

@@ -408,7 +408,7 @@ class StagedRun:
             await self._kubectl.run(line, show, warn=warn)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
-            is_expected = step.refused and any(step.refused in text for text in (str(error), *printed))
+            is_expected = step.refused and any(step.refused in text for text in (with_reason(error), *printed))
             if is_expected or step.may_fail or self.loaded.variation.may_differ:
                 self.narrator.say("", REFUSED + without_folder(str(error), self.loaded.folder), "output")
                 return
@@ -566,6 +566,12 @@ def timeout_of(line: str) -> float:
     command = parse_command(line)
     flag = command.verb.flags.get("timeout")
     return command.seconds("timeout") if flag is not None and flag.type == "duration" else 0
+
+
+def with_reason(error: Exception) -> str:
+    """An error's message. That of the API server gets its reason, such as `Forbidden`, as in kubectl's output."""
+    cause = error.__cause__ if isinstance(error.__cause__, ApiError) else error
+    return f"Error from server ({cause.reason}): {error}" if isinstance(cause, ApiError) else str(error)
 
 
 def is_rejection(line: str, error: Exception) -> bool:

@@ -40,6 +40,7 @@ from kubesim.why.sender import Sender, resolve_without_dns, with_loopback, with_
 
 OUTSIDE = "outside"
 NO_NAME_OUTSIDE = "name not found outside the cluster (send from a node or a Pod)"
+NO_SENDER = "sender not running"
 OVERLOADED = "refused (queue full)"
 IN_FLIGHT_MAX = 10_000
 QUIET_SECONDS = 2.0  # An outage is over after this long without a failure.
@@ -277,6 +278,8 @@ class Load:
 
     async def _exchange(self, paths: LazyPaths) -> tuple[str, Reply | None]:
         sender = self._sender()
+        if sender is None:
+            return NO_SENDER, None
         node = sender.node
         network = self._cluster.sim.network
         found = resolve_without_dns(self._cluster, sender, self._target.host)
@@ -295,31 +298,35 @@ class Load:
             return "", reply
         return (f"HTTP {reply.code}" if reply.outcome == ANSWERED else reply.outcome), reply
 
-    def _sender(self) -> Sender:
-        """The current sender's node, address and namespace."""
+    def _sender(self) -> Sender | None:
+        """The current sender; None if it does not exist or has no address."""
         source = self.traffic.source or self._default_sender()
         if source == OUTSIDE:
             return Sender(OUTSIDE, "", "")
         if not source.startswith("pod/"):
             if source not in self._cluster.pod_network.kernels:
-                raise TimeoutError  # The node has been removed, or not added yet.
+                return None
             return Sender(source, self._cluster.pod_network.routes.address_of(source), "default")
         namespace, _, name = source.removeprefix("pod/").rpartition("/")
         stored = self._cluster.get(PODS, f"{namespace or 'default'}/{name}")
         status = (stored.object.get("status") or {}) if stored is not None else {}
         if stored is None or not status.get("podIP"):
-            raise TimeoutError  # There is no sender.
+            return None
         return Sender(stored.object["spec"]["nodeName"], status["podIP"], stored.namespace, pod=stored)
 
     def _asks_by_name(self) -> bool:
         """Whether the target is a name that only the cluster DNS resolves."""
         host = self._target.host
+        if "." in host:  # It may be the host of an Ingress.
+            found = resolve_without_dns(self._cluster, Sender(OUTSIDE, "", ""), host)
+            if found is not None and found.addresses:
+                return False
         is_address = ":" in host or host.replace(".", "").isdigit()
         return not is_address and not self._cluster.pod_network.routes.address_of(host)
 
     def _default_sender(self) -> str:
         running = (node.name for node in self._cluster.nodes if not self._cluster.sim.network.is_down(node.name))
-        return next(running, OUTSIDE) if self._asks_by_name() else OUTSIDE
+        return next(running, "") if self._asks_by_name() else OUTSIDE
 
     def _note_answer(self, reply: Reply) -> None:
         pod = self._cluster.get(PODS, f"{reply.namespace}/{reply.pod}")

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.api.consent import TRUSTED
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.placeholders import unfilled_placeholders
@@ -202,9 +203,7 @@ def test_what_would_abort_a_run_or_never_match_is_found_before_the_run(tmp_path:
         ("nodes: 2", "images: {nginx: {log: [{text: a, every: 0}]}}", "at least 0.1"),
         ("nodes: 2", "kubelet: {staticPods: [pod.yaml]}", "static Pod pod.yaml"),
         ("nodes: 2", "extraConfig: {a.b: null}", "extraConfig.a.b: expected text"),
-        (field, "status.conditions[Available].status: {oneOf: [False, Unknown]}", 'write "False"'),
-        (field, "metadata.name: [a, b]", "oneOf"),
-        (field, f"{field}\n        count: {{min: 2, max: 1}}", "min is more than max"),
+        (field, "metadata.labels.example.com/a: b", "put a key with dots in brackets"),
     ]
 
     def check(row: tuple[str, str, str]) -> None:
@@ -212,6 +211,36 @@ def test_what_would_abort_a_run_or_never_match_is_found_before_the_run(tmp_path:
         assert words in refused(tmp_path, old, new)
 
     assert_for_each(rows, check)
+
+
+def test_a_mistake_that_does_not_abort_a_run_is_a_warning(tmp_path: Path) -> None:
+    field = "status.readyReplicas: 1"
+    curve = "traffic: [{name: a, to: b, rate: [{after: 5, rate: 1}, {after: 2, rate: 1}]}]"
+    rows = [
+        (field, "status.conditions[Available].status: {oneOf: [False, Unknown]}", 'write "False"'),
+        (field, "metadata.name: [a, b]", "oneOf"),
+        (field, f"{field}\n        count: {{min: 2, max: 1}}", "min is more than max"),
+        (field, "status.conditions[*].reason: a", "not JSONPath"),
+        (field, 'status.conditions[Available]: "True"', "add one of its fields"),
+        (field, "metadata.finalizers: {not: a}", "contains or some"),
+        ("crash: node-2", "{slow: [node-1, node-2], seconds: 2}", "write latency"),
+        ("title: Mine", f"title: Mine\n  {curve}", "not in time order"),
+    ]
+
+    def check(row: tuple[str, str, str]) -> None:
+        old, new, words = row
+        warnings: list[str] = []
+        load_scenario(written(tmp_path, GOOD.replace(old, new)), consent=TRUSTED._replace(warn=warnings.append))
+        (warning,) = warnings
+        assert words in warning
+
+    assert_for_each(rows, check)
+
+
+def test_the_word_kubectl_is_removed_from_a_command(tmp_path: Path) -> None:
+    text = GOOD.replace("create deployment web --image=nginx", "kubectl get pods")
+    spec = load_scenario(written(tmp_path, text + "  replay: {skipCommands: {kubectl get pods: a}}\n")).scenario.spec
+    assert spec.steps[0].kubectl == list(spec.replay.skip_commands) == ["get pods"]
 
 
 def test_unusual_but_valid_forms_load(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from kubesim.api.consent import TRUSTED
+from kubesim.cluster import NotReachedError
 from kubesim.history.compare.recorded_run import read_run
 from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
@@ -289,3 +290,25 @@ async def test_a_cancelled_run_reports_no_later_verdict(tmp_path, cluster):
             await ScenarioRun(load_scenario(path), lines.append, cluster=cluster).play()
     await cluster.run_for(5)
     assert not times(lines, "failed")
+
+
+def test_refused_may_name_the_reason_of_an_error(tmp_path):
+    steps = "[{kubectl: get pod a, refused: NotFound}, {kubectl: get pods --as=bob, refused: Forbidden}]"
+    assert played(tmp_path, f"  steps: {steps}\n")[0].ok
+
+
+def test_a_connection_that_fails_right_after_a_command_gets_advice(tmp_path):
+    step = "{kubectl: create service clusterip a --tcp=80, packet: {from: node-1, to: a, answered: 1}}"
+    with pytest.raises(NotReachedError, match=r"steps\.0\.packet: .*\n.*`after: 2s`"):
+        played(tmp_path, f"  steps: [{step}]\n")
+
+
+def test_traffic_for_the_host_of_an_ingress_is_sent_from_outside(tmp_path):
+    spec = """\
+  steps:
+    - kubectl: create ingress a --rule=shop.example.com/=web:80
+    - kubectl: >-
+        patch ingress a --subresource=status -p '{"status": {"loadBalancer": {"ingress": [{"ip": "192.168.49.2"}]}}}'
+  traffic: [{name: a, to: shop.example.com, at: 58s, rate: 1}]
+"""
+    assert times(played(tmp_path, spec)[1], "warning") == [(58, "requests fail: refused")]  # No controller listens.

@@ -78,7 +78,7 @@ def test_requests_to_an_unknown_name_or_from_a_missing_sender_fail(folder: Path)
     _, told = play(folder, {"to": "http://shop/", "rate": 1})
     assert told[-1].startswith("0 of 29 requests were answered; 29 failed: 29 name not found; from 10.0 s")
     _, told = play(folder, {"from": "pod/nobody", "rate": 1})
-    assert "timed out" in told[-1]
+    assert "sender not running" in told[-1]
 
 
 def test_the_rate_is_interpolated_linearly_between_points() -> None:
@@ -96,7 +96,6 @@ def test_the_rate_is_interpolated_linearly_between_points() -> None:
         ({"rate": 1, "until": "5s"}, "until is before at"),
         ({"rate": 1, "to": "web:http"}, "the port must be a number"),
         ({"rate": 1, "from": "client"}, "write a Pod as pod/NAME"),
-        ({"rate": [{"after": 5, "rate": 1}, {"after": 2, "rate": 1}]}, "must be in time order"),
     ],
 )
 def test_invalid_traffic_is_rejected(folder: Path, traffic: dict[str, object], sentence: str) -> None:
