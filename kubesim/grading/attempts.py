@@ -33,8 +33,8 @@ from kubesim.system.processes import split_command
 
 PLACE = "student"
 CONTEXT = "exercise"  # As for a student who works with `kubesim exercise`.
-WAIT_SECONDS = 10.0  # The virtual time between two checks of the goals.
-LOOKS_MAX = 18  # The maximum number of these checks.
+WAIT_SECONDS = 16.0  # The virtual time between two checks of the goals.
+LOOKS_MAX = 18  # These checks span no more time than `kubesim exercise test` observes the initial state.
 TASK_WAIT_SECONDS = 60.0  # The scripts of a task check only once, and many do not wait for Pods to start.
 MISSING_OBJECT = re.compile(r'" not found|no matches for kind|no PriorityClass')
 COMMAND_NOT_FOUND = re.compile(r"line \d+: \S{1,80}: command not found")

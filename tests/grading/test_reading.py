@@ -179,6 +179,7 @@ def test_a_file_counts_for_the_exercise_of_its_name_if_that_has_no_other(tmp_pat
         ({"fix.sh": b"# fix.sh", "z/fix.sh": b"# fix.sh"}, ["fix.sh"], ["fix.sh"]),
         ({"routing.table.json": MANIFEST}, ["routing.table.json"], []),
         ({"a/b.yml": MANIFEST, "a.zip": zipped({"b.yml": b"kind: Pod"})}, ["b.yml"], ["a/b.yml"]),
+        ({"b/c.yml": MANIFEST, "a.yml": WRONG_PORT.manifests()["start.yaml"].encode()}, ["a.yml, b/c.yml"], []),
         ({"commands.txt": SCRIPT}, ["commands.txt"], []),
         ({"a.yml": MANIFEST, "ns.yml": b"kind: Namespace", "old/b.yml": MANIFEST}, ["ns.yml, a.yml"], ["old/b.yml"]),
         ({"a.yml": MANIFEST, "start.yaml": WRONG_PORT.manifests()["start.yaml"].encode()}, ["start.yaml, a.yml"], []),
@@ -357,3 +358,15 @@ def test_a_link_to_another_student_is_not_followed_in_a_nested_class(tmp_path: P
 
 def test_a_truncated_download_is_left_for_the_replay_to_report(tmp_path: Path) -> None:
     assert work_of(read(tmp_path, {"ana/a.tab.json": DOWNLOAD[:200]})[0]) == [DOWNLOAD[:200]]
+
+
+def test_a_script_finds_an_edited_file_that_was_uploaded_without_its_directory(tmp_path: Path) -> None:
+    exercise = WRONG_PORT._replace(spec=WRONG_PORT.spec.model_copy(update={"gives": {"web/a.yaml": "broken"}}))
+    (found,) = read(tmp_path, {"ana/solve.sh": b"kubectl apply -f web/a.yaml", "ana/a.yaml": MANIFEST}, exercise)
+    assert (found.directory / "web/a.yaml").read_bytes() == MANIFEST
+
+
+def test_an_archive_in_another_format_is_reported_as_such(tmp_path: Path) -> None:
+    (tmp_path / "ana.tar.gz").touch()
+    (ignored,) = read_submissions(tmp_path, [WRONG_PORT], tmp_path / "scratch").ignored
+    assert ignored.reason == "only zip archives are read; extract it first"

@@ -114,9 +114,9 @@ def file_names_in(script_text: str) -> list[str]:
 def find_for(exercise: Exercise | Task, name: str, paths: Iterable[str]) -> str | None:
     """Like `find_file`, but a student's `values.yaml` is not the `chart/values.yaml` that must stay as it was given."""
     directory = PurePosixPath(name).parent.name.casefold()
-    if isinstance(exercise, Exercise) and directory and name in exercise.spec.gives:
-        edited = [goal.file.path for goal in exercise.spec.expect if goal.file and not goal.file.unchanged]
-        if name not in edited:
+    if isinstance(exercise, Exercise) and directory:
+        protected = [goal.file.path for goal in exercise.spec.expect if goal.file and goal.file.unchanged]
+        if name in protected:
             paths = [path for path in paths if PurePosixPath(path).parent.name.casefold() == directory]
     return find_file(name, paths)
 
@@ -171,16 +171,17 @@ def choose_scripts(
 
 
 def choose_manifests(contents: Mapping[str, bytes], exercise: Exercise | Task) -> list[str]:
-    """The manifests that are nested least deeply, in the order in which they are applied."""
+    """The manifests down to the level of the student's outermost one, in the order in which they are applied."""
     found = [path for path, content in contents.items() if is_manifest(path, content) and not is_hidden(path)]
-    depth = min((path.count("/") for path in found), default=0)
     given = given_contents(exercise)
+    own = [path for path in found if contents[path] not in given]
+    depth = min((path.count("/") for path in own or found), default=0)
 
     def order(path: str) -> tuple[bool, bool, str]:
         # An unchanged copy of the exercise's own manifest must not undo the student's repair.
         return CREATED_FIRST.search(contents[path]) is None, contents[path] not in given, path
 
-    return sorted((path for path in found if path.count("/") == depth), key=order)
+    return sorted((path for path in found if path.count("/") <= depth), key=order)
 
 
 def is_manifest(path: str, content: bytes) -> bool:

@@ -17,6 +17,7 @@ from kubesim.grading.submissions.names import ExerciseNames, PlatformName, parse
 from kubesim.lessons.exercise.library import FILE
 
 SOLUTION_SUFFIXES = (".sh", ".bash", ".yaml", ".yml", ".json")
+OTHER_ARCHIVE_SUFFIXES = (".tar", ".gz", ".tgz", ".bz2", ".xz", ".7z", ".rar")
 # GitHub Classroom calls the directory of a class ASSIGNMENT-submissions or ASSIGNMENT-DATE.
 CLASS_SUFFIX = re.compile(r"(submissions|\d\d-\d\d-\d{4}[\d-]*)?", re.IGNORECASE)
 BROWSER_NUMBER = re.compile(r"\(\d+\)\.\w+$")
@@ -55,7 +56,9 @@ class Roster:
         has_directories = any(each.is_directory for each in entries)
         named: list[tuple[PlatformName, Entry]] = []
         for entry in children:
-            if entry not in entries:
+            if entry not in entries and entry.name.lower().endswith(OTHER_ARCHIVE_SUFFIXES):
+                self.ignored.append(Ignored(entry.origin, "only zip archives are read; extract it first"))
+            elif entry not in entries:
                 self.ignored.append(Ignored(entry.origin, "not a student's submission"))
             elif platform_name := parse_platform_name(entry.name):
                 named.append((platform_name, entry))

@@ -94,15 +94,19 @@ def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
             check_check(start, schema, selection, "spec", "expect", index, "isolated")
         if goal.access is not None:
             check_resource(start, goal.access.resource, "spec", "expect", index, "access", "resource")
-    for name, content in spec.files.items():
-        for value in (each for each in content if isinstance(each, Value)):
-            check_check(start, schema, check_of(value), "spec", "files", name)
     for index, line in enumerate(spec.solution):
         check_command(start, line, "solution", index)
     if not spec.in_parts:
         return Exercise(file.metadata.name, spec, start)
     parts = read_parts(start, spec.question)
     return Exercise(file.metadata.name, spec.model_copy(update={"question": printed_text(parts)}), start, parts)
+
+
+def check_solution_files(exercise: Exercise) -> None:
+    """Raises ScenarioError for an unknown kind or field in `files`. Students can solve such an exercise."""
+    for name, content in exercise.spec.files.items():
+        for value in (each for each in content if isinstance(each, Value)):
+            check_check(exercise.start, Schema.load(), check_of(value), "spec", "files", name)
 
 
 def read_parts(loaded: Loaded, question: str) -> list[Part]:

@@ -7,6 +7,7 @@ batch. Active checks (a request, a permission) run on demand.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -37,6 +38,7 @@ RECOVERY_SECONDS_MAX = 300
 RECOVERY_POLL_SECONDS = 10
 HISTORY = ("always", "never", "eventually")
 KINDS_OF_GOALS = {"isolated": (PODS, NAMESPACES, NETWORK_POLICIES)}
+PATH_DOT = re.compile(r"\.(?![^\[]*\])")  # Not in a key, as in `labels[app.kubernetes.io/name]`.
 SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the DNS name does not resolve"}
 
 
@@ -364,7 +366,7 @@ def missed_fields(where: Where, found: Any, world: World) -> str:
     """Describes the scalar fields of an object that fail their tests."""
     values = {path: value_at(found, path) for path in where.missed(found, world) if path != ANY_OF}
     plain = (
-        f"{'.'.join(path.split('.')[-2:])}: {show(value)}"
+        f"{'.'.join(PATH_DOT.split(path)[-2:])}: {show(value)}"
         for path, value in values.items()
         if not isinstance(value, list | dict)
     )

@@ -17,7 +17,7 @@ from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.lessons.exercise.durability import Candidate, DurabilityCheck
 from kubesim.lessons.exercise.files import resolve_values
-from kubesim.lessons.exercise.load import PREPARE_SECONDS, Exercise
+from kubesim.lessons.exercise.load import PREPARE_SECONDS, Exercise, check_solution_files
 from kubesim.lessons.exercise.progress import Progress, Result
 from kubesim.lessons.exercise.schema import Mistake, Repair
 from kubesim.lessons.scenario import ScenarioError
@@ -113,6 +113,8 @@ class Attempt:
         command = self._exercise.spec.expect[index].command
         if command and isinstance(command.prints, str) and command.prints in result.found.partition('"')[2]:
             seen += "; `prints: TEXT` must equal the whole output, and `prints: {contains: TEXT}` a part of it"
+        if command and isinstance(command.prints, bool):
+            seen += "; YAML reads the value of `prints` as a boolean, so put it in quotes"
         return f"{where}: expect.{index}: not solved: {result.say}" + (f": {seen}" if seen else "")
 
     def _capture(self) -> None:
@@ -152,6 +154,7 @@ async def trial(
     shell: ShellFactory | None = None,
 ) -> list[str]:
     """The problems with the initial state and the solution. `untouched` receives the results of an empty answer."""
+    check_solution_files(exercise)
     async with attempt_at(exercise, seed, {}, shell) as attempt:
         for _ in range(PATIENCE_SECONDS // COMMAND_SECONDS):
             results = await attempt.progress.results()

@@ -18,6 +18,7 @@ import sys
 SPEED = 60
 PATIENCE_SECONDS_MIN = 2.0  # A busy machine needs real time to respond, however fast virtual time runs.
 WAIT_SECONDS = 30.0  # `kubectl wait` without --timeout.
+GLOBAL_FLAGS = ("-n", "--namespace", "--context", "--kubeconfig")  # Their value can precede the verb.
 UNITS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
 DURATION = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(ms|s|m|h|d)?")
 
@@ -44,7 +45,8 @@ def scale_timeout(arguments: list[str]) -> list[str]:
         if seconds:
             found[place] = f"{'--timeout=' * bool(equals)}{max(PATIENCE_SECONDS_MIN, seconds / SPEED):.3f}s"
         return found
-    is_wait = next((argument for argument in arguments if not argument.startswith("-")), "") == "wait"
+    words = (word for before, word in zip(["", *arguments], arguments, strict=False) if before not in GLOBAL_FLAGS)
+    is_wait = next((argument for argument in words if not argument.startswith("-")), "") == "wait"
     return [*found, f"--timeout={max(PATIENCE_SECONDS_MIN, WAIT_SECONDS / SPEED):.3f}s"] if is_wait else found
 
 

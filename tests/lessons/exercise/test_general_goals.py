@@ -133,6 +133,10 @@ async def test_a_misspelt_name_or_selector_is_named_when_an_exercise_is_tested(t
         ),
         "now: {get: pod/bd}, otherwise: it is missing": "it is missing",
         "command: {run: logs job/export}": 'the command\'s output says "bash: line 1: logs: command not found"',
+        "now: {get: pod/db, where: {'metadata.labels[a.io/b]': c}}": "metadata.labels[a.io/b]: nothing",
+        "command: {run: echo yes, prints: yes}": (
+            'the command\'s output says "yes"; YAML reads the value of `prints` as a boolean, so put it in quotes'
+        ),
         "command: {run: echo in winter, prints: winter}": (
             'the command\'s output says "in winter"; '
             "`prints: TEXT` must equal the whole output, and `prints: {contains: TEXT}` a part of it"

@@ -187,7 +187,6 @@ async def test_goals_can_check_the_files_of_the_student(write: Write, tmp_path: 
             "a goal must have exactly one of now, eventually, always, never, unchanged, request, access, file, command",
         ),
         ("[scale deployment/web", "[scael deployment/web", 'line 21: solution.0: "scael'),
-        ("  because:", "  files: {a.txt: {get: podd/a, field: spec.nodeName}}\n  because:", "line 22: files.a.txt"),
         ("kind: Exercise", "kind: Scenario", "line 2: kind: expected 'Exercise'"),
     ],
 )
@@ -219,3 +218,9 @@ def test_the_manifests_of_an_exercise_may_have_any_suffix_and_encoding(write: Wr
     for name, text in files.items():
         (tmp_path / name).write_text(text, encoding="utf-16")
     assert write().manifests() == {**files, "exercise.yaml": TEXT}
+
+
+async def test_an_invalid_value_in_a_file_of_the_solution_fails_only_the_test(write: Write) -> None:
+    exercise = write(("  because:", "  files: {a.txt: {get: podd/a, field: spec.nodeName}}\n  because:"))
+    with pytest.raises(ScenarioError, match=r"line 22: files\.a\.txt"):
+        await trial(exercise)
