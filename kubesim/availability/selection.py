@@ -10,7 +10,14 @@ from kubesim.api.meta import with_fields
 from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Object
 from kubesim.availability import webhooks
-from kubesim.availability.helm_hooks import INSTALL_PHASES, UPGRADE_PHASES, is_helm_hook, runs_in
+from kubesim.availability.helm_hooks import (
+    ARGO_HOOK,
+    INSTALL_PHASES,
+    UPGRADE_PHASES,
+    annotation_of,
+    is_helm_hook,
+    runs_in,
+)
 from kubesim.availability.release_namespace import in_namespace, lacks_namespace, placed_in, release_namespace
 from kubesim.interop.importing.objects import resource_of
 
@@ -111,6 +118,8 @@ def _reason_to_leave_out(obj: Object, *, is_helm: bool) -> str:
     """The assumption under which an object is left out; "" if it is installed."""
     kind = obj["kind"]
     if is_helm_hook(obj) and not runs_in(obj, INSTALL_PHASES):
+        return NOT_AT_INSTALL
+    if annotation_of(obj, ARGO_HOOK) in ("SyncFail", "PreDelete", "PostDelete"):
         return NOT_AT_INSTALL
     if is_custom(obj):
         return CUSTOM

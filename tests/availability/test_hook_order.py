@@ -172,3 +172,9 @@ def test_a_deleted_secret_is_lost_unless_a_custom_resource_creates_it(phases, ki
     custom = {"apiVersion": "example.com/v1", "kind": kind, "metadata": {"name": "db"}, "spec": spec}
     plan = plan_upgrade(plan_installation([secret()]), plan_installation([job(phases), custom]), [custom])
     assert [each.subject for each in missing_prerequisites(plan)] == ["Job default/migrate"] * is_lost
+
+
+@pytest.mark.parametrize(("phase", "count"), [("PostSync", 1), ("SyncFail", 0), ("PostDelete", 0)])
+def test_an_argo_cd_hook_is_installed_only_if_a_successful_sync_runs_it(phase: str, count: int) -> None:
+    metadata = {"name": "a", "annotations": {"argocd.argoproj.io/hook": phase}}
+    assert len(plan_installation([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}]).manifests) == count
