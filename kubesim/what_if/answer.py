@@ -15,7 +15,7 @@ class Move(msgspec.Struct, frozen=True):
     node: str = ""  # Where it ran before.
     successor: str = ""
     to_node: str = ""
-    state: str = ""  # Ready or the replacement's phase; without one: gone, Terminating, Unknown, Failed, FailedCreate.
+    state: str = ""  # Ready, a phase, or without a replacement also gone, Terminating or FailedCreate.
     seconds: float | None = None  # The time from the change until Ready.
     why: str = ""
 

@@ -38,23 +38,23 @@ async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     not_running = pods_not_running(cluster)
     is_empty = not has_application(cluster)
     tracker = Tracker(cluster)
-    blocked = (await drain_nodes(cluster, nodes, seconds)).blocked
+    result = await drain_nodes(cluster, nodes, seconds)
     await wait_for_pods(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
     staying = sum(pod.node in nodes and not needs_eviction(pod) for pod in pods_of(cluster))
-    notes = (f"{staying} DaemonSet or static Pods stay",) if staying else ()
-    return Answer(
-        f"drain {' '.join(nodes)}",
-        with_missing_replacements(cluster, tracker.moves()),
-        blocked,
-        notes,
-        not_running,
-        is_empty,
-    )
+    notes = [f"{staying} DaemonSet or static Pods stay"] if staying else []
+    if result.error and all(each.seconds is not None for each in result.blocked):
+        notes.append(f"the drain did not finish: {result.error}")
+    moves = with_missing_replacements(cluster, tracker.moves())
+    return Answer(f"drain {' '.join(nodes)}", moves, result.blocked, tuple(notes), not_running, is_empty)
 
 
 def with_missing_replacements(cluster: SimCluster, moves: tuple[Move, ...]) -> tuple[Move, ...]:
-    """Marks the Pods whose replacement the API server rejects, or whose Job has failed."""
+    """Marks the Pods whose replacement is rejected or not yet created, or whose Job has failed."""
     problems = {each.owner: {"state": each.state, "why": each.why} for each in missing_pods(cluster)}
+    for each in cluster.all(STATEFUL_SETS):
+        if each.object["status"].get("replicas", 0) < desired_replicas(each.object):
+            why = "its StatefulSet creates the replacement only when the earlier Pods are available"
+            problems.setdefault(f"{each.namespace}/StatefulSet/{each.name}", {"state": "Pending", "why": why})
     for job in cluster.all(JOBS):
         if (failure := condition(job.object, "Failed")).get("status") == "True":
             problems[f"{job.namespace}/Job/{job.name}"] = {"state": "Failed", "why": failure.get("message", "")}
@@ -89,6 +89,8 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     notes = [f"{tolerating} DaemonSet or static Pods stay on the failed nodes"] if tolerating else []
     if stranded and cluster.extra_config.controller_manager.node_lifecycle != NodeLifecycleConfiguration():
         notes.append("the node controller has custom flags, which can delay or prevent evictions")
+    if stranded and 2 * len(set(nodes)) > len(cluster.all(NODES)):
+        notes.append("when most nodes fail, the node controller can stop evicting Pods, whatever their tolerations")
     return Answer(f"crash {' '.join(nodes)}", moves + stranded, (), tuple(notes), not_running, is_empty)
 
 

@@ -77,8 +77,10 @@ class Tracker:
             if successor is not None:
                 free.remove(successor)
             yield self._move(pod, successor, after)
-        for pod in (each for each in free if each.uid not in self._succeeded):
-            yield self._move(None, pod, after)
+        for pod in free:
+            # Jobs and CronJobs also create Pods without the change, so only their unschedulable Pods count.
+            if "/Job/" not in pod.owner or condition(pod.object, "PodScheduled").get("status") == "False":
+                yield self._move(None, pod, after)
 
     def _move(self, pod: PodSnapshot | None, successor: PodSnapshot | None, after: dict[str, PodSnapshot]) -> Move:
         known = pod or successor

@@ -343,3 +343,24 @@ async def test_fit_waits_until_a_new_pvc_is_bound(cluster: SimCluster) -> None:
     claim = {"volumeClaimTemplate": {"spec": {"resources": {"requests": size}, **modes}}}
     (found,) = await fit(cluster, [volume, pod("1m", volumes=[{"name": "a", "ephemeral": claim}])], None, as_many=False)
     assert found.ok
+
+
+async def test_a_pod_that_a_cron_job_starts_in_the_meantime_is_not_affected(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create cronjob tick --image=nginx --schedule='* * * * *'")
+    assert (await crash(cluster, ("node-2",), 61)).moves == ()
+    assert cluster.pods()
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_pod_that_waits_for_an_earlier_one_of_its_stateful_set_does_not_recover(cluster: SimCluster) -> None:
+    await cluster.apply(workload("StatefulSet", 2))
+    await cluster.run_for(10)
+    assert summary(await drain(cluster, ("node-1",), 10)) == "drain node-1: 0 of 2 Pods recover"
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize(("question", "note"), [(drain, "did not finish"), (crash, "when most nodes fail")])
+async def test_a_note_explains_why_pods_stay_on_their_node(cluster: SimCluster, question: Any, note: str) -> None:
+    slow = workload("Deployment", lifecycle={"preStop": {"sleep": {"seconds": 20}}})
+    answer = await question(cluster, await node_of_started(cluster, slow), 2)
+    assert note in answer.notes[0]
