@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
+from kubesim.api.errors import TransportError
 from kubesim.cluster import SimCluster
 from kubesim.flags.delays import extra_delays
 from kubesim.testing.checks import Watching, check_settled
@@ -18,6 +19,7 @@ from kubesim.testing.tested_cluster import TestedCluster
 
 QUIET_SECONDS = 25
 LAG_SECONDS = 120  # A connection times out after 45 s, and an informer backs off for at most 60 s.
+FAULT_HINT = "The test ended during a fault. Repair it first, or use @pytest.mark.cluster(settle=False)."
 
 
 class Invariants:
@@ -31,7 +33,15 @@ class Invariants:
 
     async def check_at_end(self, *, settle: bool) -> None:
         """Checks the invariants after a test, and decides the test's conditions."""
-        await self.check(settle=settle)
+        try:
+            await self.check(settle=settle)
+        except (AssertionError, TransportError) as error:
+            from kubesim.serve.checkpoint.faults import active_faults
+
+            is_unsettled = isinstance(error, TransportError) or str(error).startswith(BROKEN_INVARIANTS)
+            if is_unsettled and not self._watching.violations and active_faults(self._cluster):
+                error.add_note(FAULT_HINT)
+            raise
         await self._cluster.settle(0)  # Publishes the test's last writes.
         await self.conditions.decide()
         await self.check(settle=False)

@@ -17,7 +17,7 @@ from kubesim.scheduler.plugins.taint_toleration import TaintToleration
 from kubesim.testing import WholeClusterMachine
 from kubesim.testing.checks.placement import REQUIRED
 from kubesim.testing.whole_cluster import recovery
-from kubesim.testing.whole_cluster.generators.commands import patch
+from kubesim.testing.whole_cluster.generators.commands import is_target, patch
 from kubesim.testing.whole_cluster.generators.pods import GENERATED
 from kubesim.testing.whole_cluster.generators.workloads import CLAIM, manifest
 
@@ -166,6 +166,28 @@ def test_the_objects_and_commands_of_a_subclass_break_no_property(monkeypatch):
         cluster.run(Kubectl(cluster.client_for("operator", ADMIN)).run("delete pod near --grace-period=1"))
 
 
+def test_the_application_of_a_subclass_recovers_from_the_generated_commands(monkeypatch):
+    monkeypatch.setattr(WholeClusterMachine, "finish", lambda self: recovery.Recovery(self, self._history).converge())
+    disk = {
+        "containers": [{**SERVER, "volumeMounts": [{"name": "data", "mountPath": "/data"}]}],
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
+    }
+    task = {"restartPolicy": "Never", "containers": [{**SERVER, "command": ["true"]}]}
+    with started(addons=["network-disk"]) as machine:
+        assert machine.apply(
+            manifest("v1", "ServiceAccount", "queue"),
+            workload("StatefulSet", "queue"),
+            manifest("v1", "PersistentVolumeClaim", "data", spec=CLAIM["spec"]),
+            *(pod(node, nodeName=node, **disk) for node in ("node-1", "node-2")),
+            manifest("batch/v1", "Job", "kept", spec={"ttlSecondsAfterFinished": 3600, "template": {"spec": task}}),
+        )
+        assert machine.kubectl("run single --image=nginx --labels=app=single")
+        assert machine.kubectl("create pdb single-pdb --selector=app=single --min-available=1")
+        machine.wait(10)
+        assert machine.kubectl("label pod queue-0 single app-")
+        assert [each.name for each in machine._history.state.all("ServiceAccount") if is_target(each)] == ["default"]
+
+
 def test_the_pods_of_a_node_that_is_out_of_service_are_garbage():
     with started() as machine:
         assert machine.apply(workload("Deployment", "web", replicas=2))
@@ -197,21 +219,21 @@ def test_a_stateful_set_that_waited_for_a_stale_pvc_converges_after_the_remedy()
     spec = {"volumeClaimTemplates": [CLAIM], "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}}
     container = {**SERVER, "volumeMounts": [{"name": "data", "mountPath": "/data"}]}
     with started(addons=["network-disk"]) as machine:
-        assert machine.apply(workload("StatefulSet", "db", {"containers": [container]}, **spec))
+        assert machine.apply(workload("StatefulSet", "queue", {"containers": [container]}, **spec))
         machine.wait(4)
-        assert machine.kubectl("scale statefulset db --replicas=0")
-        assert machine.kubectl("scale statefulset db --replicas=1")
+        assert machine.kubectl("scale statefulset queue --replicas=0")
+        assert machine.kubectl("scale statefulset queue --replicas=1")
         machine.wait(60)
-        assert not machine.kubectl("get pod db-0")
+        assert not machine.kubectl("get pod queue-0")
 
 
 def test_a_deployment_that_switches_to_recreate_while_it_is_scaled_converges_after_the_remedy():
     with started() as machine:
-        assert machine.apply(workload("Deployment", "web", replicas=4, minReadySeconds=10))
+        assert machine.apply(workload("Deployment", "shop", replicas=4, minReadySeconds=10))
         machine.wait(20)
-        assert machine.kubectl("rollout restart deployment/web")
+        assert machine.kubectl("rollout restart deployment/shop")
         machine.wait(1)
         strategy = {"type": "Recreate", "rollingUpdate": None}
-        assert machine.kubectl(f"patch deployment web {patch(replicas=1, strategy=strategy)}")
+        assert machine.kubectl(f"patch deployment shop {patch(replicas=1, strategy=strategy)}")
         machine.wait(60)
         assert len(machine.cluster.pods()) == 5

@@ -220,7 +220,9 @@ Broken = tuple[str, str, str]  # Invariant, about, text.
 
 def check_replica_sets(cluster: SimCluster) -> Iterator[Broken]:
     """A ReplicaSet may have too few Pods, for lack of capacity, but never too many."""
-    if not is_running(cluster, "replicaset-controller"):
+    # If the built-in controller is disabled, the Pods come from the controller that is under test.
+    is_replaced = "replicaset-controller" in cluster.without or "controller-manager" in cluster.without
+    if not is_replaced and not is_running(cluster, "replicaset-controller"):
         return
     active: dict[str, int] = {}
     for pod in cluster.all(PODS):

@@ -255,7 +255,7 @@ class JobsCountOnce:
         self._has_gaps = has_gaps
         self._ended: dict[str, set[str]] = {}  # By the Job's uid: uids of Pods that ended or were asked to.
         self._counts: dict[str, tuple[int, int]] = {}  # The highest counts of successes and failures.
-        self._edited: set[str] = set()  # The uids of Jobs whose counts a test or another controller has set.
+        self._edited: set[str] = set()  # The uids of Jobs whose counts come from stored data or another writer.
 
     def see(self, change: Change) -> str | None:
         """Tracks finished Pods, and checks each update of a Job's status."""
@@ -279,7 +279,8 @@ class JobsCountOnce:
         counts = (status.get("succeeded", 0), status.get("failed", 0))
         ended = len(self._ended.get(change.new.uid, ()))
         origin = self._origin(change.revision)
-        if origin is not None and origin.by != "job-controller" and counts != self._counts.get(change.new.uid, (0, 0)):
+        is_foreign = change.initial or (origin is not None and origin.by != "job-controller")
+        if is_foreign and counts != self._counts.get(change.new.uid, (0, 0)):
             self._edited.add(change.new.uid)
         if sum(counts) + len(waiting) > ended and change.new.uid not in self._edited and not self._has_gaps():
             return f"{counts[0]} succeeded, {counts[1]} failed and {len(waiting)} to be counted of {ended} that ended"

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from kubesim.testing.whole_cluster.generators.commands import patch
-from kubesim.testing.whole_cluster.generators.pods import TAINT, is_generated
+from kubesim.testing.whole_cluster.generators.pods import TAINT
 from kubesim.testing.whole_cluster.progress.situation import Situation
-from kubesim.testing.whole_cluster.state import State
+from kubesim.testing.whole_cluster.state import ApiObject, State
 from kubesim.why import ClusterHistory
 
 AMPLE_QUOTA = "100"
@@ -25,7 +25,8 @@ def preparations(state: State) -> Iterator[str]:
         if not cron_job.spec["suspend"]:
             yield f"patch cronjob {cron_job.name} {patch(suspend=True)}"
     for pod in state.all("Pod"):
-        if is_generated(pod) and pod.name.startswith("db-") and "app" not in pod.labels and not pod.is_terminating:
+        is_released = "app" not in pod.labels and not pod.controller
+        if is_released and "statefulset.kubernetes.io/pod-name" in pod.labels and not pod.is_terminating:
             yield f"delete pod {pod.name} --wait=false"  # A released Pod blocks its name in a StatefulSet.
 
 
@@ -41,22 +42,24 @@ def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str
     state = situation.state
     history = ClusterHistory(situation.cluster)
 
-    def last_rule(subject: str, topic: str) -> str:
-        rules = [each.rule.id for each in history.decisions(subject) if each.rule.topic == topic]
+    def last_rule(workload: ApiObject) -> str:
+        decisions = history.decisions(f"{workload.kind} default/{workload.name}")
+        rules = [each.rule.id for each in decisions if each.rule.topic == workload.kind.lower()]
         return rules[-1] if rules else ""
 
     # The StatefulSet controller does not watch PVCs, so the deletion of a stale PVC triggers no sync.
-    if state.get("StatefulSet", "db") and last_rule("StatefulSet default/db", "statefulset") == "statefulset.stale-pvc":
-        yield f"annotate statefulset db --overwrite sync={situation.cluster.sim.clock.now():.0f}"
+    for stateful_set in state.all("StatefulSet"):
+        if last_rule(stateful_set) == "statefulset.stale-pvc":
+            yield f"annotate statefulset {stateful_set.name} --overwrite sync={situation.cluster.sim.clock.now():.0f}"
     # The disruption controller does not notice that a Pod has lost the labels of its budget.
     for budget in state.all("PodDisruptionBudget"):
-        if budget.name in released:
+        if budget.get("spec.selector.matchLabels.app") in released:
             yield f"annotate pdb {budget.name} --overwrite released=true"
     # A rollout stops while a ReplicaSet has an outdated desired-replicas annotation. That stays if a user has already
     # scaled the ReplicaSet to the new size, or if a Recreate Deployment has two active ReplicaSets.
-    web = state.get("Deployment", "web")
-    if web and last_rule("Deployment default/web", "deployment") == "deployment.scaling-unresolved":
-        desired = f"deployment.kubernetes.io/desired-replicas={web.spec['replicas']}"
-        for replica_set in state.owned(web, "ReplicaSet"):
-            yield f"annotate replicaset {replica_set.name} --overwrite {desired}"
-        yield f"patch deployment web {patch(strategy={'type': 'RollingUpdate'})}"
+    for deployment in state.all("Deployment"):
+        if last_rule(deployment) == "deployment.scaling-unresolved":
+            desired = f"deployment.kubernetes.io/desired-replicas={deployment.spec['replicas']}"
+            for replica_set in state.owned(deployment, "ReplicaSet"):
+                yield f"annotate replicaset {replica_set.name} --overwrite {desired}"
+            yield f"patch deployment {deployment.name} {patch(strategy={'type': 'RollingUpdate'})}"

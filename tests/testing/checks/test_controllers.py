@@ -71,6 +71,10 @@ async def test_a_job_count_without_a_pod_is_found_in_a_cluster_unless_a_test_wro
             assert len(watching.violations) == count
 
 
+def test_a_stored_job_may_count_pods_that_were_deleted_before_the_start() -> None:
+    assert complaints([Change(0, ADDED, JOBS, None, job(2, succeeded=1), initial=True)], origin=None) == []
+
+
 def test_a_job_whose_counts_decrease_is_found() -> None:
     ended = change(PODS, pod(1, "a", owner=JOB, phase="Failed"))
     counted, lost = job(2, failed=1), job(3)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from kubesim.api.errors import TransportError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import DEPLOYMENTS, ENDPOINT_SLICES, PODS, REPLICA_SETS, Resource
 from kubesim.api.stored import Object, Stored
@@ -13,6 +14,7 @@ from kubesim.cluster import SimCluster
 from kubesim.sim import Simulation
 from kubesim.testing.checks import check_settled
 from kubesim.testing.checks.settled import compare_with_store
+from kubesim.testing.clusters import checked_cluster
 
 WEB = "create deployment web --image=nginx --replicas=2"
 SERVICE: Object = {
@@ -142,6 +144,8 @@ async def test_an_extra_pod_of_a_replica_set_is_found(cluster: SimCluster) -> No
     assert await findings(cluster) == [
         f"a settled ReplicaSet has no more Pods than spec.replicas: ReplicaSet {replica_set.key}: 2 instead of 1"
     ]
+    cluster.without = ("replicaset-controller",)  # As in the test of a custom ReplicaSet controller.
+    assert len(await findings(cluster)) == 1
     doctor(cluster, REPLICA_SETS, replica_set.key, replica_set)
 
 
@@ -214,6 +218,12 @@ async def test_objects_that_the_controllers_leave_alone_violate_no_invariant(clu
         await cluster.kubectl.run(f"patch {name} -p 'metadata: {{finalizers: [example.com/keep]}}'")
         await cluster.kubectl.run(f"delete {name} --cascade={cascade}")
     await cluster.kubectl.run("scale deployment web --replicas=1")
+
+
+async def test_a_test_that_ends_during_a_fault_gets_a_hint() -> None:
+    with pytest.raises(TransportError, match="settle=False"):
+        async with checked_cluster(nodes=1, without=("scheduler", "controller-manager")) as cluster:
+            cluster.faults.crash("apiserver")
 
 
 def with_spec(stored: Stored, fields: Object) -> Stored:

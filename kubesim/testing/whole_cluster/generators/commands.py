@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from kubesim.api import json_codec
 from kubesim.testing.whole_cluster.generators.pods import EXITING_IMAGE, MISSING_IMAGE, TAINT
 from kubesim.testing.whole_cluster.generators.workloads import BATCH_KINDS, NAMES, ROLLING_KINDS, SCALABLE_KINDS
-from kubesim.testing.whole_cluster.state import State
+from kubesim.testing.whole_cluster.state import ApiObject, State
 
 Commands = st.SearchStrategy[str]
 
@@ -21,10 +21,15 @@ def patch(**spec: object) -> str:
 
 def on_any(state: State, kinds: tuple[str, ...], *templates: str) -> Commands:
     """One of the commands, in which `@` is replaced by an object of these kinds."""
-    targets = [f"{obj.kind.lower()} {obj.name}" for obj in state.all(*kinds) if obj.name != "kubernetes"]
+    targets = [f"{obj.kind.lower()} {obj.name}" for obj in state.all(*kinds) if is_target(obj)]
     if not targets:
         return st.nothing()
     return st.builds(str.replace, st.sampled_from(templates), st.just("@"), st.sampled_from(targets))
+
+
+def is_target(obj: ApiObject) -> bool:
+    """Whether commands may change an object. Pods need their ServiceAccount, and only `default` is created again."""
+    return obj.name == "default" if obj.kind == "ServiceAccount" else obj.name != "kubernetes"
 
 
 def scaling(state: State) -> Commands:

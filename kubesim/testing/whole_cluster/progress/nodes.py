@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubesim.api.resources import LEASES
+from kubesim.testing.whole_cluster.generators.pods import is_generated
 from kubesim.testing.whole_cluster.progress.situation import Situation
 
 UNREACHABLE = "node.kubernetes.io/unreachable"
@@ -62,8 +63,8 @@ def volumes(situation: Situation) -> Iterator[str]:
     claims = [
         each for each in state.all("PersistentVolumeClaim") if each.get("spec.storageClassName") == "network-disk"
     ]
-    # The claims of other namespaces are not checked, so the disks of these nodes cannot be counted.
-    shared = {pod.node for pod in state.all_pods() if pod.metadata["namespace"] != "default" and pod.claims()}
+    # A subclass's Pod may be in another namespace, not mount its disk, or wait for a disk that another node has.
+    shared = {pod.node for pod in state.all_pods() if pod.claims() and not is_generated(pod)}
     for node in state.all("Node"):
         pods = [pod for pod in state.all("Pod") if pod.node == node.name and not pod.is_finished]
         if node.name in situation.lost_nodes or node.name in shared or any(map(situation.lacks_claim, pods)):

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 
 from kubesim.testing.whole_cluster.desired import daemon_nodes, ordinal_of, ordinals, updated_ordinals
 from kubesim.testing.whole_cluster.generators.pods import flaw_of
 from kubesim.testing.whole_cluster.progress.situation import Situation, wrong_counts
 from kubesim.testing.whole_cluster.state import ApiObject
+
+TTL_SECONDS_MAX = 600  # The recovery does not wait for a longer ttlSecondsAfterFinished.
 
 
 def unobserved(workload: ApiObject) -> Iterator[str]:
@@ -114,7 +117,7 @@ def jobs(situation: Situation) -> Iterator[str]:
         ends = [name for name in ("Complete", "Failed") if job.has(name)]
         if len(ends) != 1 and not (job.spec["suspend"] and job.has("Suspended")):
             yield f"{job} has the terminal conditions {ends}"
-        if ends and "ttlSecondsAfterFinished" in job.spec:
+        if ends and job.spec.get("ttlSecondsAfterFinished", math.inf) <= TTL_SECONDS_MAX:
             yield f"{job} has outlived its ttlSecondsAfterFinished"
         yield from wrong_counts(job, active=0, terminating=0)
 
