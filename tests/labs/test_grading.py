@@ -26,6 +26,7 @@ pytestmark = pytest.mark.timeout(600)
 FIRST = "import os, time\nfrom api import create\ncreate('one')\n"
 # Stage 1 ends as soon as its ConfigMap exists, so only stage 2 reaches the code after this.
 UNTIL_SECOND = f"{FIRST}time.sleep(3)\n"
+MANY_THREADS = "import threading\nfor _ in range(260): threading.Timer(60, print).start()\n"
 
 
 def write_tree(directory: Path, files: Mapping[str, str]) -> Path:
@@ -59,7 +60,7 @@ def test_a_runaway_program_fails_only_its_student(call: Call, lab_directory: Pat
         "exits": f"{UNTIL_SECOND}import posix\nposix._exit(0)",
         "floods": f"{UNTIL_SECOND}while True: os.write(1, b'x' * 10**6)",
         "memory": f"{UNTIL_SECOND}data = bytearray(3 * 10**9)",
-        "solves": f"{FIRST}breakpoint()\ncreate('two')\ntime.sleep(60)",
+        "solves": f"{FIRST}breakpoint()\n{MANY_THREADS}create('two')\ntime.sleep(60)",
     }
     students = write_class(tmp_path / "class", programs)
     options = ["--allow-scripts", "--output", "json", "--gradescope", str(tmp_path / "results")]
@@ -154,6 +155,10 @@ def test_an_exercise_in_a_directory_with_the_name_of_a_lab_stays_an_exercise(
         {"ana/a/store.py": "", "ana/b/store.py": "mine", "ana/b/kubesim-lab.yaml": "lab: store", "ben/store.py": ""},
         {"ana/store.py": "mine", "ana/tests/test.py": "", "ana/old/store.py": "", "ben/store.py": ""},
         {"ana/store.py": "mine", "ana/store_tests/test.py": "", "ben/store.py": ""},
+        {"ana/store.py": "mine", "ana/store-backup/store.py": "", "ben/store.py": ""},
+        {"ana/src/store.py": "mine", "ana/tests/store/test_put.py": "", "ben/store.py": ""},
+        {"ana/my_store.py": "mine", "ana/test_store.py": "", "ben/store.py": ""},
+        {"ana/store.py": "mine", "ana/scheduler.py": "", "ana/kubesim-lab.yaml": "lab: scheduler", "ben/store.py": ""},
         {"ana/old-store/store.py": "", "ana/store/store.py": "mine", "ben/store.py": ""},
     ],
 )
@@ -175,6 +180,10 @@ def test_each_lab_gets_its_directory(tmp_path: Path) -> None:
     [
         ("commands: {my-scheduler: python main.py --fast}", True),
         ("commands: {my-scheduler: python -m main}", True),
+        ("commands: {my-scheduler: .venv/bin/python -B main.py}", True),
+        ("commands: {my-scheduler: ./main.py --plugin=a.py}", True),
+        (r"commands: {my-scheduler: python .\main.py}", True),
+        (r"commands: {my-scheduler: python ..\ben\scheduler.py}", False),
         ("commands: {my-scheduler: python ../ben/scheduler.py}", False),
         ("commands: {my-scheduler: python /solutions/scheduler.py}", False),
         ("commands: {my-scheduler: python -m kubesim}", False),

@@ -21,6 +21,7 @@ from kubesim.system.processes import is_running
 
 MEGABYTE = 10**6
 SAMPLE_SECONDS = 0.1
+THREAD_STACK_BYTES = 2 * 2**20  # On Linux, the whole stack counts as memory, and the default is 8 MiB.
 # The watchdog of a run stops a loop sooner, unless that loop is in a built-in function, which holds the GIL.
 UNINTERRUPTED_CPU_SECONDS_MAX = 5
 # A worker is blocked if this many consecutive samples take a minute or more, and it uses almost no CPU time in them.
@@ -64,6 +65,7 @@ class Monitor:
         self._is_paused = is_paused
         self._process = ProcessLimits(limits.memory_megabytes * MEGABYTE, limits.file_megabytes * MEGABYTE)
         self._stage_began = time.process_time()
+        threading.stack_size(THREAD_STACK_BYTES)
         threading.Thread(target=self._watch, name="lab-limits", daemon=True).start()
 
     def begin_stage(self) -> None:

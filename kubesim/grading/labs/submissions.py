@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+import re
 import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path, PurePosixPath
@@ -15,11 +16,15 @@ from kubesim.grading.submissions.names import COPY_NUMBER, ExerciseNames
 from kubesim.grading.submissions.students import Roster, Student
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import LoadedLab, library
-from kubesim.labs.submission import BUILD_DIRECTORY, CONFIG_FILE, Config, decode_config
+from kubesim.labs.submission import BUILD_DIRECTORY, CONFIG_FILE, Config, decode_config, is_script
+from kubesim.testing.hosting.commands import INTERPRETER
+from kubesim.testing.hosting.programs import without_python_options
 
 CODE_SUFFIXES = (".py", ".go")
 SUFFIXES = (*CODE_SUFFIXES, ".yaml")
 CONFIG_BYTES_MAX = 10_000
+TEST_FILE = re.compile(r"(test_.*|.*_test|tests?|conftest)\.(py|go)")
+WINDOWS_SEPARATOR = re.compile(r"(?<=[\w.])\\(?=[\w.])")
 
 Files = Mapping[PurePosixPath, SubmittedFile]
 
@@ -90,17 +95,27 @@ def find_directory(files: Files, lab: LoadedLab, *, is_only_lab: bool) -> PurePo
     code = [path for path in files if path.suffix in CODE_SUFFIXES and configured.get(path.parent) is None]
     starter = starter_files(lab)
     with_starter = {path.parent for path in code if COPY_NUMBER.sub("", path.name) in starter}
-    named = {path.parent for path in code if names.found_in(path.parent.name) == lab.name}
+    named = {
+        path.parent
+        for path in without_tests(code)
+        if names.found_in(path.parent.name) == lab.name and with_starter.isdisjoint(path.parent.parents)
+    }
     for candidates in (
         [directory for directory, name in configured.items() if name == lab.name],
         sorted(named & with_starter),
-        [directory for directory in named if with_starter.isdisjoint(directory.parents)],  # Not its `store_tests`.
+        sorted(named),
         sorted(with_starter),
         [path.parent for path in code if is_only_lab],
+        [path.parent for path in files if COPY_NUMBER.sub("", path.name) in starter],  # Beside another lab's files.
     ):
         if candidates:
             return min(candidates, key=lambda directory: (len(directory.parts), directory.name != lab.name, directory))
     return None
+
+
+def without_tests(paths: Sequence[PurePosixPath]) -> Sequence[PurePosixPath]:
+    """The files that are not named like tests, or all of them if there are no others."""
+    return [path for path in paths if not TEST_FILE.fullmatch(path.name)] or paths
 
 
 def lab_named_in(file: SubmittedFile, names: ExerciseNames) -> str | None:
@@ -120,10 +135,10 @@ def with_expected_names(
     """Adds the solution's files under their original names, if a platform or the student has renamed them."""
     # Go compiles every file of a package, so it would reject a second copy.
     own = [file for path, file in files.items() if path.parent == directory and path.suffix != ".go"]
-    code = [file for file in own if file.path.suffix == ".py"]
+    code = without_tests([file.path for file in own if file.path.suffix == ".py"])
     renamed = {directory / COPY_NUMBER.sub("", file.path.name): file for file in own}
     if len(code) == len(expected) == 1:
-        renamed[directory / expected[0]] = code[0]
+        renamed[directory / expected[0]] = files[code[0]]
     return {**renamed, **files}
 
 
@@ -144,7 +159,10 @@ def allowed_commands(files: Files, directory: PurePosixPath, lab: LoadedLab) -> 
     if config is None:
         return {}, [f"{CONFIG_FILE} is invalid, so the lab's defaults were used"]
     programs = [program.name for program in lab.definition.programs]
-    from_source = {name: built_from_source(command, files, directory) for name, command in config.commands.items()}
+    from_source = {
+        name: built_from_source(WINDOWS_SEPARATOR.sub("/", command), files, directory)
+        for name, command in config.commands.items()
+    }
     commands = {
         name: command
         for name, command in from_source.items()
@@ -177,17 +195,19 @@ def runs_submitted_code(command: str, files: Files, directory: PurePosixPath) ->
         return PurePosixPath(posixpath.normpath(directory / name)) in files
 
     try:
-        words = [word for word in shlex.split(command) if word != "-u"]
+        words = shlex.split(command)
     except ValueError:
         return False
-    if not all(is_submitted(word) for word in words if word.endswith(CODE_SUFFIXES)):
+    if not all(is_submitted(word) for word in words if is_script(word) or word.endswith(".go")):
         return False
+    if words and INTERPRETER.fullmatch(PurePosixPath(words[0]).name):
+        words = ["python", *without_python_options(words[1:])]
     match words:
-        case [python, "-m", module, *_] if python.startswith("python"):
+        case ["python", "-m", module, *_]:
             path = module.replace(".", "/")
             return is_submitted(f"{path}.py") or is_submitted(f"{path}/__main__.py")
-        case [python, script, *_] if python.startswith("python"):
-            return script.endswith(".py")
+        case ["python", script, *_] | [script, *_] if is_script(script):
+            return True
         case ["go", "run", source, *_]:
             package = PurePosixPath(posixpath.normpath(directory / source))
             has_sources = any(path.parent == package and path.suffix == ".go" for path in files)
