@@ -170,5 +170,6 @@ def score(lab: LoadedLab, submission: Submission) -> tuple[ScoreRow, ...]:
     built_in.check()
     missing = "-" if failure is None else f"broke the rule {failure.rule}"
     return tuple(
-        ScoreRow(name, student.run.score.get(name, missing), value) for name, value in built_in.run.score.items()
+        ScoreRow(name, str(student.run.score.get(name, missing)), str(built_in.run.score.get(name, "-")))
+        for name in built_in.run.score | student.run.score
     )

@@ -103,10 +103,6 @@ def import_definition(path: Path) -> Lab:
         raise LabError(f"{path} must define `LAB = Lab(stages=[...])` with at least one stage")
     if not all(isinstance(stage, Stage) for stage in definition.stages):
         raise LabError(f"{path}: each item of `stages` must be `Stage(SCRIPT)`")
-    programs = [program.name for program in definition.programs]
-    for stage in definition.stages:
-        if unknown := [each for each in stage.programs if each not in programs]:
-            raise LabError(f'{path}: the stage {stage.name} names the unknown program "{unknown[0]}"')
     return definition
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import re
 import runpy
 import sys
 import threading
@@ -13,7 +14,7 @@ from concurrent.futures import Future
 from contextvars import Context, ContextVar, copy_context
 from dataclasses import replace
 from functools import partial
-from types import SimpleNamespace
+from types import ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from kubesim.api.resources import Resource
@@ -38,6 +39,9 @@ LAB = "lab"  # The actor of a script's steps in the timeline.
 POLL_SECONDS = 0.25
 ERROR_LENGTH_MAX = 400
 CALLS_PER_SECOND_MAX = 10_000
+# The end of the official client's ApiException. Its headers are long, and differ in every run.
+API_RESPONSE = re.compile(r' HTTP response headers: .*?"message": ?"(.*?)", ?"(?:reason|details|code)".*')
+IMPORTED_MODULE = "kubesim_lab_solution"  # The `__name__` of a file that `import_file` runs.
 
 Result = TypeVar("Result")
 Change = TypeVar("Change")
@@ -102,6 +106,8 @@ class Run:
 
     async def start(self, *names: str) -> None:
         """Starts the named programs, or all of them, and gives them one second to connect."""
+        if self.submission.commands and not self._programs:
+            raise LabError("the lab has an error: a stage has no program to start; check the names in its `programs`")
         for name in names or self._programs:
             self.start_replica(name, name)
             if name in self.replicas:
@@ -113,8 +119,9 @@ class Run:
         definition = self._programs[name]
         definition = replace(definition, host=host or definition.host)
         if self.is_built_in:
-            self.connection.intercept(definition.replaces)
-            self.cluster.faults.restart(definition.replaces)
+            if definition.replaces in self.cluster.faults.targets():  # A controller is no separate process.
+                self.connection.intercept(definition.replaces)
+                self.cluster.faults.restart(definition.replaces)
             return
         self.connection.intercept(replica)
         self.note(f"starts {replica}")
@@ -193,8 +200,16 @@ class Run:
         path = self.submission.directory / name
         if not path.is_file():
             raise LabError(f"there is no file {path}")
+        self.unload_student_modules()
         with isolated_imports([str(path)], "", may_use_kopf=False):
-            return SimpleNamespace(**runpy.run_path(str(path)))
+            names = runpy.run_path(str(path), run_name=IMPORTED_MODULE)
+            sys.modules[IMPORTED_MODULE] = ModuleType(IMPORTED_MODULE)
+            vars(sys.modules[IMPORTED_MODULE]).update(names)
+            modules = self._student_modules()
+        # Until the run ends, the student's functions can import modules, and `pickle` can find their classes.
+        sys.modules.update(modules)
+        sys.path = [*sys.path, str(path.parent)]
+        return SimpleNamespace(**names)
 
     def caller_location(self) -> str:
         """The student's line that called the current function, as `file.py:12`."""
@@ -264,15 +279,21 @@ class Run:
         made.has_terminal = False
         made.may_use_kopf = False
         made.on_send = self.connection.note_sender
-        made.on_start = self._unload_student_modules
+        made.on_start = self.unload_student_modules
         return made
 
-    def _unload_student_modules(self) -> None:
+    def unload_student_modules(self) -> None:
         """A new process imports its own modules, even if a running one has loaded modules with the same names."""
-        for name in sys.modules.keys() - self._modules_before:
-            file = getattr(sys.modules[name], "__file__", None) or ""
-            if self.submission.owns(file) and name.partition(".")[0] != "kubesim":
-                del sys.modules[name]
+        for name in self._student_modules():
+            del sys.modules[name]
+
+    def _student_modules(self) -> dict[str, ModuleType]:
+        return {
+            name: sys.modules[name]
+            for name in sys.modules.keys() - self._modules_before
+            if self.submission.owns(getattr(sys.modules[name], "__file__", None) or "")
+            and name.partition(".")[0] != "kubesim"
+        }
 
     def _program_exited(self, process: str, error: Exception | None) -> None:
         """A program may exit and be restarted, but an exception that no fault explains is a bug."""
@@ -346,6 +367,7 @@ def unhandled_error(error: Exception | None, submission: Submission) -> RuleViol
 def describe_error(error: BaseException) -> str:
     """An exception's type and message in one line."""
     summary = " ".join(str(error).split())
+    summary = API_RESPONSE.sub(lambda match: ": " + re.sub(r'\\+"', '"', match[1]), summary)
     if len(summary) > ERROR_LENGTH_MAX:
         summary = f"{summary[:ERROR_LENGTH_MAX]} …"
     return f"{type(error).__name__}: {summary}".removesuffix(": ")

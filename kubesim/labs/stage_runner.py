@@ -65,7 +65,7 @@ class StageRunner:
         watchdog = Watchdog(self.run.submission, self._progress, self._end_from_another_thread)
         self._supervisor.begin_run()
         try:
-            with watchdog.watching(), restored_import_state():
+            with watchdog.watching(), restored_import_state(self.run):
                 run_simulation(self._run_cluster, permute_seed=seed, order=self._order)
         except (Exception, Interrupted, SystemExit) as error:
             return self._failure_of(watchdog.violation or self.run.error or error)
@@ -168,13 +168,14 @@ class StageRunner:
 
 
 @contextmanager
-def restored_import_state() -> Iterator[None]:
+def restored_import_state(run: Run) -> Iterator[None]:
     """Each program restores these when it ends, which is not enough if several programs end in another order."""
     path = sys.path
     main = sys.modules["__main__"]
     try:
         yield
     finally:
+        run.unload_student_modules()
         sys.path = path
         sys.modules["__main__"] = main
 

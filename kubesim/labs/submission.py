@@ -115,7 +115,7 @@ class Submission:
     def _files(self, suffixes: tuple[str, ...]) -> Iterator[Path]:
         for top in self._directories:
             for directory, subdirectories, files in os.walk(top):
-                is_environment = "pyvenv.cfg" in files
+                is_environment = "pyvenv.cfg" in files or "conda-meta" in subdirectories
                 subdirectories[:] = [name for name in sorted(subdirectories) if name[0] != "." and not is_environment]
                 yield from (Path(directory, name) for name in sorted(files) if name.endswith(suffixes))
 

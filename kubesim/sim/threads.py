@@ -364,6 +364,9 @@ def start(threads: Threads, real: Call, thread: threading.Thread) -> None:
     token = OWNER.set(None)  # The original `start` must block on a real lock.
     try:
         real(thread)
+    except RuntimeError:  # The system has no resources for it. `kill` would wait forever for its turn to end.
+        threads.alive.remove(turns)
+        raise
     finally:
         OWNER.reset(token)
     vars(thread).update(_daemonic=is_daemon)

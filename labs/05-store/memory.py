@@ -49,6 +49,6 @@ def references_of(run: Run, value: object) -> Iterable[object]:
 
 
 def is_student_class(run: Run, cls: type) -> bool:
-    """The student's modules are unloaded after `Run.import_file`."""
+    """A module that is no longer loaded is one of the student's."""
     module = sys.modules.get(cls.__module__)
     return module is None or run.submission.owns(getattr(module, "__file__", None) or "")

@@ -1,6 +1,7 @@
 """The verdicts that apply in every lab, and the interfaces for labs whose code does more than use the API."""
 
 import os
+import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -13,7 +14,7 @@ from kubesim.history.recording.writer import decode_lines
 from kubesim.labs import load_lab, watchdog
 from kubesim.labs.checker import check_lab
 from kubesim.labs.errors import LabError
-from kubesim.labs.results import Failure, LabResult
+from kubesim.labs.results import Failure, LabResult, ScoreRow
 from kubesim.labs.run import describe_error
 from kubesim.labs.submission import Config, Submission, read_config, split_command
 
@@ -200,7 +201,7 @@ def test_a_stage_that_is_named_twice_counts_once(lab_directory: Path, write_prog
     ("code", "message"),
     [
         ("LAB.stages.append(first)", r"Stage\(SCRIPT\)"),
-        ("LAB.stages.append(Stage(first, programs=['typo']))", 'unknown program "typo"'),
+        ("LAB.stages[0] = Stage(first, programs=['typo'])", "no program to start"),
         ("async def rule(run, write): pass\nLAB.rules.append(rule)", "not `async def`"),
     ],
 )
@@ -279,3 +280,61 @@ def test_a_module_of_a_neighboring_solution_is_the_students_code(tmp_path: Path)
 
 def test_a_long_error_without_spaces_keeps_its_beginning() -> None:
     assert describe_error(ValueError("x" * 500)) == f"ValueError: {'x' * 400} …"
+
+
+def test_an_api_exception_is_described_by_its_message() -> None:
+    text = "(409)\nReason: Conflict\nHTTP response headers: HTTPHeaderDict({'Date': 'today'})\nHTTP response body: "
+    error = ValueError(text + r'{"kind":"Status","message":"pods \"web\" already exists","code":409}')
+    assert describe_error(error) == 'ValueError: (409) Reason: Conflict: pods "web" already exists'
+
+
+@pytest.mark.parametrize("replaces", ["", "replicaset-controller"])
+def test_a_score_may_be_a_number_and_needs_no_built_in_process(
+    replaces: str, lab_directory: Path, write_program: WriteProgram
+) -> None:
+    code = f"""
+async def measure(run):
+    await first(run)
+    run.score["requests"] = run.connection.requests.total()
+
+PROGRAMS = [StudentProgram("mine", "python main.py", replaces="{replaces}")]
+LAB = Lab([Stage(first, programs="mine")], PROGRAMS, cluster=LAB.cluster, score=Stage(measure))
+"""
+    extend_lab(lab_directory, code)
+    result = check_lab(load_lab(str(lab_directory)), write_program("create('one')"))
+    assert result.score == (ScoreRow("requests", "1", "-"),)
+
+
+def test_imported_code_can_import_and_pickle_in_a_function(lab_directory: Path, write_program: WriteProgram) -> None:
+    extend_lab(lab_directory, STORE_LAB)
+    student = write_program(
+        """
+        class Entry: pass
+        def answer():
+            import late, pickle
+            return pickle.loads(pickle.dumps((late.ANSWER, Entry(), create)))[0]
+        """
+    )
+    (student / "late.py").write_text("ANSWER = 42")
+    assert check_lab(load_lab(str(lab_directory)), student).failed_stage is None
+    assert "late" not in sys.modules
+    assert str(student) not in sys.path
+
+
+def test_the_files_of_a_conda_environment_are_not_watched(tmp_path: Path) -> None:
+    for name in ("store.py", "env/conda-meta/history", "env/lib/os.py"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).touch()
+    assert list(Submission(tmp_path, load_lab("store").definition).program_files()) == [tmp_path / "store.py"]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems may reject the stack size")
+def test_a_thread_that_cannot_start_is_a_crash(lab_directory: Path, write_program: WriteProgram) -> None:
+    student = write_program(
+        """
+        size = threading.stack_size(2**60)
+        try: threading.Thread().start()
+        finally: threading.stack_size(size)
+        """
+    )
+    assert failure_of(lab_directory, student).message.startswith("Your program crashed with RuntimeError")
