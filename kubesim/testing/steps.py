@@ -95,7 +95,7 @@ class Steps:
         self.record(f"{request.verb} {request.resource.kind} {request.name or name_in(request.body)}".rstrip())
         if is_custom and self._happens(AGAIN, number, ""):
             await self._create_and_delete(request)
-        if is_custom and (fault := self._happens(GROWN, number, "")):
+        if self.seen[number - 1].has_size and (fault := self._happens(GROWN, number, "")):
             return await self._create_and_scale_up(request, fault.seconds)
         return await self._transport.request(request)
 

@@ -260,3 +260,22 @@ def test_a_programs_output_has_an_encoding_can_be_flushed_and_keeps_its_last_lin
     print("no newline", end="", file=output, flush=True)
     output.end()
     assert (output.encoding, terminal.buffer.getvalue(), lines) == ("utf-8", b"no newline", ["no newline"])
+
+
+def test_a_restart_resets_modules_in_the_working_directory_and_log_handlers(main_file: Path) -> None:
+    main_file.write_text(
+        "import logging\nlog = logging.getLogger('mine')\nlog.propagate = False\n"
+        "if not log.handlers: log.addHandler(logging.StreamHandler())\nlog.error('imported')"
+    )
+    Path("bin").mkdir()
+    Path("bin/start.py").write_text(f"{CONNECT}sys.path.append(os.getcwd())\nimport mine")
+    assert texts_of("python bin/start.py", 15).count("imported") == 2
+
+
+def test_only_libraries_register_exit_handlers(main_file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    main_file.write_text(CONNECT)
+    texts_of("python mine.py")  # kubesim registers its handlers at the first start.
+    names = []
+    monkeypatch.setattr("atexit.register", lambda function: names.append(function.__name__))
+    main_file.write_text(f"{CONNECT}import atexit\natexit.register(lambda: 0)\natexit.register(socket.getfqdn)")
+    assert (texts_of("python mine.py"), names) == (["exits"], ["getfqdn"])

@@ -310,7 +310,9 @@ def creates(resource, body):
 
 def test_a_fault_is_injected_only_where_it_is_possible():
     """Another fault can change the numbers of the writes."""
-    run = run_of(creates(CONFIG_MAPS, config_map("a")), Fault(CONFLICT, 1), Fault(DELETE, 1), Fault(NODE, 1))
+    run = run_of(
+        creates(CONFIG_MAPS, config_map("a")), Fault(CONFLICT, 1), Fault(DELETE, 1), Fault(NODE, 1), Fault(GROWN, 1)
+    )
     assert (run.failure, run.injected) == (None, [])
 
 
@@ -362,11 +364,26 @@ def test_an_operator_does_not_take_the_name_of_a_running_component():
     assert [OperatorTest(empty, operator, [], each).name for each in ({}, BARE)] == ["external-scheduler", "scheduler"]
 
 
-def test_a_test_can_skip_itself():
-    async def skips(cluster):
-        pytest.skip("not today")
+def test_a_test_may_change_its_generated_arguments():
+    async def scales(cluster, sites):
+        sites[0]["spec"]["replicas"] += 1
+        await cluster.run_for(1)
 
-    with pytest.raises(pytest.skip.Exception):
+    arguments = {"sites": [site("blog")]}
+    assert Runner(OperatorTest(scales, does_nothing, [], BARE), (), arguments).run().failure is None
+    assert arguments == {"sites": [site("blog")]}
+
+
+def test_a_kind_can_be_kept_by_its_name():
+    simulate(operator=creates(SITES, site("blog-backup")), keeps=["Site"], kinds=[DEFINITION], **BARE)(one_site)()
+
+
+@pytest.mark.parametrize("end", [pytest.skip, pytest.exit])
+def test_a_test_can_end_itself(end):
+    async def skips(cluster):
+        end("not today")
+
+    with pytest.raises(end.Exception):
         run_of(does_nothing, test=skips)
 
 
@@ -426,13 +443,14 @@ def test_a_default_object_that_the_operator_creates_too_is_a_setup_error():
         run_of(creates(SITES, site("shop")), test=empty)
 
 
-def test_an_invalid_sample_is_a_setup_error_even_after_a_write():
+@pytest.mark.parametrize(("name", "namespace", "text"), [("IN VALID", "default", "IN VALID"), ("a", "prod", '"prod"')])
+def test_an_invalid_sample_is_a_setup_error_even_after_a_write(name, namespace, text):
     Path("first.yaml").write_text(yaml.safe_dump(config_map("first")))
-    Path("second.yaml").write_text(yaml.safe_dump(config_map("IN VALID")))
+    Path("second.yaml").write_text(yaml.safe_dump(config_map(name, namespace)))
     unused = dict.fromkeys(("crd", "rbac", "keep", "fail_on", "skip"), ())
     files = [Path("first.yaml"), Path("second.yaml")]
     subject = OperatorCommand(command=[sys.executable], apply=files, speed=1, **unused, **BARE).subject()
-    with pytest.raises(MistakeError, match="IN VALID"):
+    with pytest.raises(MistakeError, match=text):
         Runner(subject._replace(operator=creates(CONFIG_MAPS, config_map("a"))), (), {}).run()
 
 

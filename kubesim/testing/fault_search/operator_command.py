@@ -12,7 +12,6 @@ from typing import Any
 import msgspec
 
 from kubesim.api.meta import with_fields
-from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.sim import Chance
@@ -21,7 +20,7 @@ from kubesim.testing.custom_kind import CustomKind, custom_kinds, install_crd
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault_search.life_cycle import STEP_SECONDS
 from kubesim.testing.fault_search.play import Make, OperatorTest
-from kubesim.testing.fault_search.simulated import CLUSTER_OPTIONS, rules_in
+from kubesim.testing.fault_search.simulated import CLUSTER_OPTIONS, kind_named, rules_in
 from kubesim.testing.hosting.executables import (
     executable,
     is_python,
@@ -41,6 +40,7 @@ OPTION_NAMES = {
     "in `kinds`": "with --crd",
     "`webhooks`": "--webhooks",
     "`rules` expects": "--rbac expects",
+    "`keeps` takes": "--keep takes",
     "`speed`": "--speed",
     "`webhook_port`": "--webhook-port",
     "`seconds` or `runs`": "--seconds or --runs",
@@ -156,14 +156,6 @@ class WithoutTerminal:
         made = self._make(*arguments)
         made.has_terminal = False
         return made
-
-
-def kind_named(name: str, kinds: Sequence[CustomKind]) -> Resource:
-    """The resource with this kind or plural name."""
-    for resource in (*(kind.row for kind in kinds), *SERVED):
-        if name.lower() in (resource.kind.lower(), resource.plural, resource.qualified):
-            return resource
-    raise MistakeError(f'there is no kind "{name}"; --keep takes a kind such as Secret')
 
 
 def with_option_names(text: str) -> str:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
-from kubesim.api.errors import InvalidError
+from kubesim.api.errors import ApiError, InvalidError
 from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, REPLICA_SETS, SERVICES, STATEFUL_SETS, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
@@ -67,7 +67,7 @@ PATIENCE_SECONDS = 660
 LATER_SECONDS = 7  # The run with another seed starts this much later, so that its timestamps differ too.
 GENERATIONS_MAX = 20
 SETUP_ERRORS = (KubectlError, InvalidError, UnknownKindError, NameError)  # Until the operator has written something.
-SKIPS = ("Skipped", "XFailed", "SkipTest")  # The exceptions of pytest and unittest.
+INTERRUPTIONS = ("Skipped", "XFailed", "Exit", "SkipTest", "BdbQuit")  # The exceptions of pytest, unittest and pdb.
 SERVING = (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, REPLICA_SETS, SERVICES)  # They hold no data that is worth keeping.
 
 Make = Callable[..., Any]
@@ -164,7 +164,7 @@ class Runner:
         self._left: Sequence[LeftoverObject] = ()
         self._is_restless = baseline is not None and baseline.run.is_restless
         self._planned = planned
-        self._arguments = {name: value for name, value in arguments.items() if name != LIFE}
+        self._arguments = {name: copy_data(value) for name, value in arguments.items() if name != LIFE}
         self._life: Mapping[str, Any] = arguments.get(LIFE) or {}
         self._story: Story | None = None
         self._process: OperatorProcess | None = None
@@ -187,7 +187,7 @@ class Runner:
         except (KeyboardInterrupt, SystemExit, MistakeError, SimulatorError):
             raise
         except BaseException as error:
-            if type(error).__name__ in SKIPS:
+            if type(error).__name__ in INTERRUPTIONS:
                 raise
             if self._story is None or self._process is None:
                 raise  # The cluster or its CRDs failed before the operator started.
@@ -296,7 +296,8 @@ class Runner:
                     raise MistakeError(f"the test created nothing, so the operator has no work ({error})") from error
             raise
         except Exception as error:
-            is_setup = isinstance(error, SETUP_ERRORS) and (self._subject.only_applies_files or not process.writes)
+            is_bad_file = self._subject.only_applies_files and isinstance(error, (ApiError, *SETUP_ERRORS))
+            is_setup = is_bad_file or (isinstance(error, SETUP_ERRORS) and not process.writes)
             if self._planned or not (is_setup or isinstance(error, ImportError) or is_from_webhook(error)):
                 raise
             raise MistakeError(str(error)) from error
@@ -404,6 +405,15 @@ class Runner:
             return  # It is about to end.
         self._failure = error
         asyncio.get_running_loop().call_exception_handler({"message": str(error), "exception": error})
+
+
+def copy_data(value: Any) -> Any:
+    """Copies dicts, lists and sets, which a test may change. Other objects may be compared by identity."""
+    if type(value) is dict:
+        return {key: copy_data(each) for key, each in value.items()}
+    if type(value) in (list, tuple):
+        return type(value)(map(copy_data, value))
+    return value.copy() if type(value) is set else value
 
 
 def order_of(planned: Sequence[Fault]) -> DelayedOrder | PriorityOrder:

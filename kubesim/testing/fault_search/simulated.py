@@ -17,7 +17,7 @@ from functools import wraps
 from pathlib import Path
 from typing import Any, Literal, NoReturn
 
-from kubesim.api.resources import Resource
+from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
 from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
@@ -95,8 +95,9 @@ def simulate(
             loaded = [each for each in test.__globals__.values() if isinstance(each, CustomKind)]
             make = operator_of(operator)
             served, known = webhooks_of(make, webhook_files, custom_kinds(kinds or loaded), webhook_port)
+            kept = None if keeps is None else [kind_named(each, known) for each in keeps]
             body = Body(test, arguments, fixtures)
-            subject = OperatorTest(body, make, known, {**options, **swept()}, allowed, keeps, rests, served)
+            subject = OperatorTest(body, make, known, {**options, **swept()}, allowed, kept, rests, served)
             search = Search(subject, exploration, seconds, runs, findings=findings, workers=workers)
             run_test(id_of(test), search, strategies, examples)
 
@@ -260,6 +261,16 @@ def generate_examples(strategies: dict[str, Any], count: int) -> list[Arguments]
 
     draw()
     return drawn
+
+
+def kind_named(name: str | Resource, kinds: Sequence[CustomKind]) -> Resource:
+    """The resource with this kind or plural name. A resource is returned unchanged."""
+    if not isinstance(name, str):
+        return name
+    for resource in (*(kind.row for kind in kinds), *SERVED):
+        if name.lower() in (resource.kind.lower(), resource.plural, resource.qualified):
+            return resource
+    raise MistakeError(f'there is no kind "{name}"; `keeps` takes a kind such as Secret')
 
 
 def rules_in(path: Path) -> tuple[Object, ...]:

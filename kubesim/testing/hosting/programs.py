@@ -201,6 +201,7 @@ class Program:
             output.on_text = self.on_output
             container.streams[name] = output
             container.at_end.callback(output.end)
+            container.at_end.callback(remove_log_handlers, output)
         if not self.has_terminal:
             container.streams["stdin"] = StringIO()
 
@@ -224,6 +225,13 @@ class Program:
             async with container.entered(OF_LIBRARIES | kopf_patches()):
                 Thread(target=main, name="MainThread").start()
                 return await container.ended
+
+
+def remove_log_handlers(output: ProgramOutput) -> None:
+    """Removes the handlers that write to the output of a program that has ended, so that its next start adds them."""
+    for logger in list(logging.root.manager.loggerDict.values()):
+        if isinstance(logger, logging.Logger):
+            logger.handlers = [each for each in logger.handlers if getattr(each, "stream", None) is not output]
 
 
 def with_kubeconfig(word: str) -> str:
@@ -287,6 +295,7 @@ def isolated_imports(words: Sequence[str], python_path: str, *, may_use_kopf: bo
         undoing.callback(logging.root.setLevel, logging.root.level)
         undoing.callback(setattr, sys, "path", sys.path)
         sys.path = [*folders, *sys.path]
+        project = (*folders, os.getcwd()) if files else tuple(folders)
         known = set(sys.modules)
         try:
             yield
@@ -294,9 +303,13 @@ def isolated_imports(words: Sequence[str], python_path: str, *, may_use_kopf: bo
             for name in sys.modules.keys() - known:
                 top = name.partition(".")[0]
                 file = getattr(sys.modules[name], "__file__", None) or ""
-                is_beside = file.startswith(tuple(folders)) and "-packages" not in file and top != "kubesim"
-                if top in packages or (is_beside and not file.startswith(STANDARD_LIBRARY)):
+                if top in packages or (file.startswith(project) and not is_library(file) and top != "kubesim"):
                     unload(name)
+
+
+def is_library(file: str) -> bool:
+    """Whether a source file belongs to Python or to an installed package."""
+    return "-packages" in file or file.startswith((*STANDARD_LIBRARY, "<frozen"))
 
 
 def unload(name: str) -> None:
@@ -349,6 +362,12 @@ def register(container: Container, real: Call, registry: Any, metric: object) ->
     container.at_end.callback(lambda: metric in registry._collector_to_names and registry.unregister(metric))
 
 
+def register_at_exit(_: Container, real: Call, function: Any, /, *arguments: Any, **named: Any) -> Any:
+    """Drops the program's own exit handlers. They would run outside the container, with the user's real kubeconfig."""
+    is_own = hasattr(function, "__code__") and not is_library(function.__code__.co_filename)
+    return function if is_own else real(function, *arguments, **named)
+
+
 def start_kopf(_: Container, real: Call, **named: Any) -> Any:
     """Records that the program is built on kopf."""
     HANDLERS.get().is_started = True
@@ -373,6 +392,7 @@ def kopf_patches() -> dict[str, Call]:
 
 OF_LIBRARIES: dict[str, Call] = {
     "aiohttp:BaseConnector.__init__": connector,
+    "atexit:register": register_at_exit,
     "prometheus_client:CollectorRegistry.register": register,
 }
 HANDLERS: ContextVar[KopfHandlers] = ContextVar("kubesim_kopf_handlers")
