@@ -157,6 +157,9 @@ NODE = added("Node", "n", status=READY)
 OWNED = {"ownerReferences": [{"kind": "Deployment", "name": "web", "controller": True}]}
 FINALIZED = {"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["a.io/b"]}
 COMPLETED = added("Pod", "b", spec={"nodeName": "n"}, status={"phase": "Succeeded"})
+OF_DAEMON_SET = {"ownerReferences": [{"kind": "DaemonSet", "name": "agent", "controller": True}]}
+AGENT = added("Pod", "agent", OF_DAEMON_SET, spec={"nodeName": "n"}, status=READY)
+DRAINED = added("Pod", "a", FINALIZED, spec={"nodeName": "n"})
 EVICTION = {"type": What.EVICTION_DUE, "style": "", "nodes": ["n"], "due": 300}
 
 
@@ -172,6 +175,7 @@ EVICTION = {"type": What.EVICTION_DUE, "style": "", "nodes": ["n"], "due": 300}
         ([NODE, POD, OutageChange(states={"n": "stopping"})], "n is shutting down."),
         ([NODE, POD, OutageChange(states={"n": "stopped"})], "until the node controller notices"),
         ([NODE, POD, COMPLETED, EVICTION], "its Pods are evicted."),
+        ([NODE, POD, AGENT, EVICTION, DRAINED], "Nothing has changed"),
     ],
 )
 def test_the_headline_is_true_of_the_cluster(history: list[Any], words: str) -> None:
@@ -224,3 +228,9 @@ def test_a_job_without_completions_has_no_desired_count() -> None:
     entry = tree.entry("Job a/b")
     assert entry is not None
     assert entry.counts == "3 succeeded, 0 active"
+
+
+def test_the_overview_lists_the_workloads_of_an_operator() -> None:
+    of_operator = {"ownerReferences": [{"kind": "Website", "name": "web", "controller": True}]}
+    changes = (added("Deployment", "web", of_operator), added("ReplicaSet", "web-1", OWNED))
+    assert list(Picture({}, map(PictureBuilder().change, changes)).workloads) == ["Deployment default/web"]

@@ -76,7 +76,7 @@ class Node(Part, frozen=True):
 
 
 class Workload(Part, frozen=True):
-    """A workload that no other controller owns."""
+    """A workload that no other workload owns."""
 
     ready: int
     wanted: int

@@ -60,4 +60,5 @@ def _by_key(items: list[Object]) -> dict[str, Object]:
 
 def _shorten(value: object) -> str:
     text = str(value).lower() if isinstance(value, bool) else str(value)
-    return text if len(text) <= VALUE_LENGTH_MAX else f"{text[: VALUE_LENGTH_MAX - 1]}…"
+    half = VALUE_LENGTH_MAX // 2  # Two images often differ only in their tags.
+    return text if len(text) <= VALUE_LENGTH_MAX else f"{text[: half - 1]}…{text[-half:]}"

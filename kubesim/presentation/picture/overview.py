@@ -17,7 +17,6 @@ import msgspec
 from msgspec.structs import replace
 
 from kubesim.api.conditions import condition
-from kubesim.api.meta import controller_of
 from kubesim.api.stored import Object
 from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
 from kubesim.history.narration.events import What, name_of
@@ -149,8 +148,9 @@ class PictureBuilder:
 
     def _workload(self, kind: str, key: str, obj: Object | None) -> None:
         score = (0, 0) if obj is None else counts(kind, obj)
-        self._put(key, None if obj is None or controller_of(obj) else Workload(*score))
-        is_counted = kind in SCALED and not (obj and owner_of(obj).startswith("Deployment "))
+        owner_kind = owner_of(obj).partition(" ")[0] if obj else ""
+        self._put(key, None if obj is None or owner_kind in WORKLOADS else Workload(*score))
+        is_counted = kind in SCALED and owner_kind != "Deployment"
         self._score(key, (0, score[1] if is_counted else 0))
         self._workloads[key] = score
         self._lagging.pop(key, None)
@@ -171,7 +171,8 @@ class PictureBuilder:
         node = node_of(obj, has_power=self._has_power(short(key)), is_cut=is_partitioned)
         if wait is not None:
             is_untainted = isinstance(old, Node) and old.evicts and not node.evicts
-            staying = any(pod.state not in ("terminating", "completed") for pod in self._users_pods(key))
+            evictable = (pod for pod in self._users_pods(key) if not pod.owner.startswith("DaemonSet "))
+            staying = any(pod.state not in ("terminating", "completed") for pod in evictable)
             if node.ready != "Unknown" if wait.why == "silence" else staying and not is_untainted:
                 self._waits[key] = wait
                 node = replace(node, wait=wait)
@@ -204,7 +205,7 @@ class PictureBuilder:
         self._score(key, (int(pod.state == "ready"), int(is_wanted)))
         if pod.state == "terminating" and pod != old and pod.node in self._waits:
             if condition(obj, "DisruptionTarget").get("reason") == "DeletionByTaintManager":
-                del self._waits[pod.node]  # The toleration has expired, even if a DaemonSet's Pod stays.
+                del self._waits[pod.node]  # The toleration has expired, even if another Pod stays.
             self._node(pod.node)
 
     def _has_power(self, node: str) -> bool:

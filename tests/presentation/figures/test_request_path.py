@@ -4,8 +4,13 @@ import json
 
 import pytest
 
+from kubesim.api.traffic import PROGRAM_REQUEST
+from kubesim.presentation.figures.figure import Focus
+from kubesim.presentation.figures.request_path.builder import RequestPathFigure
 from kubesim.presentation.figures.request_path.views import Tag
+from kubesim.presentation.figures.whole_cluster import ClusterFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.figures.scripted import READY, Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 
 SETUP = (
@@ -210,6 +215,7 @@ INGRESS_STEPS = {
     "node port": in_shell("wget -qO- 192.168.49.2:31000"),
     "wrong port": in_shell(f"wget -qO- {CONTROLLER}"),
     "second port": in_shell(f"wget -qO- {CONTROLLER}/second"),
+    "annotation": {"kubectl": "annotate ingress web nginx.ingress.kubernetes.io/rewrite-target=/"},
     "policy": {"kubectl": "apply -f policy.json"},
     "dropped": in_shell("wget -T 1 -qO- web"),
     "new label": {"kubectl": "label namespace default team=a"},
@@ -235,8 +241,10 @@ def test_an_ingress_rule_with_a_wrong_port_does_not_blame_the_endpoints(states):
     assert states["wrong port"].flows[-1].trail.reason == "no port 99"
 
 
-@pytest.mark.parametrize(("before", "after"), [("no Pod name", "headless"), ("dropped", "new label")])
-def test_a_headless_service_and_the_labels_of_a_namespace_are_on_the_path(states, before, after):
+@pytest.mark.parametrize(
+    ("before", "after"), [("no Pod name", "headless"), ("dropped", "new label"), ("second port", "annotation")]
+)
+def test_a_headless_service_namespace_labels_and_ingress_annotations_are_on_the_path(states, before, after):
     assert states[before].flows[-1].trail.reason
     assert states[after].flows[-1].trail is None
 
@@ -255,3 +263,65 @@ def test_the_replica_set_of_a_deployment_has_its_pods(states):
 
 def test_a_headless_service_without_endpoints_has_no_address(states):
     assert (states["unused"].dns.name, states["unused"].dns.address) == ("unused", "")
+
+
+def with_named_ports(figure=RequestPathFigure, **hops):
+    """Sends a request to a Service whose Pod has the port `http`, but not `metrics`."""
+    script = Script(figure)
+    ports = [
+        {"name": "first", "port": 90, "targetPort": "metrics", "nodePort": 30090},
+        {"name": "second", "port": 80, "targetPort": "http", "nodePort": 30080},
+    ]
+    script.write("Node n", status=READY)
+    script.write("Pod default/a", labels={"app": "web"}, status=READY | {"podIP": "10.0.0.1"})
+    script.write("Service default/web", spec={"selector": {"app": "web"}, "ports": ports})
+    script.write(
+        "EndpointSlice default/web-1",
+        labels={"kubernetes.io/service-name": "web"},
+        endpoints=[{"targetRef": {"name": "a"}}],
+        ports=[{"name": "second", "port": 8080}],
+    )
+    path = {"node": "n", "source": "10.0.0.1", "host": "web", "port": 80, "service": "default/web", "hop": "pod"}
+    script.record(PROGRAM_REQUEST, hops=path | hops)
+    return script
+
+
+def test_a_request_through_an_ingress_has_used_a_named_target_port():
+    assert with_named_ports(ingress="default/web", target_port=8080).state().services[0].ports == Tag("80 → http")
+
+
+def test_a_request_to_a_load_balancer_shows_the_node_port_of_its_port():
+    assert with_named_ports(node="outside", entry="n").state().entry.entrances[0].text == ":30080"
+
+
+@pytest.mark.parametrize(("port", "matches", "until"), [(90, False, None), (80, None, 20)])
+def test_a_target_port_name_that_no_pod_has_is_a_lasting_failure(port, matches, until):
+    hops = {"port": port, "hop": "service", "status": "refused", "has_failed": True}
+    assert with_named_ports(**hops).state().services[0].ports.matches is matches
+    assert with_named_ports(ClusterFigure, **hops).figure.state(Focus(is_live=True)).request.until == until
+
+
+@pytest.mark.parametrize(("status", "outcome"), [("HTTP 404", "no rule matches"), ("untrusted", "TLS error")])
+def test_a_request_that_ends_at_the_ingress_controller_blames_no_service(status, outcome):
+    script = with_named_ports(ClusterFigure, hop="ingress", status=status, has_failed=True)
+    request = script.figure.state(Focus(is_live=True)).request
+    assert (request.outcome, request.service) == (outcome, "")
+
+
+def test_a_selector_is_not_compared_with_the_pods_of_another_service_or_namespace():
+    script = with_named_ports()
+    script.write("Deployment default/api", spec={"template": {"metadata": {"labels": {"app": "api"}}}})
+    script.write("Service default/api", spec={"selector": {"app": "api"}})
+    script.write("Service other/web", spec={"selector": {"app": "web"}})
+    for key in ("Service default/api", "Service other/web"):
+        services = script.figure.state(Focus(objects=("Service default/web", key))).services
+        assert [each.selector[0].matches for each in services] == [True, None]
+
+
+def test_a_policy_with_many_peers_shows_the_one_that_allows_the_client():
+    script = with_named_ports()
+    peers = [{"podSelector": {"matchLabels": {"app": name}}} for name in ("monitor", "web", "backup")]
+    script.write(
+        "NetworkPolicy default/p", spec={"podSelector": {}, "policyTypes": ["Ingress"], "ingress": [{"from": peers}]}
+    )
+    assert script.state().policies[0].allows == [Tag("app=web", matches=True), Tag("+2 more")]

@@ -112,3 +112,8 @@ async def test_a_running_cluster_shows_the_votes_before_the_line_about_the_new_l
 def test_a_change_among_items_of_the_same_type_is_listed():
     old, new = ({"metrics": [{"type": "Resource", "target": each}, {"type": "Resource"}]} for each in (50, 80))
     assert list(field_changes(old, new)) == ["metrics changed"]
+
+
+def test_a_long_image_keeps_its_tag():
+    old, new = ({"image": f"registry.k8s.io/e2e-test-images/agnhost:{tag}"} for tag in ("2.39", "2.40"))
+    assert next(field_changes(old, new)).endswith("agnhost:2.40")

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from difflib import SequenceMatcher
 
 from kubesim.api.meta import field
+from kubesim.api.stored import Object
 from kubesim.api.traffic import AT_INGRESS, AT_INGRESS_POLICY, AT_NETWORK, AT_POD
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, kind_of, node_of
 from kubesim.presentation.figures.request_path.request_log import OUTSIDE, Request, namespace_of
@@ -17,6 +18,8 @@ from kubesim.presentation.figures.request_path.subject import (
     labels_of,
     selector_of,
     selects,
+    target_ports,
+    used_port,
 )
 from kubesim.presentation.figures.request_path.trails import open_ports
 from kubesim.presentation.figures.request_path.views import Backend, PodGroup, ServiceCard, Tag
@@ -73,11 +76,6 @@ class Backends:
         spec = service["spec"]
         endpoints = self._endpoints[key]
         drawn = [each.pod.key for group in groups for each in group.backends if each.pod.key in endpoints]
-        labels = [labels_of(self._cluster, pod) for each in self._members.values() for pod in _pods(each)[:1]]
-        selector = [
-            Tag(_text(name, value), any(each.get(name) == value for each in labels) if labels else None)
-            for name, value in selector_of(self._cluster, key).items()
-        ]
         # Without a ready endpoint, kube-proxy uses terminating ones.
         is_serving = any(each.service == key and each.pod in endpoints for each in self._subject.requests)
         address = spec.get("externalName") or spec.get("clusterIP", "")
@@ -86,20 +84,33 @@ class Backends:
             short(key),
             "headless" if address == "None" else address,
             self._ports(key, spec.get("ports") or ()),
-            limited(selector, TAGS_MAX),
+            limited(self._selector(key), TAGS_MAX),
             [pod for pod in drawn if endpoints[pod]],
             [pod for pod in drawn if not endpoints[pod]],
             has_no_endpoints=not (any(endpoints.values()) or is_serving or spec.get("externalName")),
         )
 
-    def _ports(self, service: str, ports: Sequence[Mapping[str, object]]) -> Tag | None:
+    def _selector(self, service: str) -> list[Tag]:
+        """Compares a selector with what it selects, or else with the other Pods of its namespace."""
+        cluster = self._cluster
+        keys = [each[0] for each in self._members.values() if namespace_of(each[0]) == namespace_of(service)]
+        selected = [key for key in keys if selects(cluster, service, key)]
+        labels = [labels_of(cluster, key) for key in _pods(selected or keys)]
+        return [
+            Tag(_text(name, value), any(each.get(name) == value for each in labels) if labels else None)
+            for name, value in selector_of(cluster, service).items()
+        ]
+
+    def _ports(self, service: str, ports: Sequence[Object]) -> Tag | None:
         if not ports:
             return None
-        used = [each for each in self._subject.requests if each.service == service]
-        port = next((port for port in ports if any(_has_used(each, port) for each in used)), ports[0])
+        cluster = self._cluster
+        used = [used_port(cluster, each) for each in self._subject.requests if each.service == service]
+        port = next(filter(None, used), ports[0])
         outcomes = [each for each in self._outcomes.values() if each.service == service]
-        outcomes = [each for each in outcomes if len(ports) == 1 or _has_used(each, port)]
-        is_wrong = outcomes and all(open_ports(each.path).startswith("listens") for each in outcomes)
+        outcomes = [each for each in outcomes if len(ports) == 1 or used_port(cluster, each) == port]
+        is_closed = outcomes and all(open_ports(each.path).startswith("listens") for each in outcomes)
+        is_wrong = is_closed or (used and self._endpoints[service] and not target_ports(cluster, service, port))
         return Tag(f"{port['port']} → {port.get('targetPort', port['port'])}", False if is_wrong else None)
 
     def _group_members(self) -> dict[str, list[str]]:
@@ -197,24 +208,16 @@ class Backends:
         return Backend(view, port, bool(listens), bool(request.result.failure), other if other.isdigit() else "")
 
 
-def _has_used(request: Request, port: Mapping[str, object]) -> bool:
-    """An ingress controller connects directly to the target port."""
-    path = request.path
-    if path.ingress:
-        return path.hop != AT_INGRESS and path.target_port == port.get("targetPort")
-    return path.port in (port["port"], port.get("nodePort"))
-
-
 def label_tag(name: str, labels: Mapping[str, str], *, matches: bool) -> Tag:
     """Returns the tag of a label that a selector asks for."""
     return Tag(_text(name, labels[name]) if name in labels else f"no {name.rpartition('/')[2]}", matches)
 
 
-def limited(tags: Sequence[Tag], count: int) -> list[Tag]:
-    """Returns at most `count` tags. If there are more, it prefers mismatches, and the last tag counts the rest."""
+def limited(tags: Sequence[Tag], count: int, *, prefers_matches: bool = False) -> list[Tag]:
+    """Returns at most `count` tags. Of more, it keeps mismatches by default, and the last tag counts the rest."""
     if len(tags) <= count:
         return list(tags)
-    kept = sorted(tags, key=lambda each: each.matches is not False)[: count - 1]
+    kept = sorted(tags, key=lambda each: each.matches is not prefers_matches)[: count - 1]
     return [*kept, Tag(f"+{len(tags) - len(kept)} more")]
 
 

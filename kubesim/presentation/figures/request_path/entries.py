@@ -14,6 +14,7 @@ from kubesim.presentation.figures.request_path.subject import (
     is_controller,
     routes,
     selects,
+    used_port,
 )
 from kubesim.presentation.figures.request_path.trails import rule_key, uses_ingress
 from kubesim.presentation.figures.request_path.views import Dns, Entrance, Entry
@@ -90,7 +91,8 @@ def _node_ports(cluster: ClusterState, subject: Subject) -> Entry | None:
     ports = [each["nodePort"] for each in field(service, "spec.ports") or () if each.get("nodePort")]
     if not ports and not entered:
         return None
-    port = next((each.path.port for each in entered if each.path.port in ports), ports[0] if ports else 0)
+    used = ((used_port(cluster, each) or {}).get("nodePort") for each in entered)
+    port = next((each for each in used if each in ports), ports[0] if ports else 0)
     forwards = port and (entered or not subject.focus.is_asking)
     nodes = cluster.node_keys()
     port_label = f":{port}" if port else "no node port"

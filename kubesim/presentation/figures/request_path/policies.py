@@ -39,7 +39,8 @@ def with_policies(cluster: ClusterState, state: PathState, flows: Sequence[FlowH
             if not parts:
                 continue
             rules = policy["spec"].get(direction.lower()) or ()
-            allows = limited(list(_allowed(cluster, rules, PEERS[direction], own[parts[0]], others)), TAGS_MAX)
+            tags = list(_allowed(cluster, rules, PEERS[direction], own[parts[0]], others))
+            allows = limited(tags, TAGS_MAX, prefers_matches=True)  # One matching peer is enough.
             selects = Tag(str(label_selector(policy["spec"].get("podSelector") or {})) or "all Pods")
             cards.append(PolicyCard(key, short(key), selects, f"allows {PEERS[direction]}", allows, parts))
             isolated[direction] += parts

@@ -76,7 +76,7 @@ class RequestLog:
         self._histories: dict[tuple[str, str], FlowHistory] = {}
         self._owners: dict[str, str] = {}  # The Pod, Service or Node with each address.
         self._count = 0
-        self._rules: dict[str, Object | None] = {}  # The spec of each Ingress and NetworkPolicy.
+        self._rules: dict[str, list[Any]] = {}  # The spec and annotations of each Ingress and NetworkPolicy.
         self._rules_changed_seconds = 0.0
 
     def histories(self) -> list[FlowHistory]:
@@ -191,7 +191,11 @@ class RequestLog:
             self._owners.update(dict.fromkeys(_addresses(change.kind, current), key))
 
     def _compare_rules(self) -> None:
-        rules = {key: obj.get("spec") for kind in NETWORK_KINDS for key, obj in self._cluster.of_kind(kind).items()}
+        rules = {
+            key: [obj.get("spec"), obj["metadata"].get("annotations")]
+            for kind in NETWORK_KINDS
+            for key, obj in self._cluster.of_kind(kind).items()
+        }
         if rules == self._rules:
             return
         self._rules = rules

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kubesim.api.meta import field
 from kubesim.api.services import SERVICE_NAME
+from kubesim.api.stored import Object
+from kubesim.api.traffic import AT_INGRESS
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.request_path.request_log import (
@@ -153,10 +155,34 @@ def endpoints_of(cluster: ClusterState, service: str) -> dict[str, bool]:
     namespace = namespace_of(service)
     return {
         f"Pod {namespace}/{field(endpoint, 'targetRef.name') or ''}": field(endpoint, "conditions.ready") is not False
-        for key, each in cluster.of_kind("EndpointSlice").items()
-        if namespace_of(key) == namespace and labels_of(cluster, key).get(SERVICE_NAME) == short(service)
+        for each in _slices_of(cluster, service)
         for endpoint in each.get("endpoints") or ()
     }
+
+
+def target_ports(cluster: ClusterState, service: str, port: Object) -> list[int]:
+    """Returns the numbers that the EndpointSlices have for a port. There are none for a name that no Pod has."""
+    ports = (each for found in _slices_of(cluster, service) for each in found.get("ports") or ())
+    return [each.get("port", 0) for each in ports if each.get("name", "") == port.get("name", "")]
+
+
+def used_port(cluster: ClusterState, request: Request) -> Object | None:
+    """Returns the port of its Service that a request has used. An ingress controller connects to the target port."""
+    path = request.path
+    ports: Sequence[Object] = field(cluster.get(request.service) or {}, "spec.ports") or ()
+    if path.hop == AT_INGRESS and path.ingress:
+        return None
+    if path.ingress:
+        return next((each for each in ports if path.target_port in target_ports(cluster, request.service, each)), None)
+    return next((each for each in ports if path.port in (each["port"], each.get("nodePort"))), None)
+
+
+def _slices_of(cluster: ClusterState, service: str) -> list[Object]:
+    return [
+        each
+        for key, each in cluster.of_kind("EndpointSlice").items()
+        if namespace_of(key) == namespace_of(service) and labels_of(cluster, key).get(SERVICE_NAME) == short(service)
+    ]
 
 
 def routes(cluster: ClusterState, ingresses: Sequence[str]) -> list[Route]:

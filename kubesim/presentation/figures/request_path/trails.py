@@ -12,6 +12,8 @@ from kubesim.api.traffic import (
     AT_ROUTE,
     AT_SERVICE,
     LOST,
+    NO_TLS,
+    UNTRUSTED,
     RequestPath,
 )
 from kubesim.presentation.figures.request_path.request_log import OUTSIDE, Request
@@ -19,6 +21,7 @@ from kubesim.presentation.figures.request_path.views import End, Trail
 
 LABEL_LENGTH_MAX = 14
 ON_LOOPBACK = "only at 127.0.0.1"
+INGRESS_REASONS = {"HTTP 404": "no rule matches", UNTRUSTED: "TLS error", NO_TLS: "TLS error"}
 
 
 def trail_of(request: Request, to: str, balancer: str) -> Trail:
@@ -99,7 +102,7 @@ def _end_of(request: Request) -> tuple[End, str]:
     if path.hop == AT_EGRESS_POLICY:
         return "egress", "dropped"
     if path.hop == AT_INGRESS and not path.ingress:
-        return "ingress", "no rule matches" if path.status == "HTTP 404" else "rejected"
+        return "ingress", INGRESS_REASONS.get(path.status, "rejected")
     if path.hop == AT_INGRESS and (port := path.reason.partition(NO_SERVICE_PORT)[2]):
         return "service", f"no port {port}"
     if path.hop in (AT_INGRESS, AT_SERVICE):

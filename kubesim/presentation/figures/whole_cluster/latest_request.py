@@ -11,11 +11,16 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from kubesim.api.attempts import STILL_STARTING
-from kubesim.api.traffic import AT_INGRESS, RequestPath
 from kubesim.history.moment_order import Moment
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
-from kubesim.presentation.figures.request_path.request_log import HISTORIES_MAX, OUTSIDE, FlowHistory, RequestLog
-from kubesim.presentation.figures.request_path.subject import endpoints_of
+from kubesim.presentation.figures.request_path.request_log import (
+    HISTORIES_MAX,
+    OUTSIDE,
+    FlowHistory,
+    Request,
+    RequestLog,
+)
+from kubesim.presentation.figures.request_path.subject import endpoints_of, target_ports, used_port
 from kubesim.presentation.figures.request_path.trails import outcome_of, trail_of
 from kubesim.presentation.figures.request_path.views import Trail
 from kubesim.presentation.figures.whole_cluster.views import RequestView
@@ -143,8 +148,9 @@ class LatestRequest:
         hops = [self._name_of(flow.client)]
         if path.ingress:
             hops.append(f"Ingress {path.ingress.rpartition('/')[2]}")
-        if trail.service and (path.ingress or path.hop != AT_INGRESS):
-            hops.append(f"Service {short(trail.service)}")
+        service = "" if trail.end == "ingress" else trail.service  # The controller's own Service is not drawn.
+        if service:
+            hops.append(f"Service {short(service)}")
         elif not target:
             hops.append(flow.to)
         if target:
@@ -155,18 +161,19 @@ class LatestRequest:
             flow.seconds,
             flow.client,
             self._node_of(flow.client),
-            trail.service,
+            service,
             target,
             self._node_of(target),
             has_failed=bool(request.result.failure),
-            until=None if self._is_lasting_failure(path, trail) else flow.seconds + BRIEF_SECONDS,
+            until=None if self._is_lasting_failure(request, trail) else flow.seconds + BRIEF_SECONDS,
         )
 
-    def _is_lasting_failure(self, path: RequestPath, trail: Trail) -> bool:
+    def _is_lasting_failure(self, request: Request, trail: Trail) -> bool:
         """No write reports that a server has started, or that kube-proxy has caught up with the endpoints."""
         if trail.reason == "no endpoints" and any(endpoints_of(self._cluster, trail.service).values()):
-            return False
-        return bool(trail.reason) and not path.reason.endswith(STILL_STARTING)
+            port = used_port(self._cluster, request)
+            return port is not None and not target_ports(self._cluster, trail.service, port)
+        return bool(trail.reason) and not request.path.reason.endswith(STILL_STARTING)
 
     def _name_of(self, key: str) -> str:
         if kind_of(key) == "Pod":
