@@ -61,11 +61,10 @@ class Coverage(msgspec.Struct, frozen=True, rename="camel"):
             lines = [f"{head} without faults; none of the selected faults applies to this test"]
         elif left:
             untried = ", ".join(name for name, share in shares.items() if not share.tried)
-            lines.append(
-                f"{left} single faults not tried; increase `seconds`" + (f"; not reached: {untried}" if untried else "")
-            )
+            not_reached = f"; not reached: {untried}" if untried else ""
+            lines.append(f"{left} single faults not tried; increase `seconds` or `runs`{not_reached}")
         else:
-            lines.append(f"tried every single fault and {self.pairs} pairs")
+            lines.append(f"tried every single fault and {pluralize(self.pairs, 'pair')}")
         if not self.writes:
             lines.append("The operator made no writes. Does it watch the kinds that the test creates?")
         return "\n  ".join([*lines, *self.questions])

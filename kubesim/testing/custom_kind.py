@@ -91,10 +91,10 @@ def crd(source: str | Path | Object, kind: str = "") -> CustomKind:
     return selected[0]
 
 
-def custom_kinds(sources: Sequence[CustomKind | Object | str | Path] | str | Path) -> list[CustomKind]:
+def custom_kinds(sources: Sequence[CustomKind | Object | str | Path] | CustomKind | str | Path) -> list[CustomKind]:
     """The kinds of all these sources, each once. A file or directory may have several, among other objects."""
     found: list[CustomKind] = []
-    for source in [sources] if isinstance(sources, str | Path) else sources:
+    for source in [sources] if isinstance(sources, CustomKind | str | Path) else sources:
         if isinstance(source, CustomKind):
             found.append(source)
         elif isinstance(source, dict):

@@ -23,6 +23,7 @@ HOT_SECONDS = 15  # The window for HOT_WRITES; a slower writer is assumed to use
 QUICK_WRITES = 10
 PACE_SECONDS = 0.1
 ENDLESS_OBJECTS = 500  # Created while no other client has changed anything.
+OBJECTS_PER_WRITE = 10  # Raises that limit if other clients have written many objects at once.
 FAILURES_AT_ONCE = 600  # One write failing at one instant. Above ENDLESS_OBJECTS, whose message is more specific.
 
 
@@ -45,6 +46,7 @@ class HotLoopDetector:
         self._written: dict[str, list[Stored]] = {}  # By object, since others did anything.
         self._allowed = HOT_WRITES  # Writes to one object, as last computed.
         self._made = 0  # Objects, since others did anything.
+        self._allowed_objects = ENDLESS_OBJECTS
         self._failed: dict[str, int] = {}  # Refused writes of the instant `_failed_ns`.
         self._failed_ns = 0
         self._in_a_row: dict[str, tuple[int, float]] = {}  # By write: how often, and when last.
@@ -72,7 +74,9 @@ class HotLoopDetector:
             self._reset()
         if request.verb == "create" and not request.subresource:
             self._made += 1
-        if self._made > ENDLESS_OBJECTS:
+            if self._made == ENDLESS_OBJECTS:
+                self._allowed_objects = max(ENDLESS_OBJECTS, OBJECTS_PER_WRITE * self._independent_writes())
+        if self._made > self._allowed_objects:
             what = f"{self._made} while no other client changed anything, last {request.resource.kind} {stored.key}"
             self._fail(BrokenInvariantError(f"{self._name} creates objects in an endless loop: {what}"))
         written = self._written.setdefault(f"{request.resource.qualified} {stored.key}", [])

@@ -194,7 +194,7 @@ def cluster_options(item: pytest.Item) -> dict[str, Any]:
 
     marker = item.get_closest_marker("cluster", pytest.mark.cluster.mark)
     if marker.args:
-        pytest.fail("@pytest.mark.cluster takes only keyword arguments, such as nodes=5", pytrace=False)
+        item.warn(pytest.PytestWarning("@pytest.mark.cluster ignores positional arguments; name them, as in nodes=5"))
     return {"seed": SEED, **marker.kwargs, **swept()}
 
 
@@ -279,6 +279,7 @@ def world_per_example(item: pytest.Function) -> Iterator[None]:
 
     test.hypothesis.inner_test = example
     checks = {*before.suppress_health_check, HealthCheck.function_scoped_fixture, HealthCheck.too_slow}
+    checks.add(HealthCheck.differing_executors)  # Each pytest session of a sweep has a new instance of a test class.
     test._hypothesis_internal_use_settings = settings(before, deadline=None, suppress_health_check=checks)
     try:
         yield

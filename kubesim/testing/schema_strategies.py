@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from hypothesis import strategies as st
+from hypothesis.errors import InvalidArgument
 from hypothesis.strategies import SearchStrategy
 
 from kubesim.api.stored import Object
@@ -61,6 +62,10 @@ def texts_of(schema: Object) -> SearchStrategy[str]:
     most = schema.get("maxLength")
     if pattern := schema.get("pattern"):
         texts = st.from_regex(pattern, alphabet=PRINTABLE_ASCII | st.sampled_from(sorted(set(pattern))))
+        try:
+            texts.validate()
+        except InvalidArgument:  # Hypothesis 6.150 rejects an escape such as \t that is not in the alphabet.
+            texts = st.from_regex(pattern)
         return texts.filter(lambda text: text.isprintable() and len(text) >= least and text == text[:most])
     if schema.get("format") in FORMAT_EXAMPLES:
         return st.sampled_from(FORMAT_EXAMPLES[schema["format"]])

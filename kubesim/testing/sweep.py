@@ -57,10 +57,7 @@ def play_scenario(target: str, planned: Planned) -> Outcome:
 
 def play_experiment(loaded: Loaded, planned: Planned) -> Outcome:
     """Runs all cases of an experiment. Its figures are its measurements. Rejected settings count as skipped."""
-    try:
-        outcome = run_experiment(loaded, seed=planned.seed)
-    except ScenarioError as error:  # A step may fail with only some of the settings.
-        return Outcome(seed=planned.seed, settings=planned.settings, failure=str(error))
+    outcome = run_experiment(loaded, seed=planned.seed)
     if outcome.rejection:
         return Outcome(seed=planned.seed, settings=planned.settings, skipped=outcome.rejection)
     results = list(zip(experiment_of(loaded).measurements, outcome.results, strict=True))

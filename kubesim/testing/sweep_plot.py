@@ -23,9 +23,11 @@ BLUE = "#369"
 def plot(outcomes: Sequence[Outcome], *figures: str) -> str:
     """Plots each figure in a panel, skipping the runs that lack it. Raises ValueError if no run has one of them."""
     known = sorted({name for outcome in outcomes for name in (*outcome.figures, *outcome.goals)})
+    if not known:
+        raise ValueError("there is nothing to plot: no run met an expectation or passed a number to `record_property`")
     for figure in figures:
         if figure not in known:
-            raise ValueError(f'no run has a figure "{figure}"; available figures: {", ".join(known) or "none"}')
+            raise ValueError(f'no run has a figure "{figure}"; available figures: {", ".join(known)}')
     columns = by_settings(outcomes)
     labels = [[f"{key}={value}" for key, value in runs[0].settings.items()] or ["all seeds"] for runs in columns]
     column = max(COLUMN_MIN, *(LETTER * len(line) + 10 for lines in labels for line in lines))

@@ -50,6 +50,8 @@ class Session:
                 patch.setenv(SWEEP, as_environment(planned.seed, planned.settings))
                 item.user_properties.clear()
                 item._initrequest()  # New fixtures for every run.
+                if type(item) is pytest.Function and item.instance is not None:  # unittest creates a new instance.
+                    vars(item.instance).clear()
                 self._failed_subtests.clear()
                 reports = runtestprotocol(item, log=False, nextitem=None)
                 self.outcomes.append(outcome_of(planned, [*self._failed_subtests, *reports]))

@@ -201,9 +201,12 @@ def test_a_lambda_without_source_code_has_a_description():
 
 
 @pytest.mark.cluster(nodes=0, settle=False)
-async def test_one_write_for_each_change_of_another_client_is_no_hot_loop(cluster):
+async def test_one_write_for_each_change_of_another_client_is_no_hot_loop(cluster, monkeypatch):
+    monkeypatch.setattr("kubesim.testing.hot_loops.ENDLESS_OBJECTS", 20)
+
     async def index(client):
         for secret in (await client.list(SECRETS, "default")).items:
+            await client.create(CONFIG_MAPS, {"metadata": {"name": secret.name}}, "default")
             await client.merge_patch(CONFIG_MAPS, "index", {"data": {secret.name: ""}}, "default")
         await asyncio.Event().wait()
 

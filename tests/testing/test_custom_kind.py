@@ -17,7 +17,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import Options
 from kubesim.cluster import SimCluster
 from kubesim.testing import crd
-from kubesim.testing.custom_kind import install_crd
+from kubesim.testing.custom_kind import custom_kinds, install_crd
 from tests.rows import assert_for_each
 from tests.testing.operators import DEFINITION, SITES
 
@@ -113,6 +113,7 @@ def test_examples_and_generated_objects_match_less_usual_schemas(cluster):
         "formats": requires(**{name: {**text, "format": name} for name in ("uuid", "email", "cidr", "ipv6", "mac")}),
         "ASCII": requires(a={**text, "pattern": r"^\w+$"}),
         "duration": kind_with(spec={"type": "object", "properties": {"a": {**text, "pattern": r"^\d+\s?(µs|s)$"}}}),
+        "tab": requires(a={**text, "pattern": r"^a[\t ]?$"}),
         "length": requires(a={**text, "pattern": "^[a-z]+$", "maxLength": 3}),
         "fraction": requires(a={"type": "number", "minimum": 0.1, "maximum": 0.9}),
         "negative": requires(a={"type": "integer", "maximum": -1}),
@@ -136,6 +137,10 @@ def test_examples_and_generated_objects_match_less_usual_schemas(cluster):
             cluster.run(cluster.client.create(kind, each, options=Options(dry_run=True, field_validation="Strict")))
 
     assert_for_each(kinds, check)
+
+
+def test_a_single_kind_needs_no_list():
+    assert custom_kinds(KIND) == [KIND]
 
 
 def test_a_spec_may_have_a_field_called_name():

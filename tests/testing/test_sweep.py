@@ -167,6 +167,7 @@ def test_late_fixture(request):
     request.getfixturevalue("cluster")
     leads_to(lambda c: True, lambda c: False, within=1)
 
+@pytest.mark.filterwarnings("error")
 @pytest.mark.cluster(5)
 def test_positional(sim):
     pass
@@ -179,6 +180,12 @@ class TestOverride:
     @given(value=strategies.none())
     def test_it(self, sim, value):
         pass
+
+class TestMethod:
+    @given(value=strategies.none())
+    def test_it(self, sim, value):
+        assert not vars(self)
+        self.has_run = True
 
 class Case(unittest.TestCase):
     def setUp(self):
@@ -212,6 +219,17 @@ def test_a_project_may_use_xdist_and_unittest(play_form):
     assert "set up" in play_form("Case::test_set_up").failure
 
 
+@pytest.mark.usefixtures("play_form")
+def test_a_method_starts_anew_in_each_run_and_session():
+    for _ in range(2):
+        assert [each.failure for each in play("test_forms.py::TestMethod", [Planned(1), Planned(2)])] == ["", ""]
+
+
+def test_a_plot_without_figures_says_how_to_record_one():
+    with pytest.raises(ValueError, match="record_property"):
+        plot([Outcome(seed=1, settings={})], "")
+
+
 def test_ctrl_c_interrupts_a_sweep(play_form):
     with pytest.raises(KeyboardInterrupt):
         play_form("test_interrupted")
@@ -221,7 +239,7 @@ def test_ctrl_c_interrupts_a_sweep(play_form):
     ("name", "failure"),
     [
         ("test_late_fixture", "not within 1 s"),
-        ("test_positional", "keyword arguments"),
+        ("test_positional", "PytestWarning: @pytest.mark.cluster ignores"),
         ("TestOverride", "cannot depend on it"),
         ("Case::test_subtest", "in a subtest"),
     ],

@@ -44,7 +44,6 @@ OPTION_NAMES = {
     "`speed`": "--speed",
     "`webhook_port`": "--webhook-port",
     "`seconds` or `runs`": "--seconds or --runs",
-    "`seconds`": "--seconds or --runs",
 }
 PREFIX_LENGTH_MAX = 58  # The API server cuts `generateName`, so that the name is a DNS label.
 FAILING_FAMILIES: dict[str, Callable[[], faults.Exploration]] = {
