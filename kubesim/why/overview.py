@@ -196,7 +196,8 @@ def _gist(cause: str, suspect: Suspect) -> tuple[str, str]:
         return cause, ""
     containers = [*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ())]
     names = "|".join(re.escape(each["name"]) for each in containers)
-    text = re.sub(rf"(?<=ontainer )(?:{names})\b", "", cause.replace(suspect.evidence.name, ""))
+    own_name = rf"(?<!ConfigMap )(?<!Secret )(?<!image )\b{re.escape(suspect.evidence.name)}\b"
+    text = re.sub(rf"(?<=ontainer )(?:{names})\b|{own_name}", "", cause)
     has_run = field(pod, "status.phase") != "Pending" or "Init" in str(field(pod, "status.containerStatuses"))
     programs = [list(map(each.get, ("image", "command", "args"))) for each in containers if has_run]
     return NUMBERS.sub("", text), repr(programs)

@@ -334,7 +334,7 @@ async def _of_the_dead(
     knows = f"{kernel.name}'s kube-proxy still has a rule for {endpoint.ip}"
     name = endpoint.pod
     if not name:
-        return f"{knows}; no Pod has this address"
+        return ""  # A manually created endpoint needs no Pod.
     if (pod := cluster.get(PODS, f"{namespace}/{name}")) is not None:
         phase = (pod.object.get("status") or {}).get("phase", "")
         if phase in TERMINAL_PHASES:

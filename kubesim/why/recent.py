@@ -218,6 +218,8 @@ def recreation(past: History, stored: Stored) -> Iterator[Statement]:
     owner = owner_of(past, stored)
     if owner is None or stored.object["kind"] == "Pod":  # The changes of a Pod already lead back to its predecessor.
         return
+    if owner.object["kind"] == "CronJob":  # It replaces no Job; a user has run `kubectl create job --from` again.
+        return
     created = list(past.life(subject_name(stored)))[-1]
     earlier = [each for each in past.revisions(subject_name(stored)) if each < created.change.revision]
     if earlier and created.change.verb == ADDED and past.now_ns - created.time_ns < RECENT_NS:

@@ -11,9 +11,11 @@ from kubesim.why.references.permissions import REFUSED, Denial
 
 
 def why_refused(past: History, name: str = "") -> Answer | None:
-    """Explains the last denied request, optionally that of one user; None if there is none."""
-    refused = (each for each in reversed(past.records) if each.event == REFUSED and name in ("", each.fields["user"]))
-    record = next(refused, None)
+    """Explains the last denied request, optionally that of one user or ServiceAccount; None if there is none."""
+    refused = [each for each in reversed(past.records) if each.event == REFUSED]
+    of_user = (each for each in refused if name in ("", each.fields["user"]))
+    of_account = (each for each in refused if each.fields["user"].endswith(f":{name}"))
+    record = next(of_user, None) or next(of_account, None)
     if record is None:
         return None
     denial = Denial(past, record)

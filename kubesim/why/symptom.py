@@ -23,6 +23,7 @@ from kubesim.why.answer import Answer, blockers_of
 from kubesim.why.attempts import Case, allowed_connection, describe_attempt, describe_sender, explain_attempt
 from kubesim.why.attempts.connections import running_since
 from kubesim.why.overload import current_overloads, describe_overload
+from kubesim.why.ownership import is_active
 from kubesim.why.packet import TraceError, describe_certificate, look_up, send, sender_of
 from kubesim.why.past import History
 from kubesim.why.sender import Sender, resolve_without_dns, with_loopback
@@ -61,6 +62,11 @@ async def try_symptom(cluster: ObservedCluster, source: str, text: str, namespac
     """Does what curl, nc or nslookup would do at the source. Raises TraceError for an invalid source or target."""
     target = parse_target(text)
     address, notes = _address_without_dns(cluster, target.host)
+    is_local = address.startswith("127.") or (target.host == "localhost" and not address)
+    if is_local and source in ("", OUTSIDE):
+        raise TraceError(
+            f"why cannot try {target.host} on your computer; for a port-forward, add --from POD and use the Pod's port"
+        )
     if not source and not address:
         raise TraceError(
             f"say where the request comes from: --from POD, --from deploy/NAME, --from NODE or --from {OUTSIDE}"
@@ -145,8 +151,9 @@ def _pod_of(cluster: ObservedCluster, source: str, namespace: str) -> str:
         pod
         for pod in cluster.all(PODS)
         if pod.namespace == namespace and selector.matches(pod.metadata.labels)
-        if field(pod.object, "status.phase") == "Running" and not pod.metadata.deletion_timestamp
+        if is_active(pod) and field(pod.object, "status.podIP")
     ]
+    pods.sort(key=lambda pod: field(pod.object, "status.phase") != "Running")  # An init container sends requests, too.
     if not pods:
         raise TraceError(f"{source} has no running Pod; ask `kubesim why {source}`")
     alive = (pod for pod in pods if not cluster.sim.network.is_down(pod.object["spec"].get("nodeName", "")))

@@ -113,13 +113,14 @@ def _writable_volumes(pod: Object) -> list[Object]:
 
 
 def _host_path(past: History, pod: Stored, volume: Object) -> str:
-    """The host path of a volume or of its PersistentVolume; "" if it has none."""
+    """The host path of a volume or of its PersistentVolume; "" if it has none, or is a socket or a device."""
     source = volume
     if name := claim_name(pod.object, volume):
         claim = past.get("PersistentVolumeClaim", f"{pod.namespace}/{name}")
         bound = past.get("PersistentVolume", field(claim.object, "spec.volumeName") or "") if claim else None
         source = bound.object["spec"] if bound else {}
-    return str(field(source, "hostPath.path") or "")
+    path = str(field(source, "hostPath.path") or "")
+    return "" if path.endswith(".sock") or path.startswith("/dev/") else path
 
 
 def _is_shared(past: History, path: str) -> bool:

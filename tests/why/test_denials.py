@@ -99,3 +99,8 @@ async def test_the_advice_works_for_a_second_object_and_for_a_user_with_a_space(
         for command in re.findall("`kubectl (.*?)`", ask(cluster, "refusal")["remedies"][0]):
             await cluster.kubectl.run(command)
         assert "allowed now" in ask(cluster, "refusal")["reasons"][0]
+
+
+async def test_a_role_binding_is_not_said_to_allow_nodes_in_its_namespace(cluster: SimCluster) -> None:
+    answer = await answer_after(cluster, [role("", "nodes"), TO_BOT, {"refused": f"get nodes {AS_BOT}"}], "refusal/bot")
+    assert "has a matching rule, but a request at the cluster scope" in answer["reasons"][0]

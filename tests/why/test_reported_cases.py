@@ -14,8 +14,10 @@ from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.why import ClusterHistory
+from kubesim.why.packet import TraceError, trace_packet
 from kubesim.why.references import find_unresolved
 from kubesim.why.reports import lacks_pods
+from kubesim.why.symptom import try_symptom
 from tests.explained import ask, rules_of, said, stated
 from tests.why.test_questions import run_step
 from tests.why.test_references import CLAIM, TEMPLATES, WEB
@@ -331,3 +333,47 @@ async def test_the_overview_distinguishes_init_containers_and_finds_namespaces_w
     await run_steps(cluster, "create namespace shop", {"Job/report": job}, 10)
     assert ask(cluster, "", "kube-public")["otherNamespaces"] == ["default", "shop"]
     assert len(ask(cluster, "")["problems"]) == 2
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_each_pending_pod_is_listed_with_its_own_cause(cluster: SimCluster) -> None:
+    containers = [
+        {"name": "main", "image": "nginx", "resources": {"requests": {"cpu": "64"}}},
+        {"name": "helper", "image": "redis", "resources": {"limits": {"cpu": "50m"}}},
+    ]
+    for name in ("db", "web"):
+        await run_steps(cluster, {f"Pod/{name}": {"container": {"envFrom": [{"configMapRef": {"name": name}}]}}})
+    await run_steps(cluster, {"ReplicaSet/big": {"pod": {"containers": containers}}}, 35)
+    causes = [each["cause"] for each in ask(cluster, "")["problems"]]
+    assert len(causes) == 3
+    assert "helper" not in str(causes)
+
+
+@pytest.mark.cluster(nodes=2)
+async def test_sockets_manual_jobs_and_manual_endpoints_are_not_misreported(cluster: SimCluster) -> None:
+    volumes = [{"name": "docker", "hostPath": {"path": "/var/run/docker.sock"}}]
+    mounts = {"volumeMounts": [{"name": "docker", "mountPath": "/docker.sock"}]}
+    await run_steps(
+        cluster,
+        {"Pod/one": {"pod": {"volumes": volumes, "nodeName": "node-1"}, "container": mounts}},
+        {"Pod/two": {"pod": {"volumes": volumes, "nodeName": "node-2"}, "container": mounts}},
+        {"Service/db": {"ports": [{"port": 80}]}},
+        {"Endpoints/db": {"top": {"subsets": [{"addresses": [{"ip": "192.0.2.9"}], "ports": [{"port": 80}]}]}}},
+        {"CronJob/report": {"schedule": "@daily", "container": {"command": ["true"]}}},
+        "create job manual --from=cronjob/report",
+        "delete job manual",
+        "create job manual --from=cronjob/report",
+        20,
+    )
+    assert "missing here" not in said(cluster, "pod/two")
+    assert "delete CronJob" not in str(ask(cluster, "job/manual"))
+    assert "no route" in (await trace_packet(cluster, "node-1", "db")).verdict
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_localhost_is_tried_from_an_initializing_workload_but_not_from_outside(cluster: SimCluster) -> None:
+    await run_steps(cluster, {"ReplicaSet/web": {"pod": {"initContainers": [{"name": "a", "image": "nginx"}]}}}, 20)
+    for url in ("http://localhost", "http://127.0.0.1"):
+        assert "succeeds" in (await try_symptom(cluster, "rs/web", url, "default")).outcome
+        with pytest.raises(TraceError, match="port-forward"):
+            await try_symptom(cluster, "outside", url, "default")

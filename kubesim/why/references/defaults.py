@@ -8,6 +8,7 @@ from contextlib import suppress
 
 from kubesim.api import json_codec
 from kubesim.api.meta import controller_of, field
+from kubesim.api.quantity import milli
 from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.admission.limit_ranger import ANNOTATION
@@ -21,19 +22,21 @@ SHORTAGES = ("scheduler.insufficient-resources", "scheduler.exceeds-allocatable"
 
 
 def defaulted_requests(past: History, pod: Stored) -> Iterator[Unresolved]:
-    """Reports the first container whose request for the scarce resource is a default."""
+    """Reports that the largest request of a container for the scarce resource is a default."""
     if field(pod.object, "spec.nodeName"):
         return
     scarce = [
         each.values["resource"] for each in latest_decisions(past, subject_name(pod)) if each.rule.id in SHORTAGES
     ]
     for resource in {"cpu", "memory"}.intersection(scarce[:1]):
+        path = f"resources.requests.{resource}"
+        largest = max((milli(each.value) for each in pod_fields(pod, f"{CONTAINERS}.{path}")), default=0)
         for container in (each.value for each in pod_fields(pod, CONTAINERS)):
-            request = field(container, f"resources.requests.{resource}")
-            if request and (origin := _origin(past, pod, container["name"], resource)):
+            request = field(container, path)
+            if request and milli(request) == largest and (origin := _origin(past, pod, container["name"], resource)):
                 yield Unresolved(
                     f"The {resource} request of Pod {pod.name} does not fit. Container {container['name']} sets no "
-                    f"resources.requests.{resource}, so it got {request} from {origin}.",
+                    f"{path}, so it got {request} from {origin}.",
                     SHORTAGES,
                 )
                 return

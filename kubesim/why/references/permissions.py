@@ -151,8 +151,9 @@ def _near_miss(grant: Grant, rule: PolicyRule, request: Attributes) -> tuple[int
     verb, namespace, group, resource, subresource, _, _ = request
     what = request.what
     if _allow((rule,), request):
-        scope = f", not in {namespace}" if namespace else "; a cluster-wide request needs a ClusterRoleBinding"
-        return 0, f"{grant.source} allows it only in the namespace {grant.namespace}{scope}."
+        if namespace:
+            return 0, f"{grant.source} allows it only in the namespace {grant.namespace}, not in {namespace}."
+        return 0, f"{grant.source} has a matching rule, but a request at the cluster scope needs a ClusterRoleBinding."
     if grant.namespace not in ("", namespace) or request.path:
         return None
     has_verb = verb in rule.verbs or ALL in rule.verbs
