@@ -28,7 +28,7 @@ from kubesim.why.connectivity import with_findings
 from kubesim.why.evidence import with_evidence
 from kubesim.why.facts import with_facts
 from kubesim.why.ingress_backends import with_backends
-from kubesim.why.observations import fixed_node
+from kubesim.why.observations import fixed_node, pending_load_balancer
 from kubesim.why.omissions import omissions
 from kubesim.why.outages import api_outage
 from kubesim.why.overload import with_overload
@@ -161,6 +161,7 @@ def blockers_of(past: History, stored: Stored) -> list[Statement]:
     if not any(_blockers(past, stored, standing)):
         return []
     reasons, _ = _arrange(past, stored, standing, [])
+    reasons = [each for each in reasons if each not in pending_load_balancer(stored)]  # It fails no request.
     return with_evidence(past, stored, with_facts(past, stored, stored, reasons))
 
 
@@ -209,7 +210,8 @@ def _blockers(past: History, stored: Stored, standing: Standing) -> tuple[list[S
     if stored.object["kind"] == "Node" and (stored.object.get("spec") or {}).get("unschedulable"):
         checks = [each for pod in pods_on(past, stored.name) for each in drain_blockers(past, pod)]
         own = checks[:BLOCKED_EVICTIONS_MAX] + own
-    return own, [*(fixed_node(stored) if own else ()), *search.beyond(stored, own)]
+    beyond = search.beyond(stored, own)
+    return own, [*(fixed_node(stored, beyond) if own else ()), *beyond]
 
 
 def _is_background(statement: Statement) -> bool:

@@ -9,11 +9,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from itertools import takewhile
 
 from msgspec.structs import replace
 
-from kubesim.api.conditions import is_ready
-from kubesim.api.meta import controller_of
+from kubesim.api.conditions import condition, is_ready
+from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import describe_decision, format_list, short_name
 from kubesim.history.imported import Source
@@ -121,6 +122,9 @@ class BlockerSearch:
         else:
             return []
         found.sort(key=lambda each: each.object["metadata"].get("creationTimestamp") or "", reverse=True)
+        if kind == "CronJob":  # The failures before its last successful run no longer matter.
+            recent = list(takewhile(lambda job: condition(job.object, "Complete").get("status") != "True", found))
+            return [job for job in found if job in recent or field(job.object, "status.active")]
         return [each for each in found if not is_ready(each.object) or "deletionTimestamp" in each.object["metadata"]]
 
     def _last_pod(self, owner: Stored) -> Stored | None:

@@ -38,6 +38,7 @@ PATH = re.compile(r"(?<![\w/.:])/[\w.@+/-]*\w")
 POSITION = re.compile(r"^\S+: (?:line )?\d+: | in /\S+:\d+$")  # The script or configuration that has the error.
 BAD_PORT = re.compile(r"tcp://|_PORT\b|(?i:\bport\b.*(?:invalid|NaN|number|integer)|invalid.*\bport\b)")
 EXEC = re.compile(r'exec: "(.*)": (.*)', re.DOTALL)
+ARGUMENTS = re.compile(r"\$\{?[\d@*#]")  # `$1`, `$@`
 READ_ONLY_KINDS = ("configMap", "secret", "projected", "downwardAPI")
 
 
@@ -180,7 +181,7 @@ def _completion(failure: Failure) -> str:
 def _split_script(failure: Failure) -> Iterator[Statement]:
     """Reports `[sh, -c, sleep, "60"]`, where the shell runs only `sleep`."""
     items = _script_items((*(failure.spec.get("command") or ()), *(failure.spec.get("args") or ())))
-    if len(items) > 1 and "$" not in items[0]:
+    if len(items) > 1 and not ARGUMENTS.search(items[0]):
         yield Statement(
             f'The shell in {failure.subject} runs only "{printable(items[0])}", the first item after -c. The items '
             "after it are not part of the script.",
@@ -201,11 +202,11 @@ def _start_error(past: History, failure: Failure, error: str) -> list[Statement]
     key = "command" if failure.spec.get("command") else "args"
     is_missing = "not found" in why or "no such file" in why
     if is_missing and " " in word.strip():
-        others = (failure.spec.get(key) or [])[1:]
+        word, *others = failure.spec.get(key) or [word]  # With its line breaks, and without the values of variables.
         items = [*word.split(), *others]
-        if re.search(r"""[;|&<>$'"*=]""", word):
+        if re.search(r"""[;|&<>$'"*=\n]""", word):
             items = ["sh", "-c", f"{word} {shlex.join(others)}".rstrip()]
-        text = f'cannot start, because `{key}` has "{word}" as one item, and no program has that name.'
+        text = f'cannot start, because `{key}` has "{printable(word)}" as one item, and no program has that name.'
         remedy = f"Give the program and each argument a separate item: `{key}: {json.dumps(items)}`."
         return [Statement(failure.sentence(text), remedy)]
     if is_missing and word.startswith("-") and key == "command":

@@ -15,6 +15,7 @@ from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.why.outages import api_outage, node_outage
 from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
+from kubesim.why.references.reference import pod_fields
 from kubesim.why.state import pods_on
 from kubesim.why.statement import Statement
 
@@ -77,8 +78,18 @@ def single_node(past: History, workload: Stored, reasons: list[Statement]) -> It
             yield Statement(f"{text} No other schedulable node matches their nodeSelector or node affinity.")
         elif field(pods[0].object, "spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution"):
             yield Statement(f"{text} They have a required Pod affinity.")
+        elif claim := _single_node_claim(past, workload):
+            yield Statement(f"{text} They share the ReadWriteOnce PVC {claim}.")
         else:
             yield Statement(f"{text} {NEVER_MOVES}", REBALANCE)
+
+
+def _single_node_claim(past: History, workload: Stored) -> str:
+    for name in pod_fields(workload, "volumes[].persistentVolumeClaim.claimName"):
+        claim = past.get("PersistentVolumeClaim", f"{workload.namespace}/{name.value}")
+        if claim is not None and field(claim.object, "spec.accessModes") == ["ReadWriteOnce"]:
+            return claim.name
+    return ""
 
 
 def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:

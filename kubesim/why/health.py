@@ -182,6 +182,8 @@ class Health:
         last = field(container, "lastState.terminated") or {}
         if container.get("restartCount", 0) < 2 or not last.get("startedAt"):
             return False
+        if last.get("reason") == "Unknown":  # Its node was restarted.
+            return False
         lasted = self._age(last["startedAt"]) - self._age(last.get("finishedAt"))
         return lasted < RESTART_SECONDS and self._age(field(container, "state.running.startedAt")) < 2 * lasted + 5
 
@@ -235,6 +237,9 @@ class Health:
             pods = [pod for pod in self.pods if selector <= labels_of(pod.object).items()]
             if any(is_ready(pod.object) for pod in pods) and not (has_slices and field(service.object, "spec.ports")):
                 continue
+            phases = {field(pod.object, "status.phase") for pod in pods}
+            if phases == {"Succeeded"} and field(service.object, "spec.clusterIP") == "None":
+                continue  # It has given DNS names to the Pods of a Job.
             owners = [self.owner_of(pod) for pod in pods] or [
                 each
                 for each in self._workloads.values()

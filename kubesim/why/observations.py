@@ -24,6 +24,7 @@ from kubesim.why.fault_text import fault_statement
 from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, api_outage, disturbance, node_outage, outage, process_of
 from kubesim.why.ownership import is_active, is_controlled_by
 from kubesim.why.past import History
+from kubesim.why.relevance import POD_FAILURES
 from kubesim.why.standing import FAILED_SYNC, Standing, is_unobserved
 from kubesim.why.state import labels_of, pods_on
 from kubesim.why.statement import Statement
@@ -39,6 +40,7 @@ REACTION_NS = 1_000_000_000
 WAITS_FOR_TIMESTAMP = ("min-ready", "cronjob.next-run", "job.back-off", "ttl-after-finished.")  # Parts of identifiers.
 METRICS_WAITS = ("hpa.metrics-failed", "hpa.no-metrics-api")
 SCHEDULER_DELAYS = ("scheduler.back-off", "scheduler.not-leader")
+NODE_RULES = (*POD_FAILURES, "taint-eviction.", "node.", "pvc.wait-")  # Skipping the scheduler can cause these.
 # The processes of the addons that provision and attach volumes.
 STORAGE_ADDONS = {"k8s.io/minikube-hostpath": "storage-provisioner", "disk.csi.kubesim.dev": "network-disk"}
 
@@ -195,8 +197,11 @@ def restrictions(past: History, stored: Stored, standing: Standing) -> Iterator[
         yield from pending_load_balancer(stored)
 
 
-def fixed_node(stored: Stored) -> Iterator[Statement]:
-    """Reports a Pod template that names its node."""
+def fixed_node(stored: Stored, blockers: list[Statement]) -> Iterator[Statement]:
+    """Reports a Pod template that names its node, unless the blockers of its Pods would apply on any node."""
+    rules = [each.rule for each in blockers]
+    if any(each.startswith("kubelet.") for each in rules) and not any(each.startswith(NODE_RULES) for each in rules):
+        return
     if node := field(stored.object, "spec.template.spec.nodeName"):
         yield Statement(
             f"The Pod template of {stored.object['kind']} {stored.name} sets nodeName, which skips the scheduler: "

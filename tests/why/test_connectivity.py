@@ -16,6 +16,7 @@ from kubesim.sim import run
 from kubesim.why import ClusterHistory
 from kubesim.why.inspection import endpoints, inspected_history
 from tests.explained import ask
+from tests.why.test_references import answer_after
 
 CASES = yaml.safe_load(Path(__file__).with_name("networks.yaml").read_text(encoding="utf-8"))
 BASE = ("create deployment web --image=nginx", "expose deploy web --port=80", "run client --image=busybox -- sleep 1d")
@@ -194,3 +195,27 @@ async def test_an_egress_policy_can_block_the_ingress_controller(cluster):
     await apply(cluster, [{"NetworkPolicy/deny": {"podSelector": {}, "policyTypes": ["Egress"]}}], "ingress-nginx")
     [cause] = await causes(cluster)
     assert "cannot reach a backend" in cause
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_ping_an_external_name_and_a_pending_external_ip_do_not_explain_a_service(cluster):
+    steps = [
+        {"Deployment/web": {"replicas": 0, "container": {"ports": [{"name": "http", "containerPort": 80}]}}},
+        "expose deploy web --port=80 --target-port=http --type=LoadBalancer",
+        {"Pod/db-0": {"pod": {"hostname": "db-0", "subdomain": "db"}}},
+        BASE[2],
+        10,
+        "exec client -- ping -c1 192.168.49.2",
+        "exec client -- sh -c 'wget web; true'",
+        "scale deploy web --replicas=1",
+    ]
+    answer = await answer_after(cluster, steps, "pod/client")
+    assert await causes(cluster) == []
+    assert "external IP" not in str(answer["said"])
+    await apply(
+        cluster, ["exec client -- sh -c 'wget web.payments.test; true'", "create svc clusterip db --clusterip=None"]
+    )
+    assert "payments" not in str(ask(cluster, "svc/web")["said"])
+    assert "The name of Service" not in str(ask(cluster, "pod/client")["said"])
+    for name in ("db-0", "db-0.db.default.cluster.local"):
+        assert "db-0.db.default.svc" in str(await explain_object(cluster, {"object": f"{name}:80", "from": "client"}))

@@ -153,3 +153,39 @@ async def test_the_delays_of_all_probes_apply_until_a_pod_has_been_ready(cluster
     ]
     await answer_after(cluster, [*steps, 30, "exec c -- rm /etc/nginx/nginx.conf", 10], "pod/c")
     assert affected(cluster) == [["pod/c"]]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_finished_jobs_and_reboots_of_a_node_are_no_problem(cluster: SimCluster) -> None:
+    spec = "/spec/jobTemplate/spec"
+    steps = [
+        "run web --image=nginx",
+        "create cronjob sums --image=busybox --schedule=@yearly --restart=Never -- false",
+        f"patch cronjob sums --type=json -p '[{{op: add, path: {spec}/backoffLimit, value: 0}}]'",
+        "create job first --from=cronjob/sums",
+        10,
+        f"patch cronjob sums --type=json -p '[{{op: remove, path: {spec}/template/spec/containers/0/command}}]'",
+        "create job second --from=cronjob/sums",
+        {"Service/peers": {"clusterIP": "None", "selector": {"job-name": "second"}}},
+    ]
+    answer = await answer_after(cluster, steps, "cronjob/sums")
+    for _ in range(2):
+        cluster.faults.crash("node-1")
+        cluster.faults.restart("node-1")
+        await cluster.run_for(40)
+    assert affected(cluster) == []
+    assert "exited" not in answer["summary"]["headline"]
+
+
+@pytest.mark.cluster(nodes=2)
+async def test_the_remedy_fits_a_workload_that_is_tied_to_one_node(cluster: SimCluster) -> None:
+    term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node-1"]}]}
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    steps = [
+        {"Deployment/script": {"pod": {"nodeName": "node-1"}, "container": {"command": ["echo a\nsleep 5"]}}},
+        {"PersistentVolume/disk": {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}},
+        {"PersistentVolumeClaim/data": {}},
+        {"Deployment/web": {"replicas": 2, "pod": {"volumes": volumes}}},
+    ]
+    assert "share the ReadWriteOnce PVC data" in str((await answer_after(cluster, steps, "deploy/web"))["reasons"])
+    assert '["sh", "-c", "echo a\\nsleep 5"]' in ask(cluster, "deploy/script")["remedies"][0]

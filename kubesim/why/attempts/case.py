@@ -15,6 +15,7 @@ from kubesim.api.traffic import ATTEMPT_FAILED
 from kubesim.why.past import History
 
 CASES_MAX = 50
+PING_PORT = 7  # The simulated `ping` connects to this port, and counts a refusal as a reply.
 # Browsers request these paths by themselves, and most sites do not have them.
 AUTOMATIC_PATHS = ("/favicon.ico", "/apple-touch-icon", "/.well-known/appspecific/")
 
@@ -50,6 +51,8 @@ def recorded_cases(past: History) -> Iterator[Case]:
         except msgspec.ValidationError:  # A recording may have been edited.
             continue
         if attempt.status == "HTTP 404" and attempt.path.startswith(AUTOMATIC_PATHS):
+            continue
+        if attempt.port == PING_PORT and not attempt.path:
             continue
         key = (attempt.source, attempt.host, attempt.port, attempt.path)
         if attempt.has_recovered:

@@ -8,6 +8,7 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import AT_ROUTE, AT_SERVICE, LOST, NO_TLS, REFUSED, RESET, UNTRUSTED, kernel_of
 from kubesim.history.decision_text import describe_decision, format_list, format_seconds
+from kubesim.proxy.endpoint import endpoints_of
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.sim import Record
 from kubesim.sim.clock import parse_timestamp_ns
@@ -18,7 +19,7 @@ from kubesim.why.outages import node_outage
 from kubesim.why.overload import current_overloads, overload_at
 from kubesim.why.past import History
 from kubesim.why.reports import container_statuses
-from kubesim.why.state import ready_endpoints
+from kubesim.why.state import ready_endpoints, slices_of
 
 ANY_ADDRESS_REMEDY = "Only a program that listens on 0.0.0.0 accepts connections from outside its Pod."
 READINESS_REMEDY = "With a readinessProbe, a Pod gets traffic only when its program can serve it."
@@ -53,7 +54,8 @@ def _rejected(past: History, case: Case, service: Stored) -> Cause:
         return Cause(f"Service {service.name} has no spec.selector, and no EndpointSlice gives it a ready endpoint.")
     if "Local" not in failure.reason or not ready_endpoints(past, service.object):
         words = f"Service {service.name} had no ready endpoints" if "endpoints" in failure.reason else failure.reason
-        is_port_unserved = any(isinstance(each.get("targetPort"), str) for each in _ports(service))
+        served = endpoints_of(slices_of(past, service.object))
+        is_port_unserved = not all(served.get((each.get("name", ""), each["protocol"])) for each in _ports(service))
         is_blocked = is_port_unserved or not ready_endpoints(past, service.object)
         return Cause(sentence(words), blocked=service if is_blocked else None, persists=is_blocked)
     is_internal = failure.address == field(service.object, "spec.clusterIP")

@@ -23,6 +23,14 @@ def labels_of_name(name: str) -> list[str]:
     return name.lower().removesuffix(f".svc.{DOMAIN}").removesuffix(".svc").split(".")
 
 
+def is_external(past: History, name: str) -> bool:
+    """Whether a name, such as `api.example.com`, has a domain that is unlike any in the cluster."""
+    domain = name.lower().split(".")[1:]
+    return len(domain) > 1 and not any(
+        each in ("svc", "cluster", "local") or past.get("Namespace", each) for each in domain
+    )
+
+
 def service_of_name(past: History, attempt: Attempt) -> Stored | None:
     """The Service whose name, with or without its namespace, was looked up."""
     name, namespace, *_ = (*labels_of_name(attempt.host), attempt.pod.partition("/")[0] or "default")
@@ -34,9 +42,11 @@ def unknown_name(past: History, attempt: Attempt) -> Cause:
     namespace = attempt.pod.partition("/")[0] or "default"
     labels = labels_of_name(attempt.host)
     if attempt.node == OUTSIDE:
-        if (ingress := _ingress_with_host(past, attempt.host)) and not balancer_addresses(ingress.object):
+        if (ingress := _ingress_with_host(past, attempt.host)) is None:
+            return Cause("No Ingress has that host. The names of Services resolve only inside the cluster.")
+        if not balancer_addresses(ingress.object):
             return Cause(f"{named('Ingress', ingress.key)} has that host, but no address.", blocked=ingress)
-        return Cause("The names of Services resolve only inside the cluster.")
+        return SOLVED
     if not attempt.asks_cluster and _services_named(past, labels[:2]):
         return _node_resolver(past, attempt)
     if attempt.status not in ("NXDOMAIN", NO_ADDRESS):
@@ -130,6 +140,8 @@ def _service_name(past: History, namespace: str, name: str, *, is_short: bool) -
     if elsewhere := _services_named(past, [name]):
         rule = "A short name finds only Services in the Pod's namespace. " if is_short else ""
         return Cause(missing, f"{rule}The name of that Service is {name}.{elsewhere[0].namespace}.")
+    if full_name := _full_pod_name(past, name, [namespace]):
+        return Cause(f"{name} is the name of a Pod, which is not a DNS name. {full_name}")
     if past.get("Pod", f"{namespace}/{name}"):
         rule = "A Pod gets one if it sets spec.hostname, and spec.subdomain to the name of a headless Service."
         return Cause(f"{name} is the name of a Pod, which is not a DNS name. {rule}", details=(missing,))
@@ -172,7 +184,8 @@ def _pod_name(past: History, service: Stored, host: str) -> Cause:
 
 
 def _other_name(past: History, attempt: Attempt, namespace: str, labels: list[str]) -> Cause:
-    if services := _services_named(past, labels[:1]):
+    services = [] if is_external(past, attempt.host) else _services_named(past, labels[:1])
+    if services:
         service = min(services, key=lambda each: each.namespace not in (*labels, namespace))
         full = f"{service.name}.{service.namespace}.svc.{DOMAIN}"
         return Cause(f"The name of {named('Service', service.key)} is {full}, or {service.name}.{service.namespace}.")
@@ -180,4 +193,14 @@ def _other_name(past: History, attempt: Attempt, namespace: str, labels: list[st
         return Cause(f"{named('Ingress', ingress.key)} has that host, but an Ingress creates no DNS record.")
     if len(labels) == 2 and past.get("Pod", f"{namespace}/{labels[0]}"):
         return Cause(describe_missing(past, "Service", namespace, labels[1]))
-    return Cause("No Service has that name.")
+    return Cause(_full_pod_name(past, labels[0], labels[2:]) or "No Service has that name.")
+
+
+def _full_pod_name(past: History, name: str, namespaces: list[str]) -> str:
+    """States the DNS name of a Pod in one of the namespaces; "" if it has none."""
+    for pod in filter(None, (past.get("Pod", f"{each}/{name}") for each in namespaces)):
+        hostname = field(pod.object, "spec.hostname")
+        subdomain = field(pod.object, "spec.subdomain")
+        if hostname and subdomain and past.get("Service", f"{pod.namespace}/{subdomain}"):
+            return f"The full name of Pod {name} is {hostname}.{subdomain}.{pod.namespace}.svc.{DOMAIN}."
+    return ""

@@ -24,7 +24,7 @@ from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.attempts.case import Case, recorded_cases, target_pod, target_service
 from kubesim.why.attempts.explanation import Blockers, describe_attempt, explain_attempt, find_cause
 from kubesim.why.attempts.ingresses import ingresses_for, serves_host
-from kubesim.why.attempts.lookups import labels_of_name, service_of_name
+from kubesim.why.attempts.lookups import is_external, labels_of_name, service_of_name
 from kubesim.why.attempts.policies import connection_of, isolating_policies
 from kubesim.why.observations import selects
 from kubesim.why.past import History
@@ -155,7 +155,7 @@ def _is_target(past: History, case: Case, stored: Stored) -> bool:
 
 def _is_looked_up(past: History, case: Case, stored: Stored) -> bool:
     """Whether a lookup has the name of an object, and is not for a Service in another namespace."""
-    if stored.name not in labels_of_name(case.attempt.host)[:2]:
+    if stored.name not in labels_of_name(case.attempt.host)[:2] or is_external(past, case.attempt.host):
         return False
     service = service_of_name(past, case.attempt)
     return service is None or service.key == stored.key
