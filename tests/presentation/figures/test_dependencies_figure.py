@@ -257,3 +257,15 @@ async def test_the_image_of_an_earlier_run_says_nothing_about_a_new_image(cluste
     for _ in range(6):  # The kubelet alternates between the back-offs of the image and of the container.
         await cluster.run_for(5)
         assert "to image shop:2: broken (not found)." in describe(figures)
+
+
+async def test_no_retry_or_restart_is_promised_that_would_not_help(cluster, figures):
+    env = [{"name": key, "valueFrom": {"configMapKeyRef": {"name": "site", "key": key}}} for key in ("HOST", "PORT")]
+    await cluster.kubectl.run("create configmap site --from-literal=HOST=old")
+    await cluster.kubectl.run(run_pod("web", env=env))
+    await cluster.kubectl.run(run_pod("done", env=env[:1], command=["true"]) + " --restart=Never")
+    await cluster.run_for(8)
+    await cluster.kubectl.run("""patch configmap site -p '{"data": {"HOST": "new"}}'""")
+    await cluster.run_for(1)
+    assert "From variable HOST to ConfigMap site: idle." in describe(figures)
+    assert "From variable old to ConfigMap site: stale." in describe(figures)

@@ -10,6 +10,7 @@ from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.kubelet.container_history import ContainerHistory
 from kubesim.presentation.figures.kubelet.job_lanes import _scheduled_times
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 
 PROBES = "eager-liveness-probe"
@@ -194,3 +195,44 @@ def test_half_of_the_times_of_a_schedule_are_in_the_past(schedule):
     values = {"schedule": schedule, "time_zone": "UTC", "next_run": "2026-01-01T09:01:00Z"}
     times = _scheduled_times(SimpleNamespace(values=values, until_ns=60e9), now=20_000)
     assert [at <= 20_000 for at in times] == [True] * 8 + [False] * 8
+
+
+@pytest.fixture
+async def live(cluster):
+    figures = LiveFigures(cluster, lambda: None)
+    yield lambda subject, figure="kubelet": FigureReader(figures, figure, subject).read()
+    figures.stop()
+
+
+def first_lane(update):
+    return update["frames"][-1]["state"]["groups"][0]["lanes"][0]
+
+
+async def test_a_manual_run_stays_in_its_cron_job_and_shows_how_long_its_pod_was_pending(cluster, live):
+    await cluster.kubectl.run("cordon -l kubernetes.io/os")
+    await cluster.kubectl.run("create cronjob backup --image=busybox:1.36 --schedule=@hourly -- true")
+    await cluster.kubectl.run("create job now --from=cronjob/backup")
+    await cluster.run_for(6)
+    await cluster.kubectl.run("uncordon node-1")
+    await cluster.run_for(6)
+    assert "last result done" in live("cronjob/backup")["description"]
+    assert [each["kind"] for each in first_lane(live("job/now"))["spans"]] == ["starting", "running"]
+
+
+async def test_an_adopted_pod_belongs_to_its_controller_and_is_not_ready_during_its_hook(cluster, live):
+    container = {"name": "web", "image": "nginx:1.27", "lifecycle": {"postStart": {"sleep": {"seconds": 20}}}}
+    pod = {"metadata": {"name": "web", "labels": {"app": "web"}}, "spec": {"containers": [container]}}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", **pod})
+    await cluster.run_for(5)
+    await cluster.apply({"apiVersion": "v1", "kind": "ReplicationController", **pod, "spec": {"template": pod}})
+    await cluster.run_for(1)
+    assert "(Pod A: 10Mi)" in live("rc/web,memory", "chart")["description"]
+    assert first_lane(live("rc/web"))["pod"]["state"] == "starting"
+
+
+async def test_each_start_of_a_missing_program_is_a_failed_run(cluster, live):
+    await cluster.kubectl.run("run web --image=busybox:1.36 --command -- typo")
+    await cluster.run_for(20)
+    lane = first_lane(live("pod/web"))
+    assert [each["label"] for each in lane["exits"]] == ["StartError"] * 3
+    assert [each["brief"] for each in lane["spans"] if each["kind"] == "wait"] == ["10 s", "20 s"]

@@ -132,6 +132,8 @@ class ContainerRuns:
             if is_deleted or _has_ended(run, pod):
                 run.failure = _failure_of(run, pod)
                 self._end(run)
+            elif run.workload == key:  # A controller may have adopted the Pod.
+                run.workload = self._cluster.workload_of(key)
         if is_deleted:
             del self._pods[uid]
             self._running.pop(key, None)

@@ -44,8 +44,11 @@ def draw_configuration(diagram: Diagram) -> None:
     room = COPIES_MAX // max(2, len(diagram.pods))
     for pod in diagram.pods:
         chosen = [use for use in urgent if use[0] is pod and use[1].target in sources][:room]
+        is_broken = any(states[use][1] == "broken" for use in chosen)
         for use in filter(chosen.__contains__, uses):
             item, state, reason = states[use]
+            if is_broken and state == "waiting":  # The retry will fail too.
+                state, reason = "idle", ""
             diagram.add(item)
             diagram.link(pod.key, item.key, "works" if item.presence == "present" else "idle")
             diagram.link(item.key, use[1].target, state, reason)
@@ -128,7 +131,7 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
         item = replace(item, name=_shown_value(use, old, name), title=title)
     if not changed:
         return item, "works", ""
-    if diagram.focus.is_asking or (is_missing and not use.is_optional):
+    if diagram.focus.is_asking or has_terminated(pod.object) or (is_missing and not use.is_optional):
         return item, "stale", ""
     if next_sync is None:
         return item, "stale", "until restart"

@@ -8,7 +8,6 @@ from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterSt
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
 from kubesim.presentation.figures.dependencies.references import CLAIM
 from kubesim.presentation.figures.dependencies.views import CONFIGURATION, IMAGES, PERMISSIONS, TOPICS, VOLUMES
-from kubesim.presentation.picture.entries import owner_of
 
 NODES_MAX = 3
 PODS_MAX = {IMAGES: 5, CONFIGURATION: 3, VOLUMES: 4, PERMISSIONS: 1}
@@ -25,8 +24,6 @@ def related(cluster: ClusterState, pods: Sequence[PodHistory], keys: Sequence[st
     wanted.update(pod for key in keys if kind_of(key) in WORKLOAD_KINDS for pod in cluster.pods_of(key))
     if not wanted:
         return []
-    if any(kind_of(key) in ("ReplicaSet", "Job") for key in keys):  # `pods_of` knows only the topmost owners.
-        wanted.update(pod.key for pod in pods if owner_of(pod.object) in keys)
     return [pod for pod in pods if pod.key in wanted or any(each.target in wanted for each in pod.references)]
 
 

@@ -242,6 +242,8 @@ class ClusterHistory:
             self.pods[uid].is_initial = is_initial
             self._unlinked.append(self.pods[uid])
         pod = self.by_key[key] = self.pods[uid]
+        if (owner := owner_of(obj)) and owner != pod.owners[0]:  # It has been adopted.
+            pod.owners = (owner, self.cluster.workload_of(owner))
         pod.view, pod.object, pod.is_gone = view, obj, is_deleted
         pod.is_terminated |= view.state == "terminating" and not pod.is_static
         if pod.node:

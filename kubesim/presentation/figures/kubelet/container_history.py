@@ -24,6 +24,8 @@ SLOW_START = re.compile(r"\s*sleep (?P<seconds>\d{1,6})s? *(?:;|&&|\n)\s*touch (
 STOPPING = "kubelet.container.stopping"
 PRE_STOP = "kubelet.container.pre-stop"
 SIGKILL = "kubelet.stop.sigkill"
+POST_START = "postStart hook"
+START_ERRORS = ("StartError", "ContainerCannotRun")
 Entry = TypeVar("Entry")
 
 
@@ -120,6 +122,8 @@ class ContainerHistory:
             self.end(now, previous.get("exitCode", 0), previous.get("reason", ""))
         if is_new and ("running" in state or "terminated" in state) and status.get("containerID", "running" in state):
             self.start(now, number)
+        elif is_new and previous and (reason := previous.get("reason")) in START_ERRORS:  # No process was recorded.
+            append(self.runs, Run(number, now, False, 0, [(now, False)], now, previous["exitCode"], reason), RUNS_MAX)
         run = self.running
         if run is None or run.is_recorded:
             return
@@ -134,7 +138,7 @@ class ContainerHistory:
         if record.rule.topic == "kubelet.container":
             self._follow_wait(now, record)
         if rule == "kubelet.post-start.running":
-            append(self.hooks, Span("hook", now, label="postStart hook"))
+            append(self.hooks, Span("hook", now, label=POST_START))
         elif rule in ("kubelet.post-start.ended", "kubelet.container.sidecar-stops-last", STOPPING):
             close(self.hooks, now)
         elif rule == SIGKILL:

@@ -25,6 +25,8 @@ PARALLEL_MAX = 3
 TALLY_MAX = 7
 TIMES_MAX = 8  # Of a schedule, before the present and after it.
 LATE_SECONDS = 2
+PENDING_SECONDS_MIN = 5  # A shorter wait for the first container is not drawn separately.
+Bar = tuple[list[Span], Exit | None]
 
 
 def job_groups(history: ClusterHistory, subject: Subject) -> Iterator[Group]:
@@ -69,17 +71,27 @@ def _job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
     return [first, *others]
 
 
-def _attempt(pod: PodHistory) -> tuple[Span, Exit | None]:
+def _pod_spans(pod: PodHistory) -> list[Span]:
     ended = next(iter(pod.deletions), None) if pod.finished is None else pod.finished
     span = Span("running", pod.created, ended, f"Pod {pod.view.letter}", pod.view.letter)
+    runs = (run for each in pod.containers.values() for run in each.runs)
+    first = min(runs, key=lambda run: run.began, default=None)
+    if first is None:
+        return [replace(span, kind="starting")]
+    if first.number or not first.is_recorded or first.began - pod.created < PENDING_SECONDS_MIN:
+        return [span]
+    return [Span("starting", pod.created, first.began, "Pending"), replace(span, began=first.began)]
+
+
+def _attempt(pod: PodHistory) -> Bar:
+    spans = _pod_spans(pod)
     if pod.finished is None:
-        has_started = any(each.runs for each in pod.containers.values())
-        return span if has_started else replace(span, kind="starting"), None
+        return spans, None
     if pod.object["status"]["phase"] == "Succeeded":
-        return span, Exit(pod.finished, "")
+        return spans, Exit(pod.finished, "")
     containers = (each for each in pod.containers.values() if not each.is_sidecar)
     code = next((run.code for each in containers for run in each.runs[-1:] if run.code), None)
-    return span, Exit(pod.finished, f"exit {code}" if code else "failed", is_failure=True)
+    return spans, Exit(pod.finished, f"exit {code}" if code else "failed", is_failure=True)
 
 
 def _tally(history: ClusterHistory, key: str, job: JobHistory) -> tuple[str, Sequence[Result]]:
@@ -100,21 +112,26 @@ def _tally(history: ClusterHistory, key: str, job: JobHistory) -> tuple[str, Seq
     return f"{count} of {max(count, total)} {word}", [result if place < count else "due" for place in places]
 
 
-def _pack(blank: Lane, bars: Iterable[tuple[Span, Exit | None]]) -> list[Lane]:
+def _pack(blank: Lane, bars: Iterable[Bar]) -> list[Lane]:
     """Puts each bar in the first lane that is free."""
-    rows: list[list[tuple[Span, Exit | None]]] = [[]]
-    for span, end in bars:
-        free = (row for row in rows if not row or (row[-1][0].ended or math.inf) <= span.began)
+    rows: list[list[Bar]] = [[]]
+    for spans, end in bars:
+        free = (row for row in rows if not row or _end_of(row[-1]) <= spans[0].began)
         if (row := next(free, None)) is None:
             rows.append(row := [])
-        row.append((span, end))
-    lanes = [
-        replace(blank, key=f"{blank.key} {place}", spans=[bar for bar, _ in row], exits=[end for _, end in row if end])
-        for place, row in enumerate(rows[:PARALLEL_MAX])
-    ]
+        row.append((spans, end))
+    lanes = []
+    for place, row in enumerate(rows[:PARALLEL_MAX]):
+        spans = [span for parts, _ in row for span in parts]
+        lanes.append(replace(blank, key=f"{blank.key} {place}", spans=spans, exits=[end for _, end in row if end]))
     if len(rows) > PARALLEL_MAX:
         lanes[-1] = replace(lanes[-1], detail="and more in parallel")
     return lanes
+
+
+def _end_of(bar: Bar) -> float:
+    spans, _ = bar
+    return spans[-1].ended or math.inf
 
 
 def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
@@ -136,7 +153,9 @@ def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
         for each in actions
         if each.due is not None and each.at - each.due > LATE_SECONDS
     ]
-    recent = [job for job in jobs if job.result is None or job.result.at >= min(times, default=0)]
+    since = record.time_ns / 1e9 if due_of(record) in times else min(times, default=0)
+    # A Job that finished before the history began has no duration.
+    recent = [job for job in jobs if job.result is None or job.result.at > max(since, job.created)]
     first, *others = _pack(Lane(key, key, colour=1), map(_job_bar, recent))
     # An empty span makes the axis begin where the schedule did.
     waiting = [Span("neutral", record.time_ns / 1e9, record.time_ns / 1e9)] if due_of(record) in times else []
@@ -144,11 +163,11 @@ def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
     return [replace(first, name=short(key), detail=record.values["schedule"]), *others]
 
 
-def _job_bar(job: JobHistory) -> tuple[Span, Exit | None]:
+def _job_bar(job: JobHistory) -> Bar:
     if job.result is None:
-        return Span("running", job.created, job.deleted, "Job"), None
+        return [Span("running", job.created, job.deleted, "Job")], None
     label = "failed" if job.result.is_failure else "done"
-    return Span("running", job.created, job.result.at, "Job"), replace(job.result, label=label, outcome="")
+    return [Span("running", job.created, job.result.at, "Job")], replace(job.result, label=label, outcome="")
 
 
 def _origin(record: DecisionRecord) -> datetime:

@@ -11,7 +11,7 @@ from kubesim.history.decision_text import format_seconds
 from kubesim.presentation.figures.cluster_state import PodView
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, PodHistory
-from kubesim.presentation.figures.kubelet.container_history import KEPT_MAX, ContainerHistory, Run
+from kubesim.presentation.figures.kubelet.container_history import KEPT_MAX, POST_START, ContainerHistory, Run
 from kubesim.presentation.figures.kubelet.subject import CONTAINERS_MAX, Subject
 from kubesim.presentation.figures.kubelet.views import DIGITS, Action, Bracket, Branch, Check, Exit, Group, Lane, Span
 from kubesim.presentation.figures.node_views import POWERED_OFF
@@ -104,7 +104,8 @@ def _true_view(pod: PodHistory, now: float) -> PodView:
     if not running and (latest or pod.view.state == "stopped"):
         return replace(pod.view, state="stopped", caption="stopped")
     is_ready = all(run.readiness[-1][1] and now >= run.began + run.startup_seconds for run in running)
-    if is_ready and all(each.running for each in containers):
+    has_hook = any(hook.ended is None and hook.label == POST_START for each in containers for hook in each.hooks)
+    if is_ready and not has_hook and all(each.running for each in containers):
         return replace(pod.view, state="ready", caption="running")
     return replace(pod.view, state="starting", caption="not ready")
 
