@@ -34,6 +34,7 @@ PREREQUISITES = ("Namespace", "CustomResourceDefinition", "PriorityClass", "Runt
 AUTOMATIC_TAINT = re.compile(r"node\.kubernetes\.io/(?!out-of-service)")
 UNSAFE_IN_PATH = re.compile(r"[^\w./-]")  # The name of a Role can contain almost any character.
 PATH_LENGTH_MAX = 100
+CLIENT_SIDE_BYTES_MAX = 200_000  # Client-side apply copies an object into its annotations, which hold 256 KiB.
 
 Files = dict[str, str]  # File contents by path, relative to the scenario's directory.
 
@@ -55,6 +56,7 @@ class ScenarioWriter:
         self.manifests: dict[str, list[Object]] = {}  # By path.
         self._initial: list[Object] = []
         self._placements: dict[str, Object] = {}  # By UID: the node or volume that the user chose for a new object.
+        self._terminating: set[str] = set()  # Deleted objects that did not disappear at once. For membership tests.
         self._keeps_namespaces = keeps_namespaces
 
     def change(self, seconds: float, change: Change) -> None:
@@ -62,6 +64,12 @@ class ScenarioWriter:
         name = PLACEMENT.get(change.kind)
         if name and change.verb == ADDED and not change.initial and name in change.object.get("spec", ()):
             self._placements[change.new.uid] = {name: change.object["spec"][name]}
+        target = kubectl_target(change, self._namespace(change.new))
+        if is_leaving(change.object):
+            self._terminating.add(target)
+        elif change.verb == ADDED and target in self._terminating:  # In a step, `delete` does not wait.
+            self._terminating.remove(target)
+            self.deeds.append(UserAction(seconds, f"wait --for=delete {target}"))
         if change.initial:
             self._initial.append(self._manifest(change.new))
         elif (commands := commands_for(change, self._namespace(change.new))) is None:
@@ -110,6 +118,8 @@ class ScenarioWriter:
         while path in self.manifests:
             path = f"{name}-{next(numbers)}.yaml"
         self.manifests[path] = objects
+        if any(len(json_codec.dumps(obj)) > CLIENT_SIDE_BYTES_MAX for obj in objects):
+            return f"apply --server-side --force-conflicts -f {path}"
         return f"apply -f {path}"
 
     def _namespace(self, stored: Stored) -> str:
@@ -157,17 +167,27 @@ def together(deeds: list[UserAction], seconds: float) -> list[list[UserAction]]:
     return groups
 
 
+def kubectl_target(change: Change, namespace: str) -> str:
+    """`pod/web -n team`. A custom resource includes its group, because another kind can have the same name."""
+    resource = change.resource
+    kind = f"{resource.singular}.{resource.group}" if resource.custom else resource.singular
+    return shlex.quote(f"{kind}/{change.new.name}") + f" -n {namespace}" * bool(namespace)
+
+
 def commands_for(change: Change, namespace: str) -> list[str] | None:
     """Returns the kubectl commands that reproduce a change, or None if it needs a manifest."""
     old = change.old.object if change.old else None
     now = change.object
-    target = shlex.quote(f"{change.resource.singular}/{change.new.name}") + f" -n {namespace}" * bool(namespace)
+    target = kubectl_target(change, namespace)
     if change.verb == DELETED or (is_leaving(now) and not is_leaving(old)):
         return [f"delete {target}{deletion_flags(change)}"]
     if change.kind == "Node":
         return node_commands(change.new.name, old or now, now)
     if old is None:
         return None
+    if change.kind == "PersistentVolume" and field(old, "spec.claimRef.uid") and not field(now, "spec.claimRef.uid"):
+        claim = {"uid": None, **now["spec"]["claimRef"]} if field(now, "spec.claimRef") else None
+        return [f"patch {target} {spec_patch({'claimRef': claim})}"]
     before = short_manifest_of(old)
     after = short_manifest_of(now)
     if before == after or is_leaving(now):
@@ -179,24 +199,27 @@ def commands_for(change: Change, namespace: str) -> list[str] | None:
     if images := image_changes(before, after):
         return [f"set image {target} {images}"]
     if change.kind == "Pod" and resources_of(before) != resources_of(after):
-        patch = json_codec.dumps({"spec": resources_of(after)}).decode()
-        return [f"patch {target} --subresource=resize -p {shlex.quote(patch)}"]
+        return [f"patch {target} --subresource=resize {spec_patch(resources_of(after))}"]
     return [f"rollout restart {target}"] if only_restarted(before, after) else None
+
+
+def spec_patch(spec: Object) -> str:
+    """The `-p` option of a `kubectl patch` that changes a spec."""
+    return "-p " + shlex.quote(json_codec.dumps({"spec": spec}).decode())
 
 
 def deletion_flags(change: Change) -> str:
     """Returns the flags of the `kubectl delete` that reproduces a deletion, each after a space."""
     obj = change.object
     flags = next((flag for name, flag in CASCADES.items() if name in (field(obj, "metadata.finalizers") or ())), "")
-    is_pod = change.kind == "Pod"
-    if is_pod and obj["spec"].get("nodeName"):
+    if change.kind == "Pod" and obj["spec"].get("nodeName"):
         grace = field(obj, "metadata.deletionGracePeriodSeconds")
         if change.verb == DELETED:
             flags += " --force"
         elif grace and grace != obj["spec"].get("terminationGracePeriodSeconds"):
             flags += f" --grace-period={grace}"
     # A generated name may differ. Finalizers are not saved, so an earlier command may have completed the deletion.
-    if (is_pod and controller_of(obj)) or (change.old and is_leaving(change.old.object)):
+    if controller_of(obj) or change.kind == "PersistentVolume" or (change.old and is_leaving(change.old.object)):
         flags += " --ignore-not-found"
     return flags
 

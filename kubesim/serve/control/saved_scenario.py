@@ -24,6 +24,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster
+from kubesim.controllers import ALLOCATING_CONTROLLERS
 from kubesim.etcd import RangeRequest
 from kubesim.history.recording.moments import FAULT, Write
 from kubesim.history.scenario_writer import (
@@ -51,6 +52,7 @@ GENERATED = ("Endpoints", "EndpointSlice")  # Users write them only for a Servic
 STEP_VERBS = {"start": "restart", "lag": "lateEvents"}  # By the verb in the trace.
 FIRST_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 PROGRAMS = ("kubectl", "helm", "Helm")  # Field managers that identify users' objects from before the retained history.
+BUILT_IN_CLIENTS = ("kube-apiserver", *(each.service_account or each.name for each in ALLOCATING_CONTROLLERS))
 TOGETHER_SECONDS = 0.25  # Changes within this interval, such as those of one command, form one step.
 
 
@@ -59,7 +61,7 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     past = StoredHistory(cluster)
     writer = ScenarioWriter()
     expected = outcome(cluster, writer)
-    components = set(cluster.faults.targets())
+    components = {*cluster.faults.targets(), *BUILT_IN_CLIENTS}
     addon_of = addon_objects(cluster)
     for host, state in cluster.sim.outages.since(cluster.booted_ns)[0].states.items():
         if state == "stopped" and host in cluster.faults.hosts:

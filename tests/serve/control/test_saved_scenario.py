@@ -14,8 +14,12 @@ import yaml
 from kubesim.addons import Addons
 from kubesim.api.errors import ConflictError
 from kubesim.api.manifest import manifest_of
+from kubesim.api.stored import Stored
 from kubesim.apiserver.auth.users import MASTERS, User
+from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster
+from kubesim.history.recording.moments import resource_made_up
+from kubesim.history.scenario_writer import ScenarioWriter
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.serve.control.saved_scenario import saved_scenario, section_of, zipped
@@ -239,3 +243,37 @@ async def test_a_node_that_is_off_from_the_start_is_saved_as_stopped() -> None:
 def test_a_deleted_scheduler_configuration_is_reported(tmp_path: Path) -> None:
     with pytest.raises(ConflictError, match=r"gone\.yaml"):
         section_of(Settings(scheduler_config=str(tmp_path / "gone.yaml")), None)
+
+
+async def test_the_release_of_a_volume_is_saved_but_not_its_binding(cluster: SimCluster) -> None:
+    size = {"storage": "1Gi"}
+    specs: dict[str, dict[str, Any]] = {
+        "PersistentVolumeClaim": {"resources": {"requests": size}},
+        "PersistentVolume": {"capacity": size, "hostPath": {"path": "/a"}},
+    }
+    for kind, spec in specs.items():
+        spec["accessModes"] = ["ReadWriteOnce"]
+        await cluster.apply({"apiVersion": "v1", "kind": kind, "metadata": {"name": "a"}, "spec": spec})
+        await cluster.run_for(16)
+    commands = ["delete persistentvolumeclaim/a", """patch persistentvolume/a -p '{"spec":{"claimRef":null}}'"""]
+    for command in commands:
+        await cluster.kubectl.run(command)
+        await cluster.run_for(1)
+    assert [step["kubectl"] for step in (await saved_spec(cluster))["steps"][2:]] == commands
+
+
+@pytest.mark.parametrize(
+    ("verbs", "metadata", "command"),
+    [
+        (["DELETED"], {}, "delete role.example.com/a"),
+        (["DELETED"], {"ownerReferences": [{"controller": True}]}, "--ignore-not-found"),
+        (["MODIFIED", "ADDED"], {"deletionTimestamp": "2026-01-01T00:00:00Z"}, "wait --for=delete"),
+        (["ADDED"], {"annotations": {"a": "x" * 250_000}}, "apply --server-side"),
+    ],
+)
+def test_a_change_is_saved_as_a_command_that_can_be_repeated(verbs: list[str], metadata: Any, command: str) -> None:
+    writer = ScenarioWriter()
+    for verb, fields in zip(verbs, [metadata, {}], strict=False):
+        obj = {"apiVersion": "example.com/v1", "kind": "Role", "metadata": {"name": "a", **fields}}
+        writer.change(0, Change(0, verb, resource_made_up(obj, "Role"), None, Stored(1, obj), False))
+    assert command in str(list(writer.steps(1, "before", lambda *_: "a")))
