@@ -29,6 +29,7 @@ from kubesim.history.recording.facts import Facts, counters, facts, pod_state
 COMBINED = "(combined from similar events): "
 QUIET_WHEN_FALSE = ("restarts", "paused", "suspend", "unschedulable", "active")
 CHOSEN_NODE = re.compile(r" to \S+$")
+INSTANCE_ID = re.compile(r"_[0-9a-f-]{36}$")  # A volume provisioner appends a random ID to its name.
 ORDER_OF_NAMING = ("ReplicaSet", "Job", "ControllerRevision", "Pod")
 
 
@@ -191,6 +192,7 @@ class _Builder:
         if obj.get("reason") == "Scheduled":
             message = CHOSEN_NODE.sub(" to <node>", message)
         source = (obj.get("source") or {}).get("component") or obj.get("reportingComponent", "")
+        source = INSTANCE_ID.sub("", source)
         change = {"reason": obj.get("reason", ""), "message": message, "type": obj.get("type", ""), "from": source}
         name = f"{about.get('kind')}/{self.names.of(str(about.get('kind')), str(about.get('name')))}"
         entry = self._add("Event", name, change, count - was)

@@ -60,3 +60,9 @@ def test_a_recreated_pod_does_not_inherit_scheduling_attempts() -> None:
     for uid, count in (("new", 1), ("old", 0)):
         attempt = {"t": 0, "attempt": {"pod": "dev/a", "uid": uid, "attempt": 1}}
         assert len(AttemptsOfRecording([attempt, added("Pod", "dev", {})]).story("dev/a")["attempts"]) == count
+
+
+def test_the_random_id_of_a_provisioner_is_not_part_of_its_events() -> None:
+    row = added("Event", "dev", {})
+    row["object"]["source"] = {"component": "hostpath_minikube_aaf7749d-f4aa-46c1-a500-661bd19e7a79"}
+    assert ordered_outcome([{"t": 0, "meta": {}}, row]).entries[0].change["from"] == "hostpath_minikube"
