@@ -92,6 +92,8 @@ class Where:
             return self._test(path, "exists", operand=False)
         if not isinstance(wanted, dict) or is_reference(wanted):
             other = self._operand(path, wanted)
+            if is_reference(wanted) and OMITTED_ZERO.match(wanted["field"]):  # A new workload has neither count.
+                return lambda value, obj, world: is_same(value, other(obj, world))
             return lambda value, obj, world: is_same(or_omitted(value, path), other(obj, world))
         if not wanted:
             raise CheckError(f"where.{path}: give a value, or one of {', '.join(TESTS)}")
@@ -111,8 +113,7 @@ class Where:
             enough = QUANTIFIERS[name]
             return lambda value, *seen: isinstance(value, list) and enough(inner(each, *seen) for each in value)
         if name == "exists":
-            must_exist = bool(operand) and operand not in ("false", "False")
-            return lambda value, *_: (value is not MISSING and value is not None) == must_exist
+            return lambda value, *_: (value is not MISSING and value is not None) == is_true(operand)
         makers = {
             "not": self._not,
             "oneOf": self._one_of,
@@ -237,6 +238,11 @@ def is_reference(operand: Any) -> bool:
     return isinstance(operand, dict) and ("field" in operand or "get" in operand)
 
 
+def is_true(operand: Any) -> bool:
+    """Reads a Boolean that may be quoted."""
+    return bool(operand) and operand not in ("false", "False")
+
+
 def or_omitted(value: Any, path: str) -> Any:
     """The value at a path, or the 0 or false that its absence means."""
     if value is MISSING and OMITTED_ZERO.match(path):
@@ -309,7 +315,8 @@ def show(value: Any) -> str:
         return f"{value.get('field')} of {value['get']}" if "get" in value else f"its {value['field']}"
     if not isinstance(value, dict) or not value or not all(name in TESTS for name in value):
         return str(value)
+    presence = "present" if is_true(value.get("exists")) else "absent"
     return " and ".join(
-        ("present" if operand else "absent") if name == "exists" else f"{IN_WORDS.get(name, name)} {show(operand)}"
+        presence if name == "exists" else f"{IN_WORDS.get(name, name)} {show(operand)}"
         for name, operand in value.items()
     )

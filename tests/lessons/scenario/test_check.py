@@ -183,6 +183,7 @@ def test_a_number_beyond_the_end_of_a_list_selects_a_port() -> None:
 def test_an_omitted_field_is_zero_or_false_only_where_kubernetes_means_that() -> None:
     rows = [
         ("status.readyReplicas", 0, True),
+        ("status.readyReplicas", {"field": "status.replicas"}, False),
         ("status.failed", {"not": 0}, False),
         ("status.readyReplicas", {"field": "spec.replicas"}, True),
         ("spec.replicas", {"atLeast": {"field": "status.readyReplicas"}}, True),
@@ -201,3 +202,7 @@ def test_an_omitted_field_is_zero_or_false_only_where_kubernetes_means_that() ->
         assert Where({path: wanted}).holds({"spec": {"replicas": 0}, "status": {}}, {}) is holds
 
     assert_for_each(rows, check)
+
+
+def test_a_quoted_false_is_described_as_absent() -> None:
+    assert parse_check(Check(get="pods", where={"spec.nodeName": {"exists": "false"}})).text.endswith("is absent")
