@@ -56,7 +56,7 @@ class ClusterState:
         self._pod_views: dict[str, PodView] = {}  # Computed on demand, and kept until the Pod changes.
         self._identities = PodIdentities()
         self._owners: dict[str, str] = {}  # The controller of each existing Pod outside the system namespaces.
-        self._decisions: dict[str, dict[str, DecisionRecord]] = {}  # By object and topic.
+        self._decisions: dict[str, dict[tuple[str, str], DecisionRecord]] = {}  # By object, then topic and part.
         self._workloads: dict[str, None] = {}  # The existing ones, in the order of the last changes to their specs.
         self._deleted: deque[str] = deque()
 
@@ -69,9 +69,12 @@ class ClusterState:
         elif isinstance(source, Record) and source.event == REFERENCED_OBJECTS:
             self._store_unwatched(source.fields)
         elif isinstance(source, DecisionRecord):
-            self._decisions.setdefault(source.subject, {})[source.rule.topic] = source
+            self._decisions.setdefault(source.subject, {})[source.rule.topic, source.decision.part] = source
         elif isinstance(source, OutageChange):
             self.outages.apply(source)
+            if self.is_down("controller-manager"):  # Its next process starts these countdowns again.
+                for decisions in self._decisions.values():
+                    decisions.pop(("taint-eviction", ""), None)
 
     @property
     def stopped(self) -> KeysView[str]:
@@ -106,10 +109,11 @@ class ClusterState:
 
     def decision(self, key: str, topic: str) -> DecisionRecord | None:
         """Returns the latest decision about an object among the rules of a topic, such as `taint-eviction`."""
-        return self._decisions.get(key, {}).get(topic)
+        of_topic = (each for each in self.decisions(key) if each.rule.topic == topic)
+        return max(of_topic, key=lambda each: each.number, default=None)
 
     def decisions(self, key: str) -> Iterable[DecisionRecord]:
-        """Returns the latest decision of each topic about an object."""
+        """Returns the latest decision of each topic about each part of an object, such as a container."""
         return self._decisions.get(key, {}).values()
 
     def is_partitioned(self, one: str, other: str) -> bool:
@@ -218,7 +222,7 @@ class ClusterState:
 
     def _remember_deleted(self, key: str) -> None:
         if decisions := self._decisions.get(key):  # A new object with this name must not inherit a timer.
-            self._decisions[key] = {topic: each for topic, each in decisions.items() if each.until_ns is None}
+            self._decisions[key] = {slot: each for slot, each in decisions.items() if each.until_ns is None}
         self._deleted.append(key)
         if len(self._deleted) > DELETED_MAX and self.get(oldest := self._deleted.popleft()) is None:
             self._decisions.pop(oldest, None)

@@ -29,6 +29,7 @@ from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.write_labels import label_of
 from kubesim.presentation.picture.entries import owner_of
 from kubesim.presentation.picture.pods import state_of
+from kubesim.presentation.picture.revisions import revision_number
 from kubesim.sim import DecisionRecord
 
 PODS_MAX = 10
@@ -102,8 +103,9 @@ class ControlLoopFigure(Figure):
         cluster = self.cluster
         sets = cluster.all("ReplicaSet")
         named = (owner_of(cluster.get(key) or {"metadata": {}}) if key not in sets else key for key in focus.objects)
-        workload = cluster.main_workload(focus.objects)
-        ranked = sorted(sets, key=lambda key: (cluster.workload_of(key) == workload, bool(replicas_of(sets[key]))))
+        workload = self.main_workload(focus)
+        own = {key: revision_number(each) for key, each in sets.items() if cluster.workload_of(key) == workload}
+        ranked = sorted(own or sets, key=lambda key: (bool(replicas_of(sets[key])), own.get(key, 0)))
         return next((key for key in (*named, *reversed(ranked)) if key in sets), "")
 
     @override

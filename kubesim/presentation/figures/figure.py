@@ -10,7 +10,7 @@ import msgspec
 
 from kubesim.history.moment_order import Moment
 from kubesim.presentation.figures.cluster_state import ClusterState, View
-from kubesim.presentation.figures.targets import OBJECTS_MAX, PANELS
+from kubesim.presentation.figures.targets import OBJECTS_MAX, PANELS, find_target, is_target
 
 MessageKind = Literal["request", "response", "error", "watch", "packet", "lost", "routine"]
 
@@ -58,6 +58,15 @@ class Figure(ABC):
 
     def __init__(self, cluster: ClusterState) -> None:
         self.cluster = cluster
+
+    def subjects(self, focus: Focus, latest: str) -> list[str]:
+        """Returns the objects that a stop selects, and then those in its `show`, among which `latest` comes first."""
+        shown = (key for each in filter(is_target, focus.shown) for key in find_target(each, self.cluster.keys()))
+        return [*focus.objects, *sorted(filter(self.cluster.get, shown), key=lambda key: key != latest)]
+
+    def main_workload(self, focus: Focus) -> str:
+        """Returns the workload that a stop is about."""
+        return self.cluster.main_workload(self.subjects(focus, self.cluster.latest_workload))
 
     def observe(self, moment: Moment) -> None:  # noqa: B027
         """Processes the next moment, which `cluster` already includes. Its cost must not grow with the cluster."""

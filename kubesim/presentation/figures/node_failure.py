@@ -248,7 +248,7 @@ class NodeFailureFigure(Figure):
     @override
     def state(self, focus: Focus) -> NodeFailure:
         cluster = self.cluster
-        workload = cluster.main_workload(focus.objects)
+        workload = self.main_workload(focus)
         pods = self._pods_of(workload)
         by_node: dict[str, list[PodView]] = {}
         for key, pod in (pods | cluster.all("Pod")).items():
@@ -336,8 +336,6 @@ class NodeFailureFigure(Figure):
         return [pod or next(deleted, None) for pod in containers]
 
     def _toleration_of(self, pods: Sequence[PodView]) -> Toleration | None:
-        if self.cluster.is_down(CONTROLLER_MANAGER):
-            return None
         decisions = (self.cluster.decision(pod.key, "taint-eviction") for pod in pods if pod.state != "terminating")
         running = [
             Toleration(each.values["seconds"], each.until_ns / 1e9)
@@ -369,7 +367,7 @@ class NodeFailureFigure(Figure):
             return values
         lost = list(self._last_reported.get(outage.node, ()))
         is_down = machine_state(self.cluster, outage.node) == POWERED_OFF
-        own = self._pods_of(self.cluster.main_workload(focus.objects))
+        own = self._pods_of(self.main_workload(focus))
         return values | {
             "failed_node": short(outage.node),
             "failed_pods": lost,

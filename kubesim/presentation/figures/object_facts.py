@@ -257,7 +257,8 @@ def _backend(ingress: Subject, route: str, backend: Object) -> Fact:
 
 def _network_policy(subject: Subject) -> Iterator[Fact]:
     def allowed(rule: Object, field: str) -> str:
-        peers = ", ".join(map(describe_peer, rule.get(field) or ())) or "anywhere"
+        peers = " or ".join(re.sub("^in ", "Pods in ", describe_peer(each)) for each in rule.get(field) or ())
+        peers = peers or "anywhere"
         ports = ", ".join(map(describe_port, rule.get("ports") or ()))
         return f"{peers} on {ports}" if ports else peers
 
@@ -353,8 +354,9 @@ def _autoscaler(subject: Subject) -> Iterator[Fact]:
 def _role(subject: Subject) -> Iterator[Fact]:
     for rule in subject.obj.get("rules") or ():
         resources = ", ".join(rule.get("resources") or rule.get("nonResourceURLs") or ())
-        names = ", ".join(rule.get("resourceNames") or ())
-        yield Fact(f"{resources} named {names}" if names else resources, ", ".join(rule["verbs"]))
+        yield Fact(resources, ", ".join(rule["verbs"]))
+        if names := rule.get("resourceNames"):
+            yield Fact("only", ", ".join(names))
 
 
 def _role_binding(subject: Subject) -> Iterator[Fact]:

@@ -184,7 +184,7 @@ class RollingUpdateFigure(Figure):
         ]
 
     def _deployment(self, focus: Focus) -> str:
-        key = self.cluster.main_workload(focus.objects)
+        key = self.main_workload(focus)
         return key if key in self._rollouts else next(reversed(self.cluster.all("Deployment")), "")
 
     @override

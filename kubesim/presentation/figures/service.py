@@ -156,7 +156,7 @@ class ServiceFigure(Figure):
     def _chosen(self, focus: Focus) -> tuple[str, str]:
         """Returns the key of the Service and the name of the node to show."""
         cluster = self.cluster
-        services = [*(key for key in focus.objects if kind_of(key) == "Service"), self._service]
+        services = [*(key for key in self.subjects(focus, self._service) if kind_of(key) == "Service"), self._service]
         service = next((key for key in services if cluster.get(key)), None)
         service = service or next((key for key in cluster.all("Service") if key != API_SERVICE), "")
         node = self._node if cluster.get(f"Node {self._node}") else short(next(iter(cluster.node_keys()), ""))
@@ -256,7 +256,7 @@ class ServiceFigure(Figure):
         )
 
     def _slices(self, service: str) -> list[Object]:
-        return [each for each in self.cluster.all("EndpointSlice").values() if slice_of(each).service == service]
+        return [each for each in self.cluster.of_kind("EndpointSlice").values() if slice_of(each).service == service]
 
     def _ready_endpoints(self, service: str) -> dict[str, str]:
         """Returns the key of the Pod for each ready address in the Service's EndpointSlices."""

@@ -65,7 +65,9 @@ def choose_figure(
     type_: str, focus: Focus, moments: Sequence[Moment], cluster: ClusterState, recorded: AbstractSet[str]
 ) -> tuple[str, Focus]:
     """Returns the figure and focus of an automatic stop. `moments` lead from the state of `cluster` to the stop."""
-    records = [record for key in focus.objects for record in cluster.decisions(key)]
+    records = [
+        record for key in focus.objects for record in sorted(cluster.decisions(key), key=lambda each: each.number)
+    ]
     records += [each.source for each in moments if isinstance(each.source, DecisionRecord)]
     record = next((each for each in reversed(records) if each.rule.id == type_ and each.subject in focus.objects), None)
     name = figure_for(type_, recorded, record.values if record else None)

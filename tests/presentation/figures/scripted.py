@@ -38,9 +38,9 @@ class Script:
         row = {"verb": verb, "kind": kind, "namespace": namespace, "name": name, "object": obj, "initial": initial}
         self.observe(write_of(row, Origin(0, "", ()), self.cluster.revision + 1, self._latest))
 
-    def decide(self, by, key, rule, **values):
+    def decide(self, by, key, rule, part="", **values):
         """Adds a decision to wait for a minute."""
-        decision = Decision(Rule(rule, Effect.WAITS, brief="", text=""), values, (), 60, "")
+        decision = Decision(Rule(rule, Effect.WAITS, brief="", text=""), values, (), 60, part)
         self.observe(DecisionRecord(1, 0, by, key, "", 0, decision, ()))
 
     def state(self):

@@ -209,7 +209,8 @@ BUCKET = {"backend": {"resource": {"kind": "Bucket", "name": "b"}}}
     [
         ("NetworkPolicy", egress(to=[{"podSelector": TEAM}]), "allows to: team=a"),
         ("NetworkPolicy", egress(to=[{"podSelector": TIERS}]), "allows to: tier in (a,b)"),
-        ("NetworkPolicy", egress(to=[{"namespaceSelector": TEAM}]), "allows to: in team=a"),
+        ("NetworkPolicy", egress(to=[{"namespaceSelector": TEAM}]), "allows to: Pods in team=a"),
+        ("NetworkPolicy", egress(to=[{"podSelector": TEAM}, {"podSelector": TIERS}]), "team=a or tier in (a,b)"),
         ("NetworkPolicy", egress(to=[{"namespaceSelector": {}, "podSelector": TEAM}]), "team=a in any namespace"),
         ("NetworkPolicy", egress(to=[{"ipBlock": {"cidr": "::/0", "except": ["::/8"]}}]), "::/0 except ::/8"),
         ("NetworkPolicy", egress(ports=[{"port": 53, "protocol": "UDP"}]), "allows to: anywhere on 53/UDP"),
@@ -222,7 +223,7 @@ BUCKET = {"backend": {"resource": {"kind": "Bucket", "name": "b"}}}
         ("HorizontalPodAutoscaler", autoscaler({}, MEMORY), "current value: 3 MiB"),
         ("HorizontalPodAutoscaler", autoscaler({"value": "2M"}), "target: 2000000"),
         ("Job", {"spec": {"parallelism": 3}, "status": {"succeeded": 3}}, "completed: 3"),
-        ("Role", {"rules": [{"resources": ["pods"], "resourceNames": ["b"], "verbs": ["get"]}]}, "pods named b: get"),
+        ("Role", {"rules": [{"resources": ["pods"], "resourceNames": ["b"], "verbs": ["get"]}]}, "only: b"),
     ],
 )
 def test_a_card_describes_each_form_of_an_object(kind, fields, fact):

@@ -330,7 +330,8 @@ function pods(node, left, { pod: { size, step, y }, machine, column, font, isNar
       node.hiddenPods > 0 &&
       label(left + column.width - 4, column.y + 34, `+${node.hiddenPods}`, { size: font, ...END }),
     node.containers.map(
-      (view, index) => view && pod(`container ${view.key}`, x(index), containerY, view, { size: machine.pod }),
+      (view, index) =>
+        view && pod(`container ${node.key} ${view.key}`, x(index), containerY, view, { size: machine.pod }),
     ),
   ];
 }
