@@ -323,6 +323,8 @@ def _phase_and_readiness(old: Object, new: Object, kills: ProbeKills, *, has_res
 
 def _why_it_ended(old: Object, new: Object, kills: ProbeKills) -> tuple[Reason, ...]:
     """Names the containers that failed, or else the last ones to exit. A sidecar's exit code never fails a Pod."""
+    if new["status"].get("reason"):  # The kubelet has terminated or rejected the Pod.
+        return quoted(str(new["status"].get("message", "")).partition(". ")[0].rstrip("."))
     failed: list[Object] = []
     if _phase(new) == "Failed":
         sidecars = [
@@ -341,12 +343,12 @@ def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
     before = {entry["name"]: entry for entry in _containers(old)}
     became_ready = is_ready(new) and not is_ready(old)
     whys = list[Reason]()
-    restarts = 0
+    counts: dict[str, int] = {}
     for entry in _containers(new):
         was = before.get(entry["name"], {})
         if entry.get("restartCount", 0) <= was.get("restartCount", 0):
             continue
-        restarts = max(restarts, entry["restartCount"])
+        counts[entry["name"]] = entry["restartCount"]
         back_off = BACK_OFF.search(_waiting(was).get("message", ""))
         end = (entry.get("lastState") or {}).get("terminated")
         had_completed = entry not in _app_containers(new) and field(was, "state.terminated.exitCode") == 0
@@ -354,8 +356,11 @@ def _restarts(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:
             whys += reason(Why.BACK_OFF_OVER, back_off=back_off[1])
         elif end and not had_completed:  # RestartAllContainers also reports a finished init container as killed.
             whys += termination_reasons(entry["name"], end, kills)
-    if restarts:
-        yield Fact(What.POD_RESTARTED, values(count=restarts, is_ready=became_ready), why=tuple(whys))
+    if counts:
+        name = max(counts, key=counts.__getitem__)
+        is_ambiguous = any(entry.get("restartCount") for entry in _containers(new) if entry["name"] not in counts)
+        given = values(count=counts[name], container=name if is_ambiguous else None, is_ready=became_ready)
+        yield Fact(What.POD_RESTARTED, given, why=tuple(whys))
 
 
 def _waits(old: Object, new: Object, kills: ProbeKills) -> Iterator[Fact]:

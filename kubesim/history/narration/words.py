@@ -48,7 +48,9 @@ PREDICATES: dict[str, str] = {
     What.POD_READY: BECOMES + " ready",
     What.POD_UNREADY: BECOMES + " not ready",
     What.POD_ENDED: "[has |have |]terminated: {phase}< ({reason})>< (exit code {code})>",
-    What.POD_RESTARTED: "[has |have |]restarted {count} time{count:s}< and [is|are|became] ready{is_ready:?}>",
+    What.POD_RESTARTED: (
+        "[has |have |]restarted {count} time{count:s}< (container {container})>< and [is|are|became] ready{is_ready:?}>"
+    ),
     What.POD_WAITS: IS + " waiting: {reason}< again{again:?}>",
     What.IMAGE_PULLED: "pulled the image {image}",
     What.IMAGE_PRESENT: "[uses|use|used] the cached image {image}",
@@ -292,8 +294,12 @@ def _tally_details(facts: Sequence[Fact]) -> str:
     """Lists the values of the facts' only detail, with counts if one repeats: `to node-1 (2) and node-2 (1)`."""
     detail_name = facts[0].details[0][0]
     counts = Counter(fact.details[0][1] for fact in facts)
-    has_repeats = len(counts) < len(facts)
-    entries = [f"{value} ({count})" if has_repeats else f"{value}" for value, count in sorted(counts.items())]
+    if len(counts) < len(facts):
+        entries = [f"{value} ({count})" for value, count in sorted(counts.items())]
+    elif len(facts) > NAMES_SHOWN_MAX:
+        entries = sorted(counts)
+    else:
+        entries = list(counts)  # In the order in which the sentence names the objects.
     return fill_template(DETAILS[facts[0].what], ((detail_name, _join_with_and(entries)),))
 
 

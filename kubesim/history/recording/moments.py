@@ -106,7 +106,7 @@ def recorded(rows: Iterable[Row]) -> list[Moment]:
         elif gap := row.get("lease_gap"):
             heartbeats.append(Heartbeat(time_ns - round(gap["seconds"] * 1e9), gap["node"]))
             heartbeats.append(Heartbeat(time_ns, gap["node"], goes_on=True))
-    return sorted([*_in_recorded_order(heartbeats), *others], key=attrgetter("time_ns"))
+    return sorted([*others, *_in_recorded_order(heartbeats)], key=attrgetter("time_ns"))
 
 
 def _in_recorded_order(heartbeats: Iterable[Heartbeat]) -> Iterator[Heartbeat]:

@@ -155,7 +155,7 @@ class AutomaticStops:
         news = self._news_of_decision(record, replaced)
         if news is None:
             if record.rule.id == "deployment.scale-up-new":  # Its Pods do not belong to an earlier step.
-                self._rollout_steps.pop(record.values.get("replica_set", "?"), None)
+                self._rollout_steps.pop(_in_namespace(record, record.values.get("replica_set", "?")), None)
             return
         step, began = self._rollout_steps.get(_scaled_replica_set(record), (None, -math.inf))
         queued = step if now - began <= INSTANT_SECONDS else self._offer(news, now)
@@ -163,7 +163,7 @@ class AutomaticStops:
             self._rollout_steps = {
                 n: each for n, each in self._rollout_steps.items() if now - each[1] <= INSTANT_SECONDS
             }
-            self._rollout_steps[record.values.get("replica_set", "?")] = queued, now
+            self._rollout_steps[_in_namespace(record, record.values.get("replica_set", "?"))] = queued, now
         if queued is None:
             return
         self._deciders[record.number] = queued
@@ -407,10 +407,16 @@ class AutomaticStops:
 
 
 def _scaled_replica_set(record: DecisionRecord) -> str:
-    """Returns the name of the ReplicaSet for which a decision creates or deletes Pods, or ""."""
+    """Returns the key of the ReplicaSet for which a decision creates or deletes Pods, or ""."""
     if record.rule.id != CREATION and record.rule.topic != "pod-ranking":
         return ""
-    return str(record.values.get("owner", record.subject)).replace("/", " ").rpartition(" ")[2]
+    return _in_namespace(record, str(record.values.get("owner", record.subject)).replace("/", " ").rpartition(" ")[2])
+
+
+def _in_namespace(record: DecisionRecord, name: str) -> str:
+    """`shop/NAME` for a decision about an object in the namespace shop."""
+    namespace = record.subject.partition(" ")[2].partition("/")[0]
+    return f"{namespace}/{name}"
 
 
 def _fact_about(write: Write) -> Fact:

@@ -205,6 +205,8 @@ def news_of_decision(record: DecisionRecord, replaced: Rule | None) -> News | No
         return None
     if rule.effect is Effect.SETTLED and replaced is None and not rule.id.startswith(("job.", "admission.")):
         return None
+    if rule.id == "admission.namespace-terminating" and record.subject.startswith("Event "):
+        return None  # The kubelet sends one for each container that it stops.
     if rule == replaced and not variant:
         return None  # The same wait continues.
     if (rule.id, record.values.get("revision")) == ("deployment.revision.new", 1):

@@ -444,7 +444,8 @@ def _with_letters(cue: Cue, name_pod: Callable[[str], str]) -> Words:
     if _is_script(cue):
         note = REACHED_POD.sub(lambda found: f"{found[1]} Pod " + name_pod(f"Pod {found[2]}"), spec.note)
         return Words(spec.title, spec.say, note, spec.ask)
-    namespace = next((each.namespace for each in cue.selected if each.namespace), "default")
+    namespaces = (each.name if each.kind == "Namespace" else each.namespace for each in cue.selected)
+    namespace = next(filter(None, namespaces), "default")
     pods = [each for each in cue.selected if each.kind == "Pod"]
     # Pods of several namespaces can have the same name. A sentence lists them in the order of their selection.
     keys = {pod.name: cycle([each.key for each in pods if each.name == pod.name]) for pod in pods}

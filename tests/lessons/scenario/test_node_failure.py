@@ -124,7 +124,7 @@ def test_the_timeline_narrates_the_failure_in_order(played: Any) -> None:
         f"node-2 gets the taint {UNREACHABLE}:NoExecute",
         "are deleted with a grace period of 30 s the toleration of 5 min for the node's taint has expired",
         "are created",
-        "are bound to node-1 and node-3",
+        "are bound to node-3 and node-1",
         "use the cached image nginx:1.27",
         "are Running and ready",
         "now has 6 ready endpoints",

@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.recording import read_recording
+from kubesim.history.recording.moments import recorded
 from kubesim.history.rule_catalog import all_rules
 from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.stops import news, news_text
@@ -288,3 +290,28 @@ def test_an_unknown_writer_that_cordons_a_node_is_not_the_control_plane():
 def test_several_objects_are_named_with_the_plural_of_their_kind():
     rows = [write(1, n, "Policy", f"a-{n}", by="kubectl") for n in (1, 2)]
     assert said([*rows, end(9)])[0] == [(1, "A user creates Policies a-1 and a-2.")]
+
+
+@pytest.mark.parametrize(("kind", "count"), [("Pod", 1), ("Event", 0)])
+def test_the_events_that_a_terminating_namespace_rejects_get_no_stops(kind, count):
+    rows = decision(1, 1, "admission.namespace-terminating", "refuses", subject=f"{kind} shop/a")
+    assert len(said([step(0), *rows, end(9)])[0]) == count
+
+
+def test_the_pods_of_a_terminating_namespace_have_their_letters():
+    pod = write(0, 1, namespace="shop")
+    pod["object"]["metadata"]["namespace"] = "shop"
+    rows = decision(1, 1, "namespace.pods-remain", "waits", "The controller waits for Pod a.", "Namespace shop")
+    assert said([step(0), pod, *rows, end(9)])[0][-1] == (1, "The controller waits for Pod A.")
+
+
+@pytest.mark.parametrize(("namespace", "count"), [("default", 1), ("shop", 2)])
+def test_a_rollout_step_includes_only_the_pods_of_its_namespace(namespace, count):
+    rows = decision(1, 1, "deployment.revision.new", "acts", subject="Deployment default/w", replica_set="r", after=1)
+    rows += decision(1, 2, "replicaset.scale-up", "acts", subject=f"ReplicaSet {namespace}/r")
+    assert len(said([step(0), *rows, write(1, 1, decided=2), end(9)])[0]) == count
+
+
+def test_the_heartbeats_of_a_recording_resume_after_the_restart_that_causes_it():
+    rows = [step(60) | {"step": {"fault": {"restart": "x"}}}, {"t": 60, "lease_gap": {"node": "x", "seconds": 50}}]
+    assert [each.type for each in narrate_moments(recorded(rows))][-2:] == ["fault", "heartbeat_resumed"]

@@ -266,3 +266,18 @@ def test_a_deletion_was_missed_only_if_it_repeats_a_revision_of_its_object(kind:
     origin = Origin(0, "kubectl", ())
     memory.ingest(change(kind, None, {}), origin)
     assert memory.ingest(change("Pod", {}, {}, "DELETED"), origin).by == writer
+
+
+@pytest.mark.parametrize(("other", "text"), [(0, "has restarted 1 time"), (2, "has restarted 1 time (container b)")])
+def test_a_restart_count_names_its_container_if_another_one_has_restarted_too(other: int, text: str) -> None:
+    def pod(restarts: int) -> dict[str, Any]:
+        entries = [{"name": "a", "restartCount": other}, {"name": "b", "restartCount": restarts}]
+        return {"status": {"containerStatuses": entries}}
+
+    assert told(change("Pod", pod(0), pod(1))) == [text]
+
+
+def test_a_pod_that_the_kubelet_terminates_does_not_fail_because_of_its_exit_code() -> None:
+    entry = {"name": "a", "state": {"terminated": {"exitCode": 0}}}
+    status = {"phase": "Failed", "reason": "DeadlineExceeded", "message": "Too late.", "containerStatuses": [entry]}
+    assert whys(change("Pod", {}, {"status": status})) == [("has terminated: Failed (DeadlineExceeded)", "Too late")]

@@ -45,6 +45,7 @@ def test_merged_bindings_are_counted_per_node() -> None:
     assert len({event.shape for event in events}) == 1
     assert describe_events(events)[1] == "Pods a, b and c are bound to node-1 (2) and node-2 (1)"
     assert describe_events(events[:2])[1] == "Pods a and b are bound to node-1 and node-2"
+    assert describe_events([events[1], events[0]])[1] == "Pods b and a are bound to node-2 and node-1"
     assert describe_events(events[:1])[1] == "Pod a is bound to node-1"
 
 
