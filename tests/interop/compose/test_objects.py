@@ -327,6 +327,8 @@ def test_a_path_is_mounted_only_once(converted):
     ("before", "after"),
     [
         ("pg://my_db:x@my_db/my_db", "pg://my_db:x@my-db/my_db"),
+        ("auth_db,shop_db", "auth_db,shop_db"),
+        ("my_db:1,shop_db:2", "my-db:1,shop-db:2"),
         ("/var/lib/my_db", "/var/lib/my_db"),
         ("Server=my_db;Database=my_db", "Server=my-db;Database=my_db"),
         ("http://shop_db:1,my_db:2", "http://shop-db:1,my-db:2"),
@@ -339,7 +341,10 @@ def test_only_the_host_of_an_address_is_renamed(converted, tmp_path, before, aft
         assert repr(after) in str(converted(web(**fields), other)[0])
 
 
-@pytest.mark.parametrize(("command", "kind"), [(None, "Deployment"), ("psql", "Job")])
+@pytest.mark.parametrize(
+    ("command", "kind"),
+    [(None, "Deployment"), ("psql", "Job"), ("-N 9", "Deployment"), ("postgres -N 9", "Deployment")],
+)
 def test_a_server_image_is_a_job_only_with_another_command(converted, command, kind):
     assert f"{kind}/web" in converted(web(image="postgres", restart="on-failure", command=command))[0]
 
@@ -419,3 +424,48 @@ def test_a_change_in_behavior_is_reported(converted, tmp_path, text, note):
 
 def test_temporary_directories_with_the_same_name_are_separate(converted):
     assert len(pod(converted(web(tmpfs=["/tmp", "/var/tmp"]))[0])["volumes"]) == 2
+
+
+@pytest.mark.parametrize(
+    ("file", "target", "build", "sources"),
+    [
+        ("migrations/1.js", "/app/db", ".", []),
+        ("todos.json", "/app/data", ".", []),
+        (".gitkeep", "/app/static", ".", ["persistentVolumeClaim"]),
+        ("app.log", "/app/logs", ".", ["persistentVolumeClaim"]),
+        ("access.log", "/var/log/nginx", None, ["persistentVolumeClaim"]),
+    ],
+)
+def test_code_stays_in_the_image_and_output_gets_a_volume(converted, tmp_path, file, target, build, sources):
+    (tmp_path / "files" / file).parent.mkdir(parents=True)
+    (tmp_path / "files" / file).write_text("a")
+    objects, _ = converted(web(build=build, volumes=[f"./files:{target}"]))
+    assert [key for volume in pod(objects).get("volumes", ()) for key in volume if key != "name"] == sources
+
+
+def test_a_built_service_reads_the_data_that_another_service_writes(converted, tmp_path):
+    (tmp_path / "files").mkdir()
+    writer = "services: {api: {build: ., volumes: ['./files:/uploads']}}"
+    objects, _ = converted(web(build=".", volumes=["./files:/in:ro"]), writer)
+    assert pod(objects)["volumes"] == pod(objects, "Deployment/api")["volumes"]
+
+
+@pytest.mark.parametrize("volume", ["/app/node_modules", "modules:/app/node_modules"])
+def test_a_volume_does_not_hide_the_dependencies_of_a_built_image(converted, volume):
+    assert "volumes" not in pod(converted(web(build=".", volumes=[volume], volumes_={"modules": None}))[0])
+
+
+def test_an_image_that_another_service_builds_is_not_always_pulled(converted):
+    objects, _ = converted(web(image="shop"), "services: {api: {build: ., image: shop}}")
+    assert container(objects)["imagePullPolicy"] == "IfNotPresent"
+
+
+def test_a_variable_with_a_colon_gets_a_valid_secret_key(converted):
+    objects, _ = converted(web(environment={"Db:Main": "Password=x"}))
+    assert objects["Secret/web"]["stringData"] == {"Db.Main": "Password=x"}
+    assert container(objects)["env"][0]["valueFrom"]["secretKeyRef"]["key"] == "Db.Main"
+
+
+def test_a_database_file_that_becomes_read_only_is_reported(converted, tmp_path):
+    (tmp_path / "a.db").write_bytes(b"\xff")
+    assert "a.db becomes a read-only ConfigMap" in str(converted(web(volumes=["./a.db:/a.db"]))[1])

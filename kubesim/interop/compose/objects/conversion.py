@@ -12,6 +12,7 @@ import yaml
 
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import UNLIMITED_WIDTH, Dumper, dump_all
+from kubesim.containers.known_images import known_image
 from kubesim.interop.compose.interpolation import read_env_file
 from kubesim.interop.compose.objects.build import build_command
 from kubesim.interop.compose.objects.context import Context, dns_name, manifest, non_empty
@@ -157,7 +158,14 @@ def _runs_once(context: Context, name: str) -> bool:
         return True
     if _restart(service)[0] not in (*NEVER, "on-failure") or service.ports or service.expose:
         return False
-    return bool(service.command or service.entrypoint) or not context.ports_of_image(name)
+    if service.entrypoint or not context.ports_of_image(name):
+        return True
+    if not service.command:
+        return False
+    known = known_image(context.image(name))
+    if known is None or known.one_shot:
+        return True
+    return not service.command[0].startswith("-") and service.command[0] not in known.server
 
 
 def _restart(service: Service) -> tuple[str, int | None]:
@@ -284,7 +292,7 @@ def network_policies(context: Context) -> list[Object]:
         for other, dependency in service.depends_on.items():
             waits = dependency.condition == "service_healthy" and other in context.services
             if waits and set(_networks(context, name)).isdisjoint(_networks(context, other)):
-                context.say(name, f"it shares no network with {other}, so its init container may wait for ever")
+                context.say(name, f"it shares no network with {other}, so its init container may wait forever")
         ports = [{"port": port.target, "protocol": port.protocol.upper()} for port in _public_ports(service)]
         if ports:
             own = context.names[name]

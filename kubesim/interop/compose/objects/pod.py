@@ -28,8 +28,9 @@ from kubesim.interop.compose.objects.context import (
 from kubesim.interop.compose.objects.losses import NO_NEW_PRIVILEGES, PULL_POLICIES
 from kubesim.interop.compose.objects.placement import placement_of, resources_of
 from kubesim.interop.compose.objects.project_files import (
-    DATA_DIRECTORY,
+    NOT_IN_KEY,
     UnsuitableFilesError,
+    holds_data,
     needs_server_side_apply,
     read_project_files,
 )
@@ -89,11 +90,12 @@ def _container(context: Context, name: str, mounts: Mounts, objects: list[Object
     service = context.services[name]
     known = service.environment
     ports = {} if is_init else context.ports(name)
+    is_built = any(each.build and context.image(key) == context.image(name) for key, each in context.services.items())
     return non_empty(
         {
             "name": context.names[name],
             "image": context.image(name),
-            "imagePullPolicy": PULL_POLICIES.get(service.pull_policy, "IfNotPresent" if service.build else ""),
+            "imagePullPolicy": PULL_POLICIES.get(service.pull_policy, "IfNotPresent" if is_built else ""),
             "command": [literal(word, known) for word in service.entrypoint or ()],
             "args": [literal(word, known) for word in service.command or ()],
             "workingDir": service.working_dir,
@@ -216,7 +218,7 @@ SECRET_NAME = re.compile(
 LOGIN = re.compile(r"://[^/@:\s]*:[^/@\s]+@|\b(password|pwd)=", re.I)
 ENV_SUFFIX = re.compile(r"\.?env\b")
 ADDRESS_NAME = re.compile(r"HOST|URL|URI|ADDR|SERVER|ENDPOINT|BROKER|NODES?$", re.I)
-BEFORE_HOST = r"(?<!/)//|[@,]|@tcp\(|(?i:host|server)="
+BEFORE_HOST = r"(?<!/)//|@|@tcp\(|(?i:host|server)=|(?:^|,)(?=[\w.-]+:\d+(?:[,/]|$))"
 AFTER_HOST = r"(?=[:/,?;)\s]|$)(?!:[^/@,\s]*@)"  # In `NAME:password@`, NAME is a user.
 
 
@@ -231,12 +233,12 @@ def _variables(context: Context, name: str, objects: list[Object]) -> list[Objec
         for key, value in context.services[name].environment.items()
     }
     values = {key: _with_new_names(context, name, key, value) for key, value in given.items() if value is not None}
-    secrets = {key: value for key, value in values.items() if _is_secret(key, value)}
+    secrets = {key: NOT_IN_KEY.sub(".", key) for key, value in values.items() if _is_secret(key, value)}
     secret = context.unique_name("secrets", context.names[name], ("environment", name))
     if secrets:
-        add_once(objects, manifest("v1", "Secret", secret, stringData=secrets))
+        add_once(objects, manifest("v1", "Secret", secret, stringData={secrets[key]: values[key] for key in secrets}))
     return [
-        {"name": key, "valueFrom": {"secretKeyRef": {"name": secret, "key": key}}}
+        {"name": key, "valueFrom": {"secretKeyRef": {"name": secret, "key": secrets[key]}}}
         if key in secrets
         else {"name": key, "value": literal(value, values)}
         for key, value in values.items()
@@ -287,7 +289,7 @@ def _files(context: Context, name: str, objects: list[Object]) -> list[Object]:
 
 def _with_new_names(context: Context, service: str, key: str, value: str) -> str:
     """Updates addresses in a value for services that were renamed because their names are invalid in Kubernetes."""
-    before = rf"{BEFORE_HOST}|^" if ADDRESS_NAME.search(key) else BEFORE_HOST
+    before = rf"{BEFORE_HOST}|^|," if ADDRESS_NAME.search(key) else BEFORE_HOST
     for old, new in context.renamed_hosts.items():
         value, count = re.subn(f"({before}){re.escape(old)}{AFTER_HOST}", rf"\g<1>{new}", value)
         if count:
@@ -344,6 +346,8 @@ def _action(check: Healthcheck, service: Service) -> Object:
 # stays in the image.
 
 CLAIM_SIZE = "1Gi"
+# Docker copies the image's files into a new volume, but Kubernetes does not.
+DEPENDENCY_DIRECTORIES = ("node_modules", "vendor", ".venv", "venv", "bundle")
 PRIVATE_FILE = re.compile(r"\.(env|key|pem)$|\.env\.|secret|password", re.I)
 MACHINE_FOLDERS = ("/dev", "/etc", "/lib", "/proc", "/run", "/sys", "/usr", "/var/lib/docker", "/var/log", "/var/run")
 
@@ -373,7 +377,9 @@ def mounts_of(context: Context, name: str, volumes: dict[str, Object], objects: 
     for mount in service.volumes:
         if any(mount.target.startswith(f"{folder}/") for folder in skipped) and not mount.source:
             continue  # It only kept a bind mount from hiding a directory of the image.
-        if not _mount(context, name, mount, found, objects):
+        if service.build and mount.type == "volume" and posixpath.basename(mount.target) in DEPENDENCY_DIRECTORIES:
+            context.say(name, f"{mount.target}: the volume is not mounted, because it would hide the image's files")
+        elif not _mount(context, name, mount, found, objects):
             skipped.add(mount.target)
     for text in service.tmpfs:
         target = text.partition(":")[0]
@@ -438,7 +444,7 @@ def _claim(context: Context, name: str, objects: list[Object]) -> None:
 def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
     """Converts a bind mount from the user's machine."""
     path = Path(mount.source)
-    if _is_code(context.services[service], mount):
+    if _is_code(context, service, path):
         context.say(service, f"{mount.target}: {path.name}/ is not mounted; the code is expected to be in the image")
         return False
     is_own = path.resolve().is_relative_to(context.found.folder.resolve())
@@ -463,20 +469,25 @@ def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: 
     return True
 
 
-def _is_code(service: Service, mount: Mount) -> bool:
-    """Whether a bind mount is the build context, or a directory in it to which the program does not write data."""
-    path = Path(mount.source)
-    if service.build is None or not path.is_relative_to(service.build.context) or not path.is_dir():
+def _is_code(context: Context, service: str, path: Path) -> bool:
+    """Whether a directory is the build context, or a directory in it to which no service writes data."""
+    build = context.services[service].build
+    if build is None or not path.is_relative_to(build.context) or not path.is_dir():
         return False
-    return path == Path(service.build.context) or mount.read_only or not DATA_DIRECTORY.fullmatch(mount.target)
+    writable_at = _writable_at(context, path)
+    return path == Path(build.context) or not writable_at or not holds_data(path, context.found.folder, writable_at)
+
+
+def _writable_at(context: Context, path: Path) -> list[str]:
+    """The paths at which any service mounts a file or a directory without `:ro`."""
+    mounts = (one for each in context.services.values() for one in each.volumes if Path(one.source) == path)
+    return [each.target for each in mounts if not each.read_only]
 
 
 def _mount_project_files(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
     """Mounts a file or a directory as a ConfigMap; False if there are no files. Raises UnsuitableFilesError."""
     path = Path(mount.source)
-    mounts = (one for each in context.services.values() for one in each.volumes if Path(one.source) == path)
-    writable_at = [each.target for each in mounts if not each.read_only]
-    files = read_project_files(path, context.found.folder, writable_at)
+    files = read_project_files(path, context.found.folder, _writable_at(context, path))
     if not files.items:
         return False
     name = context.file_name(path, f"{context.names[service]}-{dns_name(path.name) or 'files'}")
@@ -485,8 +496,9 @@ def _mount_project_files(context: Context, service: str, mount: Mount, found: Mo
     add_once(objects, config_map)
     source = {"name": name, "items": files.items} if files.needs_items else {"name": name}
     found.add(name, {"configMap": source}, mount.target, subPath="" if path.is_dir() else path.name)
-    if path.is_dir() and not mount.read_only:
-        context.say(service, f"{mount.target}: {path.name}/ becomes a read-only ConfigMap; use a named volume for data")
+    if (path.is_dir() or files.binary_data) and not mount.read_only:
+        shown = f"{path.name}/" if path.is_dir() else path.name
+        context.say(service, f"{mount.target}: {shown} becomes a read-only ConfigMap; use a named volume for data")
     if private := [item["path"] for item in files.items if PRIVATE_FILE.search(item["path"])]:
         context.say(service, f'the ConfigMap "{name}" contains {", ".join(private)}; move credentials into `secrets`')
     if needs_server_side_apply(config_map):

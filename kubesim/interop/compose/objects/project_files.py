@@ -42,6 +42,11 @@ class ProjectFiles(NamedTuple):
         """Without `items`, each key becomes a file of that name that is not executable."""
         return any(item["key"] != item["path"] or "mode" in item for item in self.items)
 
+    @property
+    def has_output(self) -> bool:
+        """Whether there are logs or binary files, which a program has probably written."""
+        return bool(self.binary_data) or any(key.endswith(".log") for key in self.data)
+
     def add(self, file: Path, path: str) -> None:
         """Adds a file that has this path in the volume."""
         key = NOT_IN_KEY.sub("_", path[-KEY_LENGTH_MAX:])
@@ -77,13 +82,23 @@ def read_project_files(source: Path, project: Path, writable_at: Sequence[str]) 
     return found
 
 
+def holds_data(directory: Path, project: Path, writable_at: Sequence[str]) -> bool:
+    """Whether a directory of a build context is for data. Text files, such as those in `db/migrations`, are code."""
+    is_at_data_path = any(map(DATA_DIRECTORY.fullmatch, writable_at))
+    try:
+        files = read_project_files(directory, project, ())
+    except UnsuitableFilesError:
+        return is_at_data_path
+    return not files.items or (is_at_data_path and files.has_output)
+
+
 def _reject_program_data(files: ProjectFiles, writable_at: Sequence[str]) -> None:
     """A ConfigMap is read-only, so it cannot replace a directory that a program has filled in an earlier run."""
     advice = "(if it only reads, add `:ro`)"
     if files.binary_data and not any(files.data.values()):
         raise UnsuitableFilesError(f"it has only binary files, which the program probably changes {advice}")
     has_subdirectories = any("/" in item["path"] for item in files.items)
-    if not has_subdirectories and not files.binary_data:
+    if not has_subdirectories and not files.has_output:
         return  # A few text files are usually the program's input.
     for target in writable_at:
         if DATA_DIRECTORY.fullmatch(target.rstrip("/")):
