@@ -48,7 +48,7 @@ def import_cluster(
     """Create a simulated cluster from a real one, with its nodes, its workloads and the placement of its Pods.
 
     The input is the output of `kubectl get … -A -o yaml`, or a live cluster. The result is a scenario that you can run,
-    start, or use with `kubesim what-if`. Secrets are never read; each referenced Secret is replaced with an empty one.
+    start, or use with `kubesim what-if`. Secrets are never read; each referenced Secret is replaced with a placeholder.
 
     \b
     Example:

@@ -16,6 +16,7 @@ from kubesim.history.scenario_writer import (
 )
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.interop.importing.world import World
+from kubesim.plurals import pluralize
 
 MANIFESTS = "manifests"
 STATIC = "static-pods"
@@ -56,11 +57,11 @@ def scenario_of(world: World, name: str) -> dict[str, Any]:
         seconds += 1
     if not steps:
         steps.append({"at": "0s", "say": "Nothing runs on these nodes."})
-    counts = f"{len(world.nodes)} nodes, {sum(map(len, world.stages.values()))} objects"
+    counts = f"{pluralize(len(world.nodes), 'node')}, {pluralize(sum(map(len, world.stages.values())), 'object')}"
     clean = NOT_A_NAME.sub("-", name.lower()).strip("-") or "imported"
     spec = {
         "title": f"An imported cluster: {counts}",
-        "about": "\n\n".join([f"{IMPORTED_ABOUT}; Secrets are empty.", *world.notes]),
+        "about": "\n\n".join([f"{IMPORTED_ABOUT}; Secrets are placeholders.", *world.notes]),
         "cluster": {"nodes": [with_static_pods(node, world) for node in world.nodes]},
         "until": f"{seconds + REST_SECONDS}s",
         "steps": steps,

@@ -1,6 +1,6 @@
 """Decides which objects of a cluster to create, and in which order, to reproduce it in a simulation.
 
-Secrets become placeholders with the keys that Pods refer to and empty values.
+Secrets become placeholders with the keys that Pods refer to. Their values are empty, unless an image requires one.
 """
 
 from __future__ import annotations
@@ -13,11 +13,12 @@ from typing import Any
 import msgspec
 
 from kubesim.api.manifest import manifest_of, without
-from kubesim.api.meta import controller_of
+from kubesim.api.meta import controller_of, field
 from kubesim.api.pod_references import pod_references
 from kubesim.api.quantity import milli
 from kubesim.api.services import LAST_APPLIED, MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object
+from kubesim.containers.known_images import known_image
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.interop.importing.objects import KINDS, MADE_ANEW, STAGES, SYSTEM_NAMESPACES, resource_of
 
@@ -55,7 +56,7 @@ def assemble(objects: Sequence[Object]) -> World:
         raise ImportingError("there is no Node among these objects; add `kubectl get nodes -o yaml`")
     static_pods = static_pods_of(by_key[key] for key in sorted(by_key))
     taken = [obj for key, obj in sorted(by_key.items()) if key[0] != "Node" and is_imported(obj, by_key, left_out)]
-    made = [single_stack(manifest_of(obj)) for obj in taken if obj["kind"] != "Secret"]
+    made = [adapt_to_simulation(manifest_of(obj)) for obj in taken if obj["kind"] != "Secret"]
     made += missing_replica_sets(taken)
     made += missing_service_accounts(made)
     made += missing_priority_classes(taken, made)
@@ -89,9 +90,13 @@ def qualified_kind(obj: Object) -> str:
     return kind if row is None or row.group == group else f"{kind}.{group}"
 
 
-def single_stack(obj: Object) -> Object:
-    """Removes the IP families of a Service, because the simulated cluster only has IPv4."""
-    return {**obj, "spec": without(obj["spec"], ("ipFamilies", "ipFamilyPolicy"))} if obj["kind"] == "Service" else obj
+def adapt_to_simulation(obj: Object) -> Object:
+    """The simulated cluster has only IPv4, and no real CSI driver that would attach a volume."""
+    if obj["kind"] == "Service":
+        return {**obj, "spec": without(obj["spec"], ("ipFamilies", "ipFamilyPolicy"))}
+    if obj["kind"] == "CSIDriver":
+        return {**obj, "spec": {**(obj.get("spec") or {}), "attachRequired": False}}
+    return obj
 
 
 def snapshot_of(objects: list[Object]) -> tuple[Object, ...]:
@@ -126,7 +131,7 @@ def check_structure(obj: Object) -> None:
     """Raises ImportingError if an object does not have the structure of its kind."""
     try:
         controller_of(obj)
-        secrets_of([manifest_of(obj)])
+        secret_placeholders([manifest_of(obj)])
         for part in ("spec", "status"):
             (obj.get(part) or {}).get("conditions")
         if obj["kind"] == "Node":
@@ -206,7 +211,7 @@ def replica_set_skip_reason(replica_set: Object) -> str:
 
 def missing_replica_sets(taken: Sequence[Object]) -> list[Object]:
     """ReplicaSets that own Pods but are missing from the input, rebuilt from their Deployments."""
-    known = {key_of(obj) for obj in taken}
+    known = {key_of(obj): obj for obj in taken}
     made: dict[Key, Object] = {}
     for pod in taken:
         owner = controller_of(pod) if pod["kind"] == "Pod" else None
@@ -215,7 +220,7 @@ def missing_replica_sets(taken: Sequence[Object]) -> list[Object]:
         namespace = key_of(pod)[1]
         name, hash_ = owner["name"].rpartition("-")[::2]
         key = ("ReplicaSet", namespace, owner["name"])
-        deployment = next((obj for obj in taken if key_of(obj) == ("Deployment", namespace, name)), None)
+        deployment = known.get(("Deployment", namespace, name))
         if key not in known and key not in made and deployment is not None:
             made[key] = replica_set_of(deployment, hash_, namespace)
     return list(made.values())
@@ -282,18 +287,36 @@ def missing_runtime_classes(made: Sequence[Object]) -> list[Object]:
 
 
 def secret_placeholders(made: Sequence[Object]) -> list[Object]:
-    """A Secret for each one that is referenced, with the referenced keys and empty values."""
+    """A Secret for each one that is referenced, with the referenced keys."""
+    data = {secret: dict.fromkeys(sorted(keys), "") for secret, keys in secrets_of(list(made)).items()}
+    for obj in made:
+        for name, key in required_secret_keys(obj):
+            data.setdefault((key_of(obj)[1], name), {})[key] = "placeholder"
     return [
         {
             "apiVersion": "v1",
             "kind": "Secret",
             "metadata": {"name": name, "namespace": namespace},
             "type": "Opaque",
-            "stringData": dict.fromkeys(sorted(keys), ""),
+            "stringData": values,
         }
-        for (namespace, name), keys in sorted(secrets_of(list(made)).items())
+        for (namespace, name), values in sorted(data.items())
         if name
     ]
+
+
+def required_secret_keys(obj: Object) -> Iterator[tuple[str, str]]:
+    """The Secrets and keys for variables without which a simulated image exits, such as POSTGRES_PASSWORD."""
+    for container in (each for spec in pod_specs(obj) for each in spec.get("containers") or ()):
+        known = known_image(container.get("image") or "")
+        if known is None or not known.needs:
+            continue
+        for variable in container.get("env") or ():
+            if variable.get("name") in known.needs and (source := field(variable, "valueFrom.secretKeyRef")):
+                yield source.get("name", ""), source.get("key", "")
+        for source in container.get("envFrom") or ():
+            if name := field(source, "secretRef.name"):
+                yield name, known.needs[0]
 
 
 def missing_namespaces(made: Sequence[Object]) -> list[Object]:
@@ -351,7 +374,7 @@ def scenario_node(node: Object) -> dict[str, Any]:
     found: dict[str, Any] = {"name": name}
     found |= {ours: capacity[key] for key, ours in PLAIN.items() if key in capacity}
     if "pods" in found:
-        found["pods"] = int(found["pods"])
+        found["pods"] = milli(found["pods"]) // 1000
     if other := {key: value for key, value in sorted(capacity.items()) if key not in PLAIN}:
         found["resources"] = other
     allocatable = {key: str(value) for key, value in sorted((status.get("allocatable") or {}).items())}

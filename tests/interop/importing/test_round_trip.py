@@ -448,3 +448,25 @@ def test_a_controller_does_not_decide_on_a_kind_that_was_not_exported(tmp_path: 
     web = exported("Deployment", "web", "default", "apps/v1", selector={"matchLabels": {"a": "b"}}, template=template)
     write_scenario(assemble([exported("Node", "a"), {**web, "status": {"replicas": 1}}]), tmp_path)
     assert "deployment-controller" not in str(record_snapshot(tmp_path / "snapshot.json"))
+
+
+@pytest.mark.parametrize(
+    ("source", "key"),
+    [
+        ({"env": [{"name": "POSTGRES_PASSWORD", "valueFrom": {"secretKeyRef": {"name": "s", "key": "p"}}}]}, "p"),
+        ({"envFrom": [{"secretRef": {"name": "s"}}]}, "POSTGRES_PASSWORD"),
+    ],
+)
+def test_a_database_gets_the_password_that_it_needs_to_start(source: dict[str, Any], key: str) -> None:
+    pod = exported("Pod", "p", containers=[{"name": "c", "image": "postgres:16", **source}])
+    [secret] = assemble([exported("Node", "a"), pod]).stages["20-config.yaml"]
+    assert secret["stringData"] == {key: "placeholder"}
+
+
+def test_a_volume_does_not_wait_for_a_real_csi_driver() -> None:
+    driver = exported("CSIDriver", "ebs.csi.aws.com", version="storage.k8s.io/v1", attachRequired=True)
+    assert assemble([exported("Node", "a"), driver]).stages["10-cluster.yaml"][0]["spec"] == {"attachRequired": False}
+
+
+def test_the_pod_capacity_of_a_node_is_a_quantity() -> None:
+    assert assemble([{**exported("Node", "a"), "status": {"capacity": {"pods": "1k"}}}]).nodes[0]["pods"] == 1000
