@@ -10,6 +10,7 @@ import click
 from kubesim.cli.compare_recordings import show
 from kubesim.cli.compare_table import print_table
 from kubesim.cli.main import FAILED
+from kubesim.cli.output_files import check_can_write
 from kubesim.cli.real_options import print_message
 from kubesim.cli.replay import load
 from kubesim.cli.report import write_page
@@ -61,6 +62,7 @@ def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, re
 def selftest(request: RealRuns, rules: Rules, *, report: Path | None, output: str) -> int:
     """Runs the self-test. Returns 1 if a lesson differs or fails with an error."""
     file = Path(f"kubesim-selftest-{request.context or 'current'}.zip".replace("/", "-"))
+    check_can_write(file, "results")
     results = run_selftest(request, rules, file, print_message)
     show_results(results, report=report, output=output)
     click.echo(

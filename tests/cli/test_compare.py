@@ -8,6 +8,7 @@ import shutil
 from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 from zipfile import ZipFile
 
 import pytest
@@ -256,6 +257,8 @@ def test_a_selftest_reports_lessons_that_could_not_run(
     done = call("compare", "--selftest", "--context", "kind-lab", "--kubeconfig", "config")
     assert done.code == 1
     assert done.out.startswith("✘ scale-up-and-down  not run: ")
+    monkeypatch.setattr("kubesim.interop.comparison.selftest.selftest_results", Mock(side_effect=KeyboardInterrupt))
+    call("compare", "selftest", "--context", "kind-lab")  # An interrupted run keeps the earlier results.
     with ZipFile("kubesim-selftest-kind-lab.zip") as archive:
         result = json.loads(archive.read("result.json"))
     assert "connection refused" in result["lessons"]["scale-up-and-down"]["problem"]

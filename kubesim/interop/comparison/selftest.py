@@ -27,15 +27,16 @@ VERSION = "kubesim.dev/selftest/v1"
 
 def run_selftest(request: RealRuns, rules: Rules, file: Path, progress: Progress) -> list[LessonResult]:
     """Compares the lessons that the cluster can run, and writes the results and recordings to a zip archive."""
-    try:
-        with ZipFile(file, "w", ZIP_DEFLATED) as archive, output_directory(None) as directory:
-            results = selftest_results(request, rules, directory, progress)
-            for path in sorted(directory.rglob("*.jsonl.gz")):
-                archive.write(path, path.relative_to(directory))
-            lessons = {result.name: result.as_object() for result in results}
-            archive.writestr("result.json", json.dumps({**environment(request), "lessons": lessons}, indent=2))
-    except OSError as error:
-        raise ComparisonError(f"{file}: cannot be written ({error.strerror})") from None
+    with output_directory(None) as directory:
+        results = selftest_results(request, rules, directory, progress)
+        lessons = {result.name: result.as_object() for result in results}
+        try:
+            with ZipFile(file, "w", ZIP_DEFLATED) as archive:
+                for path in sorted(directory.rglob("*.jsonl.gz")):
+                    archive.write(path, path.relative_to(directory))
+                archive.writestr("result.json", json.dumps({**environment(request), "lessons": lessons}, indent=2))
+        except OSError as error:
+            raise ComparisonError(f"{file}: cannot be written ({error.strerror})") from None
     return results
 
 

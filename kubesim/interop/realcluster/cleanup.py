@@ -21,7 +21,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.wire import Options
 from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
-from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Operation, undo_of
+from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Operation
 from kubesim.interop.realcluster.drivers.driver import COMPONENTS, RUNTIME, STATIC_PODS, run_command
 from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
 from kubesim.interop.realcluster.renaming import NODE_LEASES
@@ -41,7 +41,7 @@ Tell = Callable[[str], None]
 async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell: Tell) -> list[str]:
     """Undoes a replay as far as possible, and returns the problems."""
     problems: list[str] = []
-    operations = undo_of([Operation(*done) for done in undo.operations])
+    operations = undo.repairs()
     driver = driver.with_fields(namespace=namespace)
     needs_retry = False
     for operation in operations:
@@ -174,7 +174,7 @@ def manual_commands(access: Access, driver: Driver, namespace: str, undo: Undo) 
     driver = driver.with_fields(namespace=namespace)
     lines = [
         shlex.join(command)
-        for operation in undo_of([Operation(*done) for done in undo.operations])
+        for operation in undo.repairs()
         for command in driver.commands(operation, operation.node) or ()
     ]
     lines += [f"{kubectl} uncordon {name}" for name, before in undo.nodes.items() if not before.unschedulable]

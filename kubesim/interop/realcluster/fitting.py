@@ -124,7 +124,7 @@ def node_spec(node: RealNode, name: str, cpu: CpuFit, images: Sequence[str]) -> 
     runtime = node.runtime_version.partition(":")[0]
     free_milli_cpu = cpu.free_milli_cpu.get(node.name, node.free_milli_cpu)
     return {
-        "name": name,
+        "name": simulated_name(name),
         "cpu": f"{max(milli(capacity.get('cpu', 0)), free_milli_cpu)}m",
         "memory": capacity.get("memory", "0"),
         "pods": max(1, value(capacity.get("pods", 0))),
@@ -134,6 +134,11 @@ def node_spec(node: RealNode, name: str, cpu: CpuFit, images: Sequence[str]) -> 
         "runtime": runtime if runtime in RUNTIMES else None,
         "images": list(images),
     }
+
+
+def simulated_name(node: str) -> str:
+    """A real node's name in a simulated cluster, where `control-plane` is reserved for the control plane's host."""
+    return "control-plane-node" if node == "control-plane" else node
 
 
 def are_hollow(nodes: Sequence[RealNode]) -> bool:
@@ -170,7 +175,7 @@ def with_spec(loaded: Loaded, **fields: object) -> Loaded:
 
 def simulated_counterpart(loaded: Loaded, replay: Object) -> Loaded:
     """The scenario on the cluster that `replay` describes, which is that entry of a real recording's first line."""
-    spec = without_skipped_commands(loaded).scenario.spec
+    spec = without_skipped_commands(loaded, replay.get("skippedCommands", ())).scenario.spec
     changes: Object = {"behavior": "hollow"} if replay.get("hollow") else {}
     if replay.get("nodes"):
         written = spec.cluster.nodes if isinstance(spec.cluster.nodes, list) else []

@@ -17,12 +17,11 @@ from kubesim.api.resources import NAMESPACES, NODES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request
 from kubesim.client.client import Client
-from kubesim.interop.realcluster.drivers import Operation
+from kubesim.history.scenario_writer import AUTOMATIC_TAINT
+from kubesim.interop.realcluster.drivers import Operation, undo_of
 from kubesim.interop.realcluster.drivers.driver import NODE
 from kubesim.interop.realcluster.safety import UNDO_ANNOTATION, is_created_by
 from kubesim.interop.realcluster.storage import provisioned_for
-
-OF_KUBERNETES = "node.kubernetes.io/"  # Taints that the control plane adds and removes automatically.
 
 
 class NodeBefore(msgspec.Struct, frozen=True):
@@ -41,6 +40,10 @@ class Undo(msgspec.Struct):
     operations: list[tuple[str, str, str]] = []
     nodes: dict[str, NodeBefore] = {}
     made: list[tuple[str, str, str]] = []  # (apiVersion, plural, name) of cluster-scoped objects.
+
+    def repairs(self) -> list[Operation]:
+        """The operations that end the remaining faults."""
+        return undo_of([Operation(*done) for done in self.operations])
 
     def namespaces(self, main: str) -> list[str]:
         """The replay's main namespace, followed by those that are named after it."""
@@ -79,6 +82,8 @@ class Journal:
             return
         if self._owns(existing) or (request.verb == "create" and not request.subresource):
             return  # The API server answers a create request with AlreadyExists.
+        if resource == NODES and Operation(NODE, "restart", name) in self.undo.repairs():
+            return  # A stopped node may also be deleted: its kubelet registers it again when the cleanup starts it.
         if resource != NODES or request.verb == "delete":
             raise ForbiddenError(
                 f'{resource.qualified} "{name}": a replay may not {request.verb} an object that it did not create'
@@ -123,7 +128,7 @@ def node_before(node: Object) -> NodeBefore:
     """The fields of a node that kubectl can change."""
     metadata = node["metadata"]
     spec = node.get("spec") or {}
-    taints = [taint for taint in spec.get("taints") or () if not taint["key"].startswith(OF_KUBERNETES)]
+    taints = [taint for taint in spec.get("taints") or () if not AUTOMATIC_TAINT.match(taint["key"])]
     return NodeBefore(bool(spec.get("unschedulable")), taints, metadata.get("labels") or {}, metadata.get("uid", ""))
 
 
@@ -134,7 +139,7 @@ def repair_patch(node: Object, before: NodeBefore) -> Object:
     if now.unschedulable != before.unschedulable:
         spec["unschedulable"] = True if before.unschedulable else None
     if comparable_taints(now.taints) != comparable_taints(before.taints):
-        of_kubernetes = [t for t in (node.get("spec") or {}).get("taints") or () if t["key"].startswith(OF_KUBERNETES)]
+        of_kubernetes = [t for t in (node.get("spec") or {}).get("taints") or () if AUTOMATIC_TAINT.match(t["key"])]
         spec["taints"] = [*before.taints, *of_kubernetes]
     old = before.labels
     new = now.labels

@@ -13,7 +13,7 @@ import msgspec
 
 from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
-from kubesim.interop.realcluster.drivers import Driver, Operation, operations
+from kubesim.interop.realcluster.drivers import Driver, Operation, operations, undo_of
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.drivers.driver import COMPONENTS, CONTROL_PLANE, RUNTIME
 from kubesim.interop.realcluster.drivers.minikube import MINIKUBE
@@ -25,8 +25,14 @@ from kubesim.interop.realcluster.fitting import (
     node_map,
     without_skipped_commands,
 )
-from kubesim.interop.realcluster.renaming import DEFAULT
-from kubesim.interop.realcluster.requirements import Requirements, manifests_of, pod_specs_in, requirements_of
+from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES
+from kubesim.interop.realcluster.requirements import (
+    Requirements,
+    checks_of,
+    manifests_of,
+    pod_specs_in,
+    requirements_of,
+)
 from kubesim.interop.realcluster.static_pods import StaticPod, static_pods_of, why_impossible
 from kubesim.interop.realcluster.storage import STORAGE_ADDONS
 from kubesim.kubectl import parse_command
@@ -95,6 +101,11 @@ class Plan(msgspec.Struct, frozen=True):
         """The impossible actions, each with its step."""
         steps = [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.impossible]
         return [*self.impossible_setup, *steps]
+
+    @property
+    def impossible_commands(self) -> list[str]:
+        """The kubectl commands that --skip-impossible skips."""
+        return [line for step in self.steps for line in step.impossible_commands]
 
     @property
     def disrupts(self) -> list[str]:
@@ -186,7 +197,7 @@ def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: in
     """Plans all steps. `nodes` maps scenario node names to the cluster's; `present` is the cluster's node count."""
     spec = without_skipped_commands(loaded).scenario.spec
     steps = [plan_step(loaded, driver, nodes, index, step) for index, step in enumerate(spec.steps)]
-    plan = Plan(steps, nodes, warnings_of(loaded, present))
+    plan = Plan(steps, nodes, warnings_of(loaded, present) + reboot_warnings(steps))
     for pod in static_pods_of(loaded):
         if why := why_impossible(pod, driver, nodes):
             plan.impossible_setup.append(f"{pod.text}: {why}")
@@ -347,6 +358,24 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
         found.append("the scenario's image registries are ignored")
     if addons := missing_addons(loaded):
         found.append(f"no addons are installed for the replay; the scenario uses {', '.join(addons)}")
+    watched = {"", "*", DEFAULT, NODE_LEASES, *loaded.scenario.spec.replay.namespaces}
+    if others := sorted({check.namespace for check in checks_of(loaded)} - watched):
+        found.append(f"checks find no objects in {', '.join(others)}, because a replay watches only its own namespaces")
+    return found
+
+
+def reboot_warnings(steps: list[PlannedStep]) -> list[str]:
+    """A simulated `restart` first stops a running target, whereas a driver only starts it."""
+    done: list[Operation] = []
+    found = []
+    for step in steps:
+        for act in step.acts:
+            if act.operation.verb == "restart" and act.operation not in undo_of(done):
+                target = act.operation.target
+                found.append(
+                    f"step {step.number} does not reboot {target} if it is running; stop it in an earlier step"
+                )
+            done.append(act.operation)
     return found
 
 

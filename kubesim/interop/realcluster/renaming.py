@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ForbiddenError
+from kubesim.api.errors import ApiError, ForbiddenError
 from kubesim.api.image_names import normalised
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import milli
@@ -37,6 +37,8 @@ NAME_LABEL = "kubernetes.io/metadata.name"  # Of every namespace.
 INSIDE_WORD = r"(?<=_){0}(?=\()|(?<![\w-]){0}(?=\.svc)"
 ANY_WORD = r"(?<![\w.-]){0}(?![\w-]|\.\w)|" + INSIDE_WORD
 AS_NAMESPACE = r'(?<="namespace":"){0}(?=")|(?<=assigned ){0}(?=/)|' + INSIDE_WORD
+# `system:serviceaccount:NAMESPACE:app` and `web.NAMESPACE.svc`. The Service `kubernetes` stays in the real `default`.
+IN_QUALIFIED_NAME = r"(?<=system:serviceaccount:){0}(?=:)|(?<=\.)(?<!kubernetes\.){0}(?=\.svc)"
 
 
 class Substitutions(msgspec.Struct, frozen=True):
@@ -92,6 +94,7 @@ class RenamedTransport:
         self._out = Renaming(nodes)
         self._substitutions = substitutions
         self._namespaces = {DEFAULT: namespace, **substitutions.namespaces} if namespace else {}
+        self._qualified_names = Renaming(self._namespaces, IN_QUALIFIED_NAME)
         names = {**nodes, **substitutions.namespaces}
         if not read_only:
             names |= self._namespaces
@@ -110,7 +113,12 @@ class RenamedTransport:
         outward = self._outward(request)
         if self._journal is not None and is_cluster_wide(request):
             await self._journal.about_to_write(outward)
-        response = await self._inner.request(outward)
+        try:
+            response = await self._inner.request(outward)
+        except ApiError as error:
+            error.message = self._back.text(error.message)  # A step's `refused` is matched against it.
+            error.args = (error.message,)
+            raise
         return msgspec.structs.replace(
             response,
             stored=None if response.stored is None else self._inward(response.stored),
@@ -205,7 +213,7 @@ class RenamedTransport:
         if isinstance(value, str) and key in ("namespace", "namespaces", NAME_LABEL):
             return self._namespaces.get(value, value)
         if isinstance(value, str):
-            return self._substitutions.values.get((key, value), value)
+            return self._substitutions.values.get((key, value)) or self._qualified_names.text(value)
         if not isinstance(value, dict):
             return value
         result = {name: self.substituted(part, name) for name, part in value.items()}

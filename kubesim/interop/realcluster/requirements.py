@@ -19,6 +19,7 @@ from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.load import node_names
+from kubesim.lessons.scenario.schema import Check
 from kubesim.presentation.picture.entries import total_requests
 
 IMAGE_IN_PATCH = re.compile(r'"image"\s*:\s*"([^"]+)"')
@@ -45,9 +46,7 @@ def requirements_of(loaded: Loaded) -> Requirements:
     nodes = node_names(loaded.scenario)
     targets = {name.rpartition("/")[2] for step in spec.steps if step.fault for name in step.fault.names}
     faulted = [node for node in nodes if node in targets]
-    checks = [check for each in spec.expect for check in (each.check, each.cause) if check]
-    checks += [step.when for step in spec.steps if step.when]
-    mentions = [manifests, [step.kubectl for step in spec.steps], [check.model_dump() for check in checks]]
+    mentions = [manifests, [step.kubectl for step in spec.steps], [check.model_dump() for check in checks_of(loaded)]]
     words = set(re.findall(r"[\w.-]+", json_codec.dumps(mentions, default=str).decode()))
     words.update(pod.node for pod in static_pods)
     named = [node for node in nodes if node in words or node in targets]
@@ -56,6 +55,13 @@ def requirements_of(loaded: Loaded) -> Requirements:
     min_nodes = max(spec.replay.min_nodes, len(named), min(len(nodes), 2) if moves_pods else 1)
     images = [*images_in(manifests), *(image for command in commands for image in images_of_command(command))]
     return Requirements(list(dict.fromkeys(images)), named, faulted, min_nodes, peak_milli_cpu(manifests, commands))
+
+
+def checks_of(loaded: Loaded) -> list[Check]:
+    """The checks of all expectations and steps."""
+    spec = loaded.scenario.spec
+    checks = [check for each in spec.expect for check in (each.check, each.cause) if check]
+    return checks + [step.when for step in spec.steps if step.when]
 
 
 def manifests_of(loaded: Loaded, command: Command) -> list[Object]:

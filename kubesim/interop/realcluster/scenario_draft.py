@@ -30,6 +30,7 @@ from kubesim.history.scenario_writer import (
     scenario_named,
     write_files,
 )
+from kubesim.interop.realcluster.fitting import simulated_name
 
 TOGETHER_SECONDS = 2.0  # Actions within this interval form one step.
 AFTERWARDS_SECONDS = 60
@@ -73,6 +74,8 @@ def draft(name: str, lines: list[Object]) -> Draft:
         "until": until,
         "steps": [step for _, step in steps],
     }
+    if any(line.get("kind") == "PersistentVolumeClaim" for line in lines):
+        spec["cluster"]["addons"] = ["default-storageclass", "storage-provisioner"]
     ready = [each for (kind, _), each in reader.roots.items() if (each.object.get("status") or {}).get(READY.get(kind))]
     if ready:
         spec["expect"] = [writer.expectation(each) | {"from": writer.at(steps[-1][0]), "by": until} for each in ready]
@@ -112,7 +115,7 @@ class ActionDetector:
 
     def _node(self, seconds: float, change: Change) -> None:
         name = change.new.name
-        self.nodes.setdefault(name, node_spec(change.object))
+        self.nodes.setdefault(name, node_spec(change.object) | {"name": simulated_name(name)})
         if change.old is None or change.verb == "DELETED":
             return
         self.writer.change(seconds, change)

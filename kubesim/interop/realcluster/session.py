@@ -60,7 +60,7 @@ from kubesim.interop.realcluster.journal import Journal, NodeBefore, Undo, repai
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
 from kubesim.interop.realcluster.real_flags import fit_flags, is_default, read_flags
-from kubesim.interop.realcluster.renaming import Substitutions
+from kubesim.interop.realcluster.renaming import RenamedTransport, Substitutions
 from kubesim.interop.realcluster.safety import check_permissions
 from kubesim.interop.realcluster.settling import Predict, settle
 from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
@@ -210,7 +210,7 @@ class Session:
 
         With `predict`, each step waits until the cluster has settled, and only the recording can be judged.
         """
-        impossible = [line for step in plan.steps for line in step.impossible_commands]
+        impossible = plan.impossible_commands
         for line in impossible:
             self._tell(f"left out: kubectl {line}")
 
@@ -256,7 +256,7 @@ class Session:
             may_disrupt=self.options.allow_disruption, journal=self._journal,
             substitutions=Substitutions(namespaces, settings.stand_ins, plan.cpu.percent, values),
         )  # fmt: skip
-        stage.client.make_transport = lambda login: stage.transport.over(self._connect_as(login))
+        stage.client.make_transport = partial(self._connect_as, stage.transport)
         async with Tasks("stage") as tasks:
             tasks.spawn(stage.observer.run(), "observer")
             await stage.observer.wait_synced()
@@ -288,12 +288,13 @@ class Session:
             await self._journal.record(operation)
             await run_commands(write_commands(self.driver, operation, number, manifest), pod.text)
 
-    def _connect_as(self, login: Login) -> HttpTransport:
+    def _connect_as(self, renamed: RenamedTransport, login: Login) -> RenamedTransport:
         """A connection for a step that impersonates a user, as with `kubectl --as`."""
+        login = login._replace(user=renamed.substituted(login.user))
         transport = HttpTransport(access_of(login, self.access))
         transport.patience = self._transport.patience
         self._connections.append(transport)
-        return transport
+        return renamed.over(transport)
 
     def _related_namespace(self, name: str) -> str:
         """The real name of another namespace of this replay."""
@@ -426,4 +427,11 @@ def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[
         nodes.append(node_spec(node, names.get(node.name, node.name), plan.cpu, cached))
     nodes.sort(key=lambda node: node["name"])
     adaptations = [*plan.warnings, *plan.adaptations]
-    return {"nodes": nodes, "hollow": are_hollow(plan.real_nodes), "flags": plan.flags, "adaptations": adaptations}
+    adaptations += [f"`kubectl {line}` is skipped" for line in plan.impossible_commands]
+    return {
+        "nodes": nodes,
+        "hollow": are_hollow(plan.real_nodes),
+        "flags": plan.flags,
+        "adaptations": adaptations,
+        "skippedCommands": plan.impossible_commands,
+    }

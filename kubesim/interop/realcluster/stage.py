@@ -34,17 +34,22 @@ class NamespaceObserver(Observer):
         resources: Iterable[Resource] = OBSERVED, more_namespaces: Iterable[str] = (),
     ) -> None:  # fmt: skip
         self._beside = Informers(sim, whole)  # For the other namespaces of the real cluster.
+        self._more_namespaces = tuple(more_namespaces)
         super().__init__(sim, client, resources)
-        for namespace in more_namespaces:
+        for namespace in self._more_namespaces:
             self._follow_beside(NAMESPACES, "", f"metadata.name={namespace}")
-            for resource in OBSERVED:
-                if resource.namespaced:
-                    self._follow_beside(resource, namespace)
         if is_default:
             return  # These objects are already watched.
         self._follow_beside(EVENTS, DEFAULT, "involvedObject.kind=Node")
         for resource in OF_THE_API_SERVICE:
             self._follow_beside(resource, DEFAULT, "metadata.name=kubernetes")
+
+    def follow(self, resource: Resource) -> None:
+        """Starts watching one more resource in all namespaces of the replay."""
+        super().follow(resource)
+        if resource.namespaced:
+            for namespace in self._more_namespaces:
+                self._follow_beside(resource, namespace)
 
     def _follow_beside(self, resource: Resource, namespace: str, field_selector: str = "") -> None:
         """Watches objects of a scenario that are outside the replay's namespace. `namespace` is the real name."""

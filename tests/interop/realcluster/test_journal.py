@@ -30,6 +30,8 @@ def test_a_node_is_restored_except_for_taints_that_the_control_plane_manages() -
         "spec": {"unschedulable": None, "taints": [THEIRS]},
         "metadata": {"labels": {"a": "1", "b": "2", "c": None}},
     }
+    out_of_service = {"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}
+    assert repair_patch(node(taints=[THEIRS, out_of_service]), NodeBefore()) == {"spec": {"taints": [THEIRS]}}
     cordoned = NodeBefore(unschedulable=True, taints=[OURS])
     assert repair_patch(node(), cordoned) == {"spec": {"unschedulable": True, "taints": [OURS]}}
 

@@ -184,3 +184,11 @@ async def test_listing_the_namespace_of_node_leases_does_not_make_the_real_one_w
     transport = RenamedTransport(echo, {}, OURS, "x", may_disrupt=False, substitutions=listed)
     await Client(transport, "tester").delete(LEASES, "node-1", "kube-node-lease")
     assert echo.asked[0].namespace == f"{OURS}-leases"
+
+
+def test_the_names_of_services_and_service_accounts_get_the_replays_namespace() -> None:
+    transport = RenamedTransport(Echo(), NODES_OF, OURS, "x-abc12", may_disrupt=False)
+    for text in ("http://web.default.svc.cluster.local", "system:serviceaccount:default:app"):
+        assert transport.substituted(text) == text.replace("default", OURS)
+    for text in ("https://kubernetes.default.svc", "web.other.svc", "system:serviceaccount:other:default"):
+        assert transport.substituted(text) == text

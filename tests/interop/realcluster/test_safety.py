@@ -13,13 +13,16 @@ from msgspec.structs import replace
 
 from kubesim.api.errors import ApiError, ForbiddenError, TransportError
 from kubesim.api.resources import NAMESPACES, NODES
-from kubesim.api.wire import ClientCertificate
+from kubesim.api.wire import ClientCertificate, Request
 from kubesim.cli import replay
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import ADMIN
 from kubesim.interop.realcluster import cleanup, namespace_recording, session
+from kubesim.interop.realcluster.drivers import Operation, choose
 from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.fitting import simulated_counterpart
 from kubesim.interop.realcluster.journal import Journal
+from kubesim.interop.realcluster.plan import make_plan
 from kubesim.interop.realcluster.safety import (
     OWNER_ANNOTATION,
     RUN_LABEL,
@@ -93,8 +96,8 @@ class Target:
     async def watch(self, request):
         return await self.cluster.client.transport.watch(replace(request, credential=self.credential))
 
-    def scenario(self, *steps, name="mine"):
-        spec = {"title": "T", "until": "1s", "cluster": {"nodes": 3}, "steps": steps}
+    def scenario(self, *steps, name="mine", **more):
+        spec = {"title": "T", "until": "1s", "cluster": {"nodes": 3}, "steps": steps, **more}
         scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": name}, "spec": spec}
         (self.directory / "scenario.yaml").write_text(json.dumps(scenario))
         return load_scenario(self.directory / "scenario.yaml")
@@ -105,7 +108,7 @@ class Target:
 
     async def replay(self, loaded, **options):
         async with self.session(**options) as opened:
-            await opened.play(loaded, await opened.plan(loaded), lambda _: None)
+            return await opened.play(loaded, await opened.plan(loaded), lambda _: None)
 
     async def names(self, kinds):
         return (await self.cluster.kubectl(f"get {kinds} -o name")).split()
@@ -153,6 +156,40 @@ async def test_impossible_commands_are_skipped(target) -> None:
     steps = [{"kubectl": ["create configmap a -n kube-system", "create configmap b", "get configmap b"]}]
     await target.replay(target.scenario(*steps), skip_impossible=True)
     assert "left out: kubectl create configmap a -n kube-system" in target.messages
+
+
+def test_a_comparison_skips_impossible_commands_on_both_sides(tmp_path) -> None:
+    loaded = Target(None, tmp_path).scenario({"kubectl": ["get pods -A", "get pods"]})
+    plan = make_plan(loaded, choose("none", Target.access), {}, 3)
+    counterpart = simulated_counterpart(loaded, session.describe_replay(plan, {}, []))
+    assert counterpart.scenario.spec.steps[0].kubectl == ["get pods"]
+
+
+def test_a_plan_warns_about_reboots_and_checks_of_other_namespaces(tmp_path) -> None:
+    steps = [{"fault": {verb: "node-1"}} for verb in ("crash", "restart", "restart")]
+    expect = [{"never": {"get": "pods", "namespace": name}} for name in ("default", "kube-system")]
+    loaded = Target(None, tmp_path).scenario(*steps, expect=expect)
+    assert make_plan(loaded, choose("kind", Target.access), {"node-1": "worker"}, 3).warnings == [
+        "checks find no objects in kube-system, because a replay watches only its own namespaces",
+        "step 2 does not reboot node-1 if it is running; stop it in an earlier step",
+    ]
+
+
+async def test_expectations_and_errors_use_the_scenarios_namespaces(target) -> None:
+    steps = [{"kubectl": ["create namespace shop", "create serviceaccount app -n shop"]}]
+    steps += [{"kubectl": "create namespace shop", "refused": '"shop" already exists'}]
+    expect = [{"eventually": {"get": "serviceaccount/app", "namespace": "shop"}}]
+    assert (await target.replay(target.scenario(*steps, expect=expect, replay={"namespaces": ["shop"]}))).ok
+
+
+async def test_a_node_can_be_deleted_only_while_the_cleanup_would_start_it(cluster) -> None:
+    journal = Journal(cluster.client, "default", "kind")
+    deletion = Request("delete", NODES, name="node-2")
+    await journal.record(Operation("node", "crash", "node-2"))
+    await journal.about_to_write(deletion)
+    await journal.record(Operation("node", "restart", "node-2"))
+    with pytest.raises(ForbiddenError):
+        await journal.about_to_write(deletion)
 
 
 async def test_a_scenario_may_have_a_long_name(target) -> None:

@@ -244,3 +244,12 @@ def test_a_manifest_never_overwrites_another() -> None:
     writer.deeds = [UserAction(time, applied=pod(name)) for time, name in enumerate(["a", "a-3", "a"])]
     list(writer.steps(0, "first", lambda _, obj: obj["metadata"]["name"]))
     assert len(writer.manifests) == 3
+
+
+def test_a_draft_has_a_provisioner_for_its_claims_and_no_reserved_node_name(tmp_path: Path) -> None:
+    lines = []
+    for kind, name in (("Node", "control-plane"), ("PersistentVolumeClaim", "data")):
+        obj = {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, "uid": name}, "spec": {}, "status": {}}
+        lines.append({"t": 0, "rev": 1, "verb": "ADDED", "kind": kind, "namespace": "", "name": name, "object": obj})
+    loaded = load_scenario(draft("shop", lines).write(tmp_path))
+    assert loaded.scenario.spec.cluster.addons == ["default-storageclass", "storage-provisioner"]
