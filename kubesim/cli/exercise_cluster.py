@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 import msgspec
 
-from kubesim.cli.start import chosen_port, hide_progress, show_progress, write_kubeconfig
+from kubesim.cli.start import chosen_port, hide_progress, prepare, show_progress, write_kubeconfig
 from kubesim.cli.visible import visible
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.exercise import Exercise, Task
@@ -79,7 +79,7 @@ def resume_cluster(profile: Profile) -> None:
         raise ServiceError(f'profile "{profile.name}" is being started by another command')
     settings = profile.settings()
     profile.save(msgspec.structs.replace(settings, port=chosen_port(None, settings.port), kubeconfig=str(path)))
-    ready = daemon.launch(profile, lock, lambda: None, show_progress)
+    ready = daemon.launch(profile, lock, lambda: prepare(profile), show_progress)
     hide_progress()
     for note in ready["found"]:
         click.echo(note, err=True)

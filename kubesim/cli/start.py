@@ -413,7 +413,7 @@ def chosen_settings(profile: Profile, changes: dict[str, Any], minikube_node: st
         )
     is_new = not profile.exists()
     asked = changes.pop("addons", None) or ()
-    settings = msgspec.structs.replace(settings, **{key: value for key, value in changes.items() if value is not None})
+    settings = settings.with_options({key: value for key, value in changes.items() if value is not None})
     if is_new and settings.nodes and settings.behavior != "hollow" and not settings.scenario:
         settings = with_new_defaults(settings)
     return msgspec.structs.replace(settings, addons=tuple(dict.fromkeys((*settings.addons, *asked))))

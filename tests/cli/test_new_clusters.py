@@ -100,3 +100,13 @@ def test_the_first_word_of_ssh_is_a_node_only_if_it_looks_like_one() -> None:
         "sudo",
     )
     assert [word for word in words if is_meant_as_node(word, nodes)] == list(words[:7])
+
+
+@pytest.mark.parametrize(("cpus", "expected"), [(8, ["8", "8", "8"]), (4, ["4", "4", "2"])])
+def test_a_new_size_applies_to_all_stored_nodes(tmp_path: Path, cpus: int, expected: list[str]) -> None:
+    profile = Profile(tmp_path)
+    machines = {"node-2": {"capacity": {"cpu": "4", "memory": "4Gi"}}, "node-3": {"labels": {"pool": "small"}}}
+    profile.save(Settings(cpus=4, machines=machines))
+    nodes = machines_of(chosen_settings(profile, {"nodes": None, "without": None, "cpus": cpus}), {})
+    assert [node.capacity["cpu"] for node in nodes] == expected
+    assert {node.capacity["memory"] for node in nodes} == {"4Gi"}

@@ -82,6 +82,8 @@ class Description:
             change_registry(cluster, change)
         if self.control_plane is not None:
             self.control_plane.follow(cluster)
+            for name in without:
+                self.control_plane.switch(name, is_on=False)
         return cluster
 
     def flag_notes(self, cluster: SimCluster) -> list[str]:
@@ -108,7 +110,7 @@ def scheduler_configuration(settings: Settings) -> SchedulerConfiguration | None
         try:
             found = read_configuration(Path(settings.scheduler_config))
         except ConfigurationError as error:
-            raise ServiceError(str(error)) from None
+            raise ServiceError(f"{error}; add `--scheduler-config=` to start without this file") from None
     if settings.scheduler_annotations:
         found = msgspec.structs.replace(found or SchedulerConfiguration(), annotates=True)
     return found

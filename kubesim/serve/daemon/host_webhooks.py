@@ -27,6 +27,7 @@ from kubesim.serve.profiles.profile import Profile, write_atomically
 RESOURCES = (MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS, CUSTOM_RESOURCE_DEFINITIONS)
 PLURALS = frozenset(resource.plural for resource in RESOURCES)
 IN_AN_EXERCISE = "an exercise never calls a URL; run the webhook in a Pod and use clientConfig.service"
+STILL_STARTING = "the cluster is still starting"  # A boot runs in virtual time, so it cannot wait for a response.
 NOT_APPROVED = (
     "the webhook was created or changed in a simulated shell, a scenario or a Pod; "
     "to allow the call, delete it and create it with kubectl in your own terminal"
@@ -43,9 +44,11 @@ class HostWebhooks:
         self._file = profile.webhooks_file
         self._log = log
         self._approved: Approvals = {}
+        self._has_booted = False
 
     def restore(self, *, is_new: bool) -> None:
         """Reads the approvals of the last run, once the cluster has booted."""
+        self._has_booted = True
         if is_new:
             self._save()
         elif not self._file.exists():  # The state was written by a release without approvals.
@@ -59,6 +62,8 @@ class HostWebhooks:
 
     def refusal(self, hook: Object) -> str:
         """Why the URL of a webhook may not be called; "" if it may."""
+        if not self._has_booted:
+            return STILL_STARTING
         digest = digest_of(hook)
         is_approved = any(digest in self._approved.get(uid_of(stored), ()) for stored in self._objects())
         return "" if is_approved else NOT_APPROVED

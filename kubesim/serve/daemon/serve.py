@@ -415,7 +415,8 @@ class Service:
             return open(self._settings.audit_log, "ab", buffering=0).write
         except OSError as error:
             raise ServiceError(
-                f"the audit log {self._settings.audit_log} cannot be written ({error.strerror})"
+                f"the audit log {self._settings.audit_log} cannot be written ({error.strerror}); "
+                "add `--audit-log=` to start without it"
             ) from None
 
     def _keep(self, **changes: Any) -> None:

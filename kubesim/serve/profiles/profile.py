@@ -107,6 +107,20 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=False):
         """The configured part of a node's capacity."""
         return {name: amount for name, amount in (("cpu", str(self.cpus or "")), ("memory", self.memory)) if amount}
 
+    def with_options(self, options: dict[str, Any]) -> Settings:
+        """Returns a copy with these fields. A new size also applies to the nodes in `machines`."""
+        changed = msgspec.structs.replace(self, **options)
+        size = {name: amount for name, amount in changed.size().items() if amount != self.size().get(name)}
+        if not size or not self.machines:
+            return changed
+        from kubesim.kubelet import NodeConfig  # Most commands do not need this slow import.
+
+        machines = {}
+        for name, stored in self.machines.items():
+            capacity = stored.get("capacity", NodeConfig(name=name).capacity)
+            machines[name] = {**stored, "capacity": {**capacity, **size}}
+        return msgspec.structs.replace(changed, machines=machines)
+
 
 class Profile:
     """One named cluster in a data directory."""

@@ -65,6 +65,7 @@ def profile(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Profile:
 async def served(cluster: SimCluster, profile: Profile, owner: str = "") -> AsyncIterator[Access]:
     """One run of the service; yields the administrator's access."""
     webhooks = HostWebhooks(cluster, profile, lambda *_, **__: None)
+    assert webhooks.refusal({}) == "the cluster is still starting"
     webhooks.restore(is_new=False)
     cluster.sim.network.host_call_refusal = webhooks.refusal
     cluster.sim.loop.pace(1.0)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import io
+import os
 import shutil
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -22,6 +24,7 @@ from kubesim.serve.daemon.serve import Tell, boot
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
+from kubesim.system.processes import inherited_number
 
 
 @asynccontextmanager
@@ -97,3 +100,23 @@ def test_scheduler_annotations_also_apply_to_a_scenario(profile: Profile) -> Non
     loaded = Description(Settings(scenario="rolling-update", scheduler_annotations=True), profile).scenario
     assert loaded is not None
     assert loaded.scenario.spec.cluster.scheduler_annotations
+
+
+async def test_a_disabled_component_has_no_static_pod(tmp_path: Path) -> None:
+    settings = Settings(control_plane_pods=True, without=("scheduler", "proxy"))
+    node = Description(settings, Profile(tmp_path)).cluster(1).nodes[0]
+    names = [pod["metadata"]["name"] for pod in node.configuration.static_pods]
+    assert names == ["etcd", "kube-apiserver", "kube-controller-manager"]
+
+
+def test_the_error_for_a_deleted_scheduler_configuration_names_its_option(tmp_path: Path) -> None:
+    with pytest.raises(ServiceError, match="add `--scheduler-config=`"):
+        Description(Settings(scheduler_config=str(tmp_path / "deleted.yaml")), Profile(tmp_path)).cluster(1)
+
+
+def test_an_error_of_the_background_process_is_logged(tmp_path, monkeypatch, capsys) -> None:
+    Profile(tmp_path, "a").save(Settings(extra_config={"unknown.flag": "1"}))
+    monkeypatch.setattr("sys.stdin", io.StringIO("go\n"))
+    report = inherited_number(os.open(os.devnull, os.O_WRONLY))
+    assert serve.main([str(tmp_path), "a", str(report)]) == 2
+    assert 'service_failed error="--extra-config: ' in capsys.readouterr().err
