@@ -171,7 +171,8 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
     from kubesim.lessons.scenario import ScenarioError, load_scenario
     from kubesim.serve.browser.journal import OpeningError
     from kubesim.serve.browser.links import MAIN_FILES, pack_directory, unpack
-    from kubesim.serve.browser.site.pages import has_stops, shared_stops
+    from kubesim.serve.browser.site.artifacts import shared_stops
+    from kubesim.serve.browser.site.pages import has_stops
     from kubesim.serve.browser.site.steps import check_setup, warn_about_binary_files
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
@@ -188,7 +189,8 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
             elif load_scenario(main).experiment:
                 text += f"&results={shared_results(main)}"
             elif has_stops(main):
-                text += f"&stops={shared_stops(main)}"
+                stops = shared_stops(main, lambda message: warn(message.replace(str(main.parent), str(folder))))
+                text += f"&stops={stops}"
         except (OpeningError, ScenarioError) as error:
             raise click.UsageError(str(error).replace(f"{place}/", "")) from None
     click.echo(f"{address}{'?embed' if embed else ''}#shared={text}")

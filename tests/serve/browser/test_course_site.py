@@ -143,6 +143,15 @@ def test_a_failed_step_is_an_error_of_its_file(course: Path) -> None:
     assert "never" in CliRunner().invoke(kubesim, ["share", str(course / "drain")]).stderr
 
 
+def test_sharing_a_lesson_warns_about_an_omitted_stop(course: Path) -> None:
+    file = course / "drain" / "scenario.yaml"
+    step = "    - {at: 0s, kubectl: get pods, stops: [{see: deleted pod/never, title: Never, say: Never.}]}\n"
+    edit(file, "  steps:\n", f"  steps:\n{step}")
+    shared = CliRunner().invoke(kubesim, ["share", str(file)])
+    assert shared.exit_code == 0, shared.output
+    assert f"Warning: {file}, line " in shared.stderr
+
+
 def test_scripts_are_served_as_javascript_whatever_the_system_says(monkeypatch: pytest.MonkeyPatch) -> None:
     mimetypes.init()
     monkeypatch.setitem(mimetypes.types_map, ".js", "text/plain")

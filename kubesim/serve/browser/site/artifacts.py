@@ -6,6 +6,7 @@ recorded-HASH       one lesson; HASH covers the build of kubesim and the publish
 
 from __future__ import annotations
 
+import json
 import lzma
 import os
 import zlib
@@ -18,17 +19,19 @@ from typing import TypeVar
 
 import msgspec
 
+from kubesim.cluster import NotReachedError
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.live_stops import describe_omission
 from kubesim.presentation.stops.selection import Omission
 from kubesim.presentation.stops.storyboard import storyboard_of
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.site.bundle import bundle
-from kubesim.serve.browser.site.pages import run_lesson
+from kubesim.serve.browser.site.pages import STOP_FIELDS, pack_for_link, run_lesson
 from kubesim.serve.browser.site.steps import PublishedStep, Warn
 from kubesim.serve.pinned_packages import Progress, cache_folder, npm_package
 from kubesim.serve.profiles.profile import write_atomically
+from kubesim.sim import SimulationError
 from kubesim.sim.blocking_work import process_pool
 from kubesim.web import data_of
 
@@ -111,6 +114,19 @@ def inspect_recording(recording: bytes, *, finds_omissions: bool) -> Recording:
         omissions = storyboard.omissions
     data = data_of(rows)
     return Recording(msgspec.json.encode(data), sha256(recording).hexdigest(), data["failures"], omissions)
+
+
+def shared_stops(path: Path, warn: Warn) -> str:
+    """Runs a lesson, and encodes its stops for a link, which page/lesson/shared_lesson.js reads."""
+    loaded = load_scenario(path)
+    try:
+        recording = inspect_recording(run_lesson(loaded), finds_omissions=True)
+    except (NotReachedError, SimulationError) as error:
+        raise ScenarioError(f"{path}: {error}") from None
+    for warning in recording.warnings(loaded):
+        warn(warning)
+    data = json.loads(recording.player_data)
+    return pack_for_link({field: data[field] for field in STOP_FIELDS})
 
 
 def _key_of(lesson: PublishedStep) -> str:

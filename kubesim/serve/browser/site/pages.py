@@ -11,12 +11,11 @@ from pathlib import Path
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.cluster import NotReachedError
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress, overview, title_in
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario, run_scenario
+from kubesim.lessons.scenario import Loaded, load_scenario, run_scenario
 from kubesim.serve.pinned_packages import Files
-from kubesim.sim import SimulationError, run
+from kubesim.sim import run
 from kubesim.web import data_of, live_page
 from kubesim.web.assets import SITE, bundle_modules, bundle_styles, compact_text_of, page_paths, workspace_styles
 from kubesim.web.manifests import manifests_of
@@ -95,15 +94,6 @@ def lesson_files(name: str, player_data: bytes, catalog: Catalog = LIBRARY) -> F
 def has_stops(path: Path) -> bool:
     """Whether the author of a scenario has written stops."""
     return load_scenario(path).scenario.spec.has_stops
-
-
-def shared_stops(path: Path) -> str:
-    """Runs a lesson, and encodes its stops for a link, which page/lesson/shared_lesson.js reads."""
-    try:
-        data = json.loads(record_lesson(path))
-    except (NotReachedError, SimulationError) as error:
-        raise ScenarioError(f"{path}: {error}") from None
-    return pack_for_link({field: data[field] for field in STOP_FIELDS})
 
 
 def pack_for_link(data: Object) -> str:
