@@ -27,7 +27,7 @@ def step_version(file: Path, consent: Consent) -> str:
     for path in sorted(step_inputs(file, consent)):
         if os.path.isfile(path) and not TEMPORARY_FILE.fullmatch(path.name):
             with suppress(OSError):  # The step is valid without this file.
-                digest.update(os.fsencode(path) + sha256(path.read_bytes()).digest())
+                digest.update(os.fsencode(path.name) + sha256(path.read_bytes()).digest())  # A move is no edit.
     return digest.hexdigest()[:16]
 
 

@@ -309,11 +309,12 @@ def test_the_cluster_of_an_edited_or_removed_step_is_not_replaced_unasked(course
         checked_settings(cluster.profile.settings())
 
 
-def test_a_moved_course_keeps_its_cluster(course: Path, cluster: CourseCluster) -> None:
-    cluster.open(ClusterRequest("practice/pod"), Catalog(course))
+@pytest.mark.parametrize("step", ["practice/pod", "lesson/one"])
+def test_a_moved_course_keeps_its_cluster(course: Path, cluster: CourseCluster, step: str) -> None:
+    cluster.open(ClusterRequest(step), Catalog(course))
     (course.parent / "term").mkdir()
     moved = Catalog(course.rename(course.parent / "term" / course.name))
-    cluster.open(ClusterRequest("practice/pod"), moved)
+    cluster.open(ClusterRequest(step), moved)
     assert cluster.has_page_in(moved)
 
 
