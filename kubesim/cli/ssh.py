@@ -18,10 +18,9 @@ from kubesim.cli.output import is_minikube
 from kubesim.cli.service_options import profile_options
 from kubesim.serve.control.client import PREFIX, admin_context, ask
 from kubesim.serve.profiles.profile import Profile, existing_profile
-from kubesim.serve.workspace.ssh_arguments import is_meant_as_node
+from kubesim.serve.workspace.ssh_arguments import ROOT_SHELLS, is_meant_as_node
 from kubesim.system.terminal import raw_terminal, read_stdin
 
-ROOT_SHELLS = ("sudo", "sudo -i", "sudo -s", "sudo su", "sudo su -")  # The user is already root.
 PAUSED = "The clock is paused: a command that takes time waits until you run `kubesim step` or `kubesim resume`."
 
 

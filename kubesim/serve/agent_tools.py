@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
@@ -24,6 +25,7 @@ TOOLS = ("kubectl", "bash", "wait", "why", "clock", "fault", "check")
 OF_A_CANDIDATE = ("kubectl", "bash", "wait")  # The others reveal the cause or the goals, or undo a fault.
 READ_ONLY = ("why", "check")
 ALSO_SHELL_COMMANDS = ("cp", "diff", "set")  # Of kubectl's verbs.
+KUBECTL_CALL = re.compile(r"(?<![\w/=-])kubectl(?![\w:=-])")  # Not a part of a name or an image.
 OUTPUT_BYTES_MAX = 100_000
 SECONDS_DEFAULT = 45  # The TypeScript SDK cancels a call after 60 s, and its agent would get no output.
 SECONDS_MAX = 600
@@ -65,7 +67,7 @@ class AgentTools:
 
         first = next(iter(command.split()), "")
         is_argument = first.startswith("-") or (first in root().children and first not in ALSO_SHELL_COMMANDS)
-        is_whole = "kubectl" in command and not is_argument
+        is_whole = KUBECTL_CALL.search(command) and not is_argument
         return await self.bash(command if is_whole else f"kubectl {command}", timeout_seconds)
 
     async def bash(self, command: str, timeout_seconds: float = SECONDS_DEFAULT) -> dict[str, Any]:

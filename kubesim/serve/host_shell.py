@@ -20,7 +20,7 @@ from kubesim.kubectl.shell.student import Editor
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
-from kubesim.serve.workspace.ssh_arguments import parse_ssh
+from kubesim.serve.workspace.ssh_arguments import ROOT_SHELLS, parse_ssh
 from kubesim.sim.clock import wall_now
 
 COMMANDS = (
@@ -30,7 +30,7 @@ COMMANDS = (
 # The options of these commands, except those that name a file, a context or a profile.
 OPTIONS = (
     "-n", "--namespace", "-o", "--output", "-v", "--verbose", "-h", "--help", "--node", "--from", "--at", "--attempt",
-    "--prefix", "--keys-only", "--rev", "--limit", "--event",
+    "--prefix", "--keys-only", "--rev", "--limit", "--event", "--wait",
 )  # fmt: skip
 VALUE = r"[\w/][\w./:?&=%-]*"
 ARGUMENT = re.compile(rf"(-[no])?{VALUE}|({'|'.join(OPTIONS)})(={VALUE})?")
@@ -100,7 +100,7 @@ async def run_kubesim(
         return 0
     on_node: list[str] = []  # These words go to the node's simulated shell, so they are not checked.
     if words[0] == "ssh" and (ssh := parse_ssh(words[1:], profile.settings().nodes)):
-        if not ssh.command and not console.is_input_redirected:
+        if ssh.line in ("", *ROOT_SHELLS) and not console.is_input_redirected:
             console.err("This shell cannot open a shell on a node; use `kubesim ssh NODE COMMAND`.\n")
             return 2
         words = ["ssh", f"--node={ssh.node}"] if ssh.node else ["ssh"]

@@ -47,8 +47,8 @@ def problems_of(manifest: Manifest) -> Iterator[tuple[str, str]]:
     if (version, kind) not in BY_KIND:
         kinds = [known for its_version, known in BY_KIND if its_version == version]
         versions = [its_version for its_version, known in BY_KIND if known == kind]
-        if versions and (kinds or "." not in version or ".k8s.io/" in version):  # Other groups have custom kinds.
-            yield "apiVersion", f"a {kind} has the apiVersion {versions[0]}"
+        if versions and (kinds or "." not in version or ".k8s.io" in version):  # Other groups have custom kinds.
+            yield "apiVersion", f"the kind {kind} has the apiVersion {versions[0]}"
         elif kinds:
             yield "kind", f'{version} has no kind "{kind}"{did_you_mean(kind, kinds)}'
         return

@@ -10,7 +10,7 @@ from kubesim.cluster import SimCluster
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.shell import Console
 from kubesim.serve.control.nodes import machine_named
-from kubesim.serve.workspace.ssh_arguments import parse_ssh
+from kubesim.serve.workspace.ssh_arguments import ROOT_SHELLS, parse_ssh
 from kubesim.sim import Tasks
 
 USAGE = "Usage: kubesim ssh [[-n] NODE] [-- COMMAND…]\nThe default is a shell on the first node.\n"
@@ -30,11 +30,11 @@ async def run_ssh(cluster: SimCluster, words: Sequence[str], console: Console) -
     except ApiError as error:
         console.err(f"Error: {error}\n")
         return 2
-    command = list(arguments.command)
-    for prefix in ("--", "sudo"):  # The user is already root.
-        if command[:1] == [prefix]:
-            del command[0]
-    program = ["sh", "-c", " ".join(command)] if command else ["sh"]
+    command = arguments.line
+    if console.is_tty and command in ROOT_SHELLS:  # A shell would change the replay of earlier journals.
+        console.err(f"The user on a node is already root; use `kubesim ssh {node.name}`.\n")
+        return 2
+    program = ["sh", "-c", command] if command else ["sh"]
     tty = console.is_tty and not command
     reads_input = tty or not console.is_tty  # Otherwise, input that is typed ahead is for the next command.
     ours, theirs = session_pair()

@@ -27,6 +27,9 @@ def test_ssh_accepts_the_node_as_an_argument_as_an_option_or_not_at_all(visit: V
     page = visit()
     assert page.type("kubesim ssh -- hostname") == "node-1"
     assert page.type("kubesim ssh hostname") == "node-1"
+    assert page.type("kubesim ssh -nnode-2 sudo -E hostname") == "node-2"
+    assert "already root" in page.type("kubesim ssh node-1 sudo -i")
+    assert page.type("kubesim ssh control-plane hostname").startswith("Error: ")
     assert "there is no node" in page.type("kubesim ssh node-9")
     for node in ("node-2", "node-2 --", "-n node-2 -- sudo", "--node=node-2"):
         assert page.type(f"kubesim ssh {node} hostname") == "node-2"

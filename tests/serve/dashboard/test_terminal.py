@@ -159,11 +159,16 @@ def agent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AgentTools:
         ("kubesim ssh --profile kubesim node-1 ls", "ls"),
         ("printf ' text' | kubesim ssh node-1 cat", "cat text"),
         ("kubesim ssh node-1 2>&1 | grep -c COMMAND", "1\n"),
+        ("kubesim ssh node-1 sudo -i 2>&1 | grep -c COMMAND", "1\n"),
         ("kubesim ssh -p other ls", ""),
     ],
 )
 async def test_ssh_outside_a_page_takes_every_form_and_its_input(agent: AgentTools, line: str, printed: str) -> None:
     assert (await agent.bash(line))["stdout"] == printed
+
+
+def test_the_shell_accepts_the_option_that_a_failed_check_suggests() -> None:
+    assert ARGUMENT.fullmatch("--wait")
 
 
 def test_a_value_may_be_attached_to_its_short_option() -> None:
@@ -183,7 +188,12 @@ async def test_an_open_shell_hands_in_the_answer_of_a_new_or_reset_exercise(agen
 
 async def test_the_kubectl_tool_adds_the_program_only_before_its_arguments(agent: AgentTools) -> None:
     agent.bash = AsyncMock(side_effect=lambda line, _: line)
-    for line in ("get pods", "get pods -o name | xargs kubectl delete", "-n a run kubectl --image=a"):
+    for line in (
+        "get pods",
+        "get pods -o name | xargs kubectl delete",
+        "-n a run kubectl --image=a",
+        "set image deploy/a a=bitnami/kubectl -n a",
+    ):
         assert await agent.kubectl(line) == f"kubectl {line}"
     for line in ("kubectl get pods", "cat a.yaml|kubectl apply -f -", "set -e; kubectl get pods"):
         assert await agent.kubectl(line) == line
