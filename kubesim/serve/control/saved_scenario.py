@@ -8,6 +8,7 @@ identifies the user's changes.
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
 from io import BytesIO
 from itertools import chain
 from pathlib import Path
@@ -18,7 +19,7 @@ from kubesim.addons import ADDONS
 from kubesim.api.conditions import condition
 from kubesim.api.errors import ConflictError
 from kubesim.api.manifest import without
-from kubesim.api.meta import controller_of
+from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import resource_of
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.storage import etcd_prefix
@@ -34,6 +35,7 @@ from kubesim.history.scenario_writer import (
     ScenarioWriter,
     UserAction,
     files_of,
+    node_commands,
     node_spec,
     scenario_named,
 )
@@ -63,10 +65,10 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     expected = outcome(cluster, writer)
     components = {*cluster.faults.targets(), *BUILT_IN_CLIENTS}
     addon_of = addon_objects(cluster)
-    for host, state in cluster.sim.outages.since(cluster.booted_ns)[0].states.items():
-        if state == "stopped" and host in cluster.faults.hosts:
-            writer.deeds.append(UserAction(0, other={"fault": {"stop": host}}))
+    writer.deeds += untraced_power_changes(cluster)
+    faults = list(faults_and_registry_changes(cluster, past))
     gone = await off_loop(lambda: read_user_actions(past, writer, cluster, components, addon_of))
+    writer.deeds += faults
     steps = writer.steps(TOGETHER_SECONDS, "steps/before", lambda n, obj: f"steps/{n:02d}-{obj['metadata']['name']}")
     changes = list(made_of.get("registries", ()))
     changes += [
@@ -133,6 +135,8 @@ def read_user_actions(
                 edits[key] = []
             elif is_users and seconds >= 0 and addon_of[key] in cluster.enabled_addons:
                 edits.setdefault(key, []).append((seconds, change))
+        elif change.initial and change.kind == "Node" and change.new.name in machines:
+            writer.deeds += [UserAction(0, command) for command in earlier_node_commands(change.new)]
         elif is_made_by_a_user(change.new) if change.initial else is_users and seconds >= 0:
             if change.kind == "Node" and change.verb == "DELETED" and change.new.name not in machines:
                 gone[change.new.name] = node_spec(change.object)
@@ -140,10 +144,50 @@ def read_user_actions(
             writer.change(seconds, change)
     for seconds, change in chain.from_iterable(edits.values()):
         writer.change(seconds, change)
-    for record in past.records:  # Includes those from before the retained history: a node may still be off.
-        if record.event in (FAULT, REGISTRY) and record.time_ns >= cluster.booted_ns:
-            writer.deeds.append(UserAction((record.time_ns - cluster.booted_ns) / 1e9, other=step_of(record)))
     return list(gone.values())
+
+
+def earlier_node_commands(node: Stored) -> list[str]:
+    """The commands that label, taint and cordon a node as a user did before the retained history."""
+    labels = dict(node.metadata.labels)
+    for entry in node.object["metadata"].get("managedFields") or ():
+        if str(entry.get("manager", "")).startswith(PROGRAMS):
+            for key in field(entry, "fieldsV1.f:metadata.f:labels") or ():
+                labels.pop(key.removeprefix("f:"), None)
+    return node_commands(node.name, {"metadata": {"labels": labels}}, node.object)
+
+
+def untraced_power_changes(cluster: SimCluster) -> Iterator[UserAction]:
+    """The steps for the nodes that were off from the start, or were deleted and added again."""
+    first, *later = cluster.sim.outages.since(cluster.booted_ns)
+    for host, state in first.states.items():
+        if state == "stopped" and host in cluster.faults.hosts:
+            yield UserAction(0, other={"fault": {"stop": host}})
+    removed: set[str] = set()
+    for change in later:
+        seconds = (change.time_ns - cluster.booted_ns) / 1e9
+        for host, state in change.states.items():
+            if state == "removed" and host in cluster.faults.hosts:
+                removed.add(host)
+                yield UserAction(seconds, other={"fault": {"stop": host}})
+            elif state == "running" and host in removed:
+                removed.remove(host)
+                yield UserAction(seconds, other={"fault": {"restart": host}})
+
+
+def faults_and_registry_changes(cluster: SimCluster, past: StoredHistory) -> Iterator[UserAction]:
+    """Their steps, including those from before the retained history: a node may still be off."""
+    starts_ns = {each.time_ns for each in cluster.sim.outages.since(0) if "running" in each.states.values()}
+    for record in past.records:
+        if record.event not in (FAULT, REGISTRY) or record.time_ns < cluster.booted_ns:
+            continue
+        step = step_of(record)
+        fault = step.get("fault", {})
+        if "restart" in fault and record.time_ns not in starts_ns:
+            continue  # It was already running, and a step would reboot it.
+        if fault == {"crash": cluster.etcd.name}:  # A single member can only be stopped.
+            step = {"fault": {"stop": cluster.etcd.name}}
+        yield UserAction((record.time_ns - cluster.booted_ns) / 1e9, other=step)
 
 
 def step_of(record: Record) -> Object:

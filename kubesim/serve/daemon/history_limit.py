@@ -53,7 +53,8 @@ STORED_SHARE = 0.6
 AFTER_COMPACTION_SHARE = 0.55
 DECODED_SHARE = 0.03
 STEP_SHARE = 0.01
-LASTING = ("fault", "registry_changed", "etcd_restored")  # User actions: rare, and needed to save a scenario.
+# User actions: rare, and needed to save a scenario.
+LASTING = ("fault", "registry_changed", "image_loaded", "etcd_restored")
 KEY_PREFIXES: Mapping[str, str] = {row.kind: etcd_prefix(row) for row in reversed(RESOURCES)}
 ALL_KEYS = b"\x00"
 SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([kKMG]i?)?B?")

@@ -277,3 +277,27 @@ def test_a_change_is_saved_as_a_command_that_can_be_repeated(verbs: list[str], m
         obj = {"apiVersion": "example.com/v1", "kind": "Role", "metadata": {"name": "a", **fields}}
         writer.change(0, Change(0, verb, resource_made_up(obj, "Role"), None, Stored(1, obj), False))
     assert command in str(list(writer.steps(1, "before", lambda *_: "a")))
+
+
+async def test_starting_a_running_node_is_not_saved_and_a_crash_of_etcd_becomes_a_stop(cluster: SimCluster) -> None:
+    cluster.faults.restart("node-2")
+    cluster.sim.trace.emit("fault", verb="crash", name="etcd-0")  # As when its manifest is moved.
+    assert [step["fault"] for step in (await saved_spec(cluster))["steps"]] == [{"stop": "etcd-0"}]
+
+
+async def test_a_node_that_was_deleted_and_added_again_is_restarted(cluster: SimCluster) -> None:
+    await Control(cluster).handle(ADMIN, "DELETE", f"{PREFIX}nodes/node-2", {})
+    await cluster.run_for(1)
+    await Control(cluster).handle(ADMIN, "POST", f"{PREFIX}nodes", {})
+    await cluster.run_for(1)
+    steps = [step.get("fault") or step["kubectl"] for step in (await saved_spec(cluster))["steps"]]
+    assert steps == [{"stop": "node-2"}, "delete node/node-2", {"restart": "node-2"}]
+
+
+async def test_changes_to_a_node_from_before_the_retained_history_are_saved(cluster: SimCluster) -> None:
+    commands = ["cordon node-2", "label node/node-2 a=b --overwrite", "taint nodes node-2 a=b:NoSchedule --overwrite"]
+    for command in commands:
+        await cluster.kubectl.run(command)
+    await cluster.run_for(1)
+    cluster.etcd.store.compact(cluster.etcd.store.revision)
+    assert (await saved_spec(cluster))["steps"] == [{"at": "0s", "kubectl": commands}]
