@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 
 import click
 
 from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError, InvalidError, TransportError
-from kubesim.api.resources import JOBS, PODS, resource_of
+from kubesim.api.pod_references import pod_references
+from kubesim.api.resources import CONFIG_MAPS, JOBS, PODS, SECRETS, resource_of
 from kubesim.api.stored import Object
 from kubesim.api.views import Pod
 from kubesim.api.wire import APPLY_PATCH, Options
@@ -28,6 +30,7 @@ from kubesim.sim import Simulation
 
 NAMESPACE = "default"
 WORKLOADS = ("Deployment", "DaemonSet", "Job")
+IMMUTABLE_FIELDS = {"Job": "field is immutable", "Service": "spec.clusterIP"}  # A part of the API server's error.
 WAIT_SECONDS_MAX = 120
 POLL_SECONDS = 0.5
 STABLE_SECONDS = 5
@@ -57,16 +60,7 @@ def run(profile: Profile, conversion: Conversion) -> int:
 
 async def bring_up(client: Client, conversion: Conversion, profile_name: str = DEFAULT_NAME) -> int:
     """Applies the objects, waits until they are ready and prints how to reach them."""
-    for each in conversion.objects:
-        try:
-            click.echo(await apply(client, each))
-        except InvalidError as error:
-            if each["kind"] != "Job" or "field is immutable" not in error.message:
-                raise
-            name = each["metadata"]["name"]
-            await Kubectl(client, namespace=NAMESPACE).run(f"delete job {name}")
-            click.echo(f"job.batch/{name} deleted, because a Job's template cannot be changed")
-            click.echo(await apply(client, each))
+    await apply_all(client, conversion.objects)
     workloads = [Readiness(each) for each in conversion.objects if each["kind"] in WORKLOADS]
     click.echo(f"waiting up to {WAIT_SECONDS_MAX} s for the services to become ready", err=True)
     for _ in range(round(WAIT_SECONDS_MAX / POLL_SECONDS)):
@@ -84,6 +78,51 @@ async def bring_up(client: Client, conversion: Conversion, profile_name: str = D
     for service, command in conversion.port_forwards:
         click.echo(f"to reach {service}: {command}")
     return 0 if all(each.is_ready for each in workloads) else FAILED
+
+
+async def apply_all(client: Client, objects: Sequence[Object]) -> None:
+    """Applies the objects, and restarts the existing workloads whose ConfigMaps or Secrets have changed."""
+    before = await configuration_versions(client)
+    existing = []
+    for obj in objects:
+        try:
+            line = await apply(client, obj)
+        except InvalidError as error:
+            if obj["kind"] not in IMMUTABLE_FIELDS or IMMUTABLE_FIELDS[obj["kind"]] not in error.message:
+                raise
+            line = f"{await replace(client, obj)}, because an immutable field has changed"
+        else:
+            if obj["kind"] in WORKLOADS and not line.endswith(" created"):
+                existing.append(obj)
+        click.echo(line)
+    after = await configuration_versions(client)
+    changed = {key for key in before if before[key] != after.get(key)}
+    for obj in existing:
+        if any((each.kind, each.name) in changed for each in pod_references(obj["spec"]["template"]["spec"])):
+            click.echo(f"{await restart(client, obj)}, because its ConfigMap or Secret has changed")
+
+
+async def configuration_versions(client: Client) -> dict[tuple[str, str], str]:
+    """The resourceVersion of each ConfigMap and Secret, by kind and name."""
+    return {
+        (resource.kind, each.name): each.object["metadata"]["resourceVersion"]
+        for resource in (CONFIG_MAPS, SECRETS)
+        for each in (await client.list(resource, NAMESPACE)).items
+    }
+
+
+async def restart(client: Client, workload: Object) -> str:
+    """Replaces the Pods of a workload, and returns a line about it."""
+    if workload["kind"] == "Job":
+        return await replace(client, workload)
+    target = f"{workload['kind'].lower()}/{workload['metadata']['name']}"
+    return "\n".join(await Kubectl(client, namespace=NAMESPACE).run(f"rollout restart {target}"))
+
+
+async def replace(client: Client, obj: Object) -> str:
+    """Deletes an object and creates it again, and returns a line about it."""
+    await Kubectl(client, namespace=NAMESPACE).run(f"delete {obj['kind'].lower()}/{obj['metadata']['name']}")
+    return f"{await apply(client, obj)} again"
 
 
 async def apply(client: Client, obj: Object) -> str:

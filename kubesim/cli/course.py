@@ -116,7 +116,7 @@ def start(
     profile = Profile(home, profile_name)
     changes_course = current_course_directory(home) != learned.catalog.directory
     changes_course |= load_progress(home, learned.catalog).course != learned.course
-    can_continue = has_work_at(profile, learned) and (changes_course or profile.pid() is None)
+    can_continue = has_work_at(profile, learned) and (changes_course or in_dashboard or profile.pid() is None)
     if in_dashboard and is_scenario(learned.at):
         serve_lesson(profile, learned, replace=replace)
     elif can_continue and not (replace or mqtt):

@@ -22,7 +22,7 @@ from kubesim.serve.courses.hints import with_profile_flag
 from kubesim.system.processes import quote_path
 
 # A fenced block, an indented block, or a table.
-VERBATIM = re.compile(r"(^ *```[^`\n]*\n(?s:.*?)^ *```$|(?<=\n\n)(?: {4}.*\n?)+|(?:^\|.*\|$\n?)+)", re.MULTILINE)
+VERBATIM = re.compile(r"(^ *```[^`\n]*\n(?s:.*?)^ *``` *$|(?<=\n\n)(?: {4}.*\n?)+|(?:^\|.*\|$\n?)+)", re.MULTILINE)
 FENCE = re.compile(r"^ *```.*$", re.MULTILINE)
 BEFORE_LIST_ITEM = re.compile(r"\n(?= *(?:[-*]|\d\d?\.) )")
 READS_FILES = re.compile(r" (-[fk]|--(filename|kustomize|[\w-]+-file|cert))[ =]")
@@ -167,8 +167,9 @@ def print_prose(text: str, first: str = "") -> None:
             lines += [click.style(visible(code), fg="cyan"), ""]
             continue
         for paragraph in filter(str.strip, part.split("\n\n")):
-            for item in BEFORE_LIST_ITEM.split(paragraph.strip()):
-                lines += wrapped(" ".join(item.split()), width, indent if lines else first, indent)
+            for item in BEFORE_LIST_ITEM.split(textwrap.dedent(paragraph).strip()):
+                nested = indent + " " * (len(item) - len(item.lstrip()))
+                lines += wrapped(" ".join(item.split()), width, nested if lines else first, nested)
             lines.append("")
     click.echo("\n".join(lines[:-1]))
 

@@ -66,6 +66,8 @@ def explain_schedule(
         raise click.UsageError("--seed and --set require --scenario")
     if pod is not None and "/" in pod:  # NAMESPACE/NAME as in the list, or pod/NAME as in kubectl.
         prefix, _, pod = pod.partition("/")
+        if prefix in ("deploy", "deployment", "sts", "statefulset", "ds", "daemonset", "rs", "replicaset", "job"):
+            raise click.UsageError(f"{prefix}/{pod} is not a Pod; without an argument, this command lists the Pods")
         if prefix not in ("po", "pod", "pods"):
             namespace = prefix
     if trace_file is None and scenario is None:

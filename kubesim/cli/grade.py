@@ -347,9 +347,10 @@ def run(jobs: Sequence[Job], parallel: int, output: str) -> list[Grade]:
     from kubesim.grading.jobs import run_jobs
 
     def show(grade: Grade, count: int) -> None:
-        show_progress(f"{count} of {len(jobs)} graded")
         if output == "json":
+            hide_progress()
             click.echo(json_codec.dumps(grade._asdict()))
+        show_progress(f"{count} of {len(jobs)} graded")
 
     show_progress(f"0 of {len(jobs)} graded")
     try:

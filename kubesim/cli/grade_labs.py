@@ -85,9 +85,10 @@ def run(submissions: Sequence[LabSubmission], options: LabOptions) -> list[LabGr
     """Checks the submissions in parallel. JSON results are printed in order as they become available."""
 
     def show(grade: Grade, count: int) -> None:
-        show_progress(f"{count} of {len(submissions)} graded")
         if options.prints_json:
+            hide_progress()
             click.echo(json_codec.dumps(grade._asdict()))
+        show_progress(f"{count} of {len(submissions)} graded")
 
     try:
         show_progress(f"0 of {len(submissions)} graded")

@@ -88,10 +88,12 @@ def test_a_number_in_place_of_the_text_of_a_file_needs_quotes(call: Call, tmp_pa
 
 
 def test_code_and_lists_keep_their_lines_and_a_hint_has_one_number(capsys) -> None:
-    text = "Use\nthis:\n```yaml\nspec:\n\n  a: 1\n```\nThen:\n- one\n  more\n- two\n\n    ls\n    pwd\n\n| a |\n| b |\n"
-    Texts("", (text, "```sh\nls\n```"), (), "").print_hints(2)
+    text = (
+        "Use\nthis:\n```yaml\nspec:\n\n  a: 1\n```\nThen:\n- one\n  more\n  - two\n\n    ls\n    pwd\n\n| a |\n| b |\n"
+    )
+    Texts("", (text, "```sh\nls\n``` "), (), "").print_hints(2)
     assert capsys.readouterr().out == (
-        "1. Use this:\n\nspec:\n\n  a: 1\n\n   Then:\n   - one more\n   - two\n\nls\npwd\n\n| a |\n| b |\n2.\nls\n"
+        "1. Use this:\n\nspec:\n\n  a: 1\n\n   Then:\n   - one more\n     - two\n\nls\npwd\n\n| a |\n| b |\n2.\nls\n"
     )
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from kubesim.cli.exercise import exercise_named
 from kubesim.cli.exercise_cluster import confirm_scripts
-from kubesim.cli.grade import exercises_named
+from kubesim.cli.grade import exercises_named, run
 from kubesim.cli.grade_report import print_csv, print_grades
 from kubesim.grading import attempts
 from kubesim.grading.attempts import Grade, GradingAttempt
@@ -185,3 +185,10 @@ def test_options_that_cannot_work_are_reported_before_grading(call: Call, tmp_pa
     assert call("grade", "impatient-probe", "--agent=").code == 2
     assert not run.called
     assert "--times applies only to agents" in call(*command, "--times=3").err
+
+
+def test_the_progress_line_is_cleared_before_a_line_of_json(monkeypatch, capsys) -> None:
+    monkeypatch.setattr("kubesim.cli.start.show_progress", lambda text: print(f"\r{text}", end=""))
+    monkeypatch.setattr("kubesim.grading.jobs.run_jobs", lambda _, __, show: show(Mock(_asdict=dict), 1))
+    run([Mock()], 1, "json")
+    assert "\r{}\n" in capsys.readouterr().out

@@ -185,6 +185,8 @@ def test_a_student_returns_from_another_course_to_the_running_exercise(call, pro
     monkeypatch.setattr(Profile, "pid", lambda _: 0)
     assert "still running with your work" in call("course", "start", "Class 8").out
     assert "You are at exercise/fix in mine" in call("course").out
+    monkeypatch.setattr("kubesim.cli.course_pages.open_in_background", lambda *_: None)
+    assert "still running with your work" in call("course", "start", "Class 8", "--dashboard").out
 
 
 def test_an_exercise_that_failed_to_start_is_not_restored(profile):

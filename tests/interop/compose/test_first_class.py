@@ -70,3 +70,11 @@ async def test_up_replaces_a_corrected_job_and_names_the_profile_in_its_advice(c
     assert await bring_up(cluster.client, convert(load(text % "false")), "shop") == 1
     assert "`kubesim why -p shop job/seed`" in capsys.readouterr().err
     assert await bring_up(cluster.client, convert(load(text % "true"))) == 0
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_second_up_applies_a_new_password_and_a_first_port(cluster, load, capsys):
+    text = "services: {web: {image: busybox, command: sleep 9999, environment: {PASSWORD: %s}, ports: [%s]}}"
+    for password, port, restarts in (("a", "", False), ("b", "", True), ("b", "'80:80'", False)):
+        assert await bring_up(cluster.client, convert(load(text % (password, port)))) == 0
+        assert ("web restarted, because" in capsys.readouterr().out) == restarts
