@@ -67,6 +67,8 @@ class Checker:
     def check_as_json(self) -> LabResult:
         """Prints the result as data."""
         result = self._run(self._stages)
+        with suppress(LabError):  # The directory may be read-only.
+            workspace.save_result(self._directory, result)
         print_json({**msgspec.to_builtins(result), "output_file": str(self._output_file or "")})
         return result
 

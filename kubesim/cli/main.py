@@ -182,6 +182,8 @@ class Commands(click.Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Suggests the closest command for a misspelled one, and passes a leading -p on to the command."""
+        if ctx.resilient_parsing and self.get_command(ctx, args[0]) is None:  # Shell completion prints no error.
+            return None, None, args[1:]
         if args and args[0] in REPLACED:
             ctx.fail(f'kubesim does not have minikube\'s command "{args[0]}"; {REPLACED[args[0]]}')
         if args and args[0] not in (*COMMANDS, *ALIASES, *RENAMED, *WITHOUT_EFFECT):
@@ -225,7 +227,7 @@ def with_profile(ctx: click.Context, command: click.Command, arguments: list[str
 
 def show_version(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
     """Handles `kubesim --version`."""
-    if wanted:
+    if wanted and not ctx.resilient_parsing:
         from kubesim.cli.version import version
 
         ctx.invoke(version)

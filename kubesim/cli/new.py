@@ -16,6 +16,7 @@ from kubesim.cli.built_in_names import directory_argument
 from kubesim.cli.new_templates import course_files, exercise_files, experiment_files, lesson_files
 from kubesim.cli.service_options import Command
 from kubesim.serve.errors import ServiceError
+from kubesim.system.processes import quote_path
 
 NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 LESSON_COMMANDS = """\
@@ -106,7 +107,7 @@ def course(folder: Path, source: str | None) -> None:
     check_is_empty(folder)
     name = name_from(folder.resolve().name) or "my-course"
     write(folder, course_files(name) if source is None else copy_of_course(source, name))
-    click.echo(COURSE_COMMANDS.format(file=folder / FILE, directory=shlex.quote(short_path(folder.resolve()))))
+    click.echo(COURSE_COMMANDS.format(file=folder / FILE, directory=quote_path(short_path(folder.resolve()))))
 
 
 @new.command()

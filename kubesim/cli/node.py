@@ -141,7 +141,9 @@ def start_runtime(name: str, profile_name: str, home: Path) -> None:
     Example:
       kubesim node start-runtime node-2
     """
-    ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/start-runtime")
+    answer = ask(existing_profile(home, profile_name), "POST", f"nodes/{name}/start-runtime")
+    if answer["machine"] != "running":
+        raise click.ClickException(f"node {name} is powered off; its container runtime starts with the node")
     click.echo(f"the container runtime of node {name} is running")
 
 

@@ -20,7 +20,8 @@ def check_report_path(path: Path, inputs: Iterable[Path] = (), *, is_markdown: b
     refuse_inputs(path, inputs)
     if path.suffix.lower() in YAML_SUFFIXES or (path.suffix.lower() in MARKDOWN_SUFFIXES and not is_markdown):
         raise click.UsageError(f"{path}: this report cannot be a {path.suffix} file; specify another file")
-    if path.name.lower().endswith(INPUT_SUFFIXES) and os.path.isfile(path):
+    is_lesson_text = path.name in ("lesson.md", "answers.md") and os.path.isfile(path.with_name("scenario.yaml"))
+    if (is_lesson_text or path.name.lower().endswith(INPUT_SUFFIXES)) and os.path.isfile(path):
         raise click.UsageError(f"{path} exists and is not a report; specify another file")
 
 

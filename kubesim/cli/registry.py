@@ -50,6 +50,15 @@ def list_changes(profile_name: str, home: Path, output: str) -> None:
         click.echo("All registries are public and available, and no image was published.", err=True)
 
 
+def checked_host(_: click.Context, __: click.Parameter, name: str) -> str:
+    """The callback for a registry's name. A URL or an image would match no pull."""
+    from kubesim.api.image_names import split_image
+
+    if split_image(f"{name}/image")[0] != name:
+        raise click.BadParameter(f'"{name}" is not a registry; use the host in its image names, such as docker.io')
+    return name
+
+
 def change_registry(home: Path, profile_name: str, change: dict[str, Any]) -> None:
     """Changes a registry and prints what was done."""
     click.echo(ask(existing_profile(home, profile_name), "POST", "registry", change)["done"])
@@ -57,7 +66,7 @@ def change_registry(home: Path, profile_name: str, change: dict[str, Any]) -> No
 
 @registry.command()
 @click.argument("image")
-@click.option("--size", help="The image size, as a quantity (default 10 MB).")
+@click.option("--size", help="The image size, as a quantity (default 10M).")
 @click.option(
     "--behavior",
     metavar="JSON|FILE",
@@ -106,7 +115,7 @@ def delete(name: str, profile_name: str, home: Path) -> None:
 
 
 @registry.command()
-@click.argument("name")
+@click.argument("name", callback=checked_host)
 @click.option(
     "--how",
     type=click.Choice(["refused", "timeout", "no-such-host", "unavailable"]),
@@ -139,7 +148,7 @@ def up(name: str, profile_name: str, home: Path) -> None:
 
 
 @registry.command()
-@click.argument("name")
+@click.argument("name", callback=checked_host)
 @click.option("--speed", default="1M", show_default=True, help="Bytes per second, as a quantity.")
 @profile_options
 def slow(name: str, speed: str, profile_name: str, home: Path) -> None:
@@ -153,7 +162,7 @@ def slow(name: str, speed: str, profile_name: str, home: Path) -> None:
 
 
 @registry.command()
-@click.argument("name")
+@click.argument("name", callback=checked_host)
 @click.option(
     "--pulls", type=click.IntRange(0), default=100, show_default=True, help="The number of pulls allowed per window."
 )
@@ -181,6 +190,8 @@ def private(name: str, username: str, password: str, profile_name: str, home: Pa
     Example:
       kubesim registry private registry.example.com --username team --password wombat
     """
+    if "://" in name:
+        raise click.UsageError(f'"{name}" is a URL; use the beginning of the image names, such as docker.io/team')
     change_registry(home, profile_name, {"private": name, "username": username, "password": password})
 
 

@@ -46,15 +46,13 @@ def compare(scenario: str, first: str, second: str, seed: int | None, overrides:
         return
     names = dict.fromkeys(node["name"] for end in ends for node in end["nodes"])
     rows = [(name, *(cell for end in ends for cell in _cells(end, name))) for name in names]
-    print_table(
-        ("NODE", *(head for config in (first, second) for head in (f"{Path(config).name}: PODS", "CPU", "MEMORY"))),
-        rows,
-    )
-    for config, end in zip((first, second), ends, strict=True):
+    labels = (Path(first).name, Path(second).name)
+    if labels[0] == labels[1]:
+        labels = (first, second)
+    print_table(("NODE", *(head for label in labels for head in (f"{label}: PODS", "CPU", "MEMORY"))), rows)
+    for label, end in zip(labels, ends, strict=True):
         waiting = ", ".join(end["pending"]) or "none"
-        click.echo(
-            f"{Path(config).name}: pending Pods: {waiting}; the Pod counts of the nodes differ by up to {end['skew']}"
-        )
+        click.echo(f"{label}: pending Pods: {waiting}; the Pod counts of the nodes differ by up to {end['skew']}")
 
 
 def _cells(end: Fields, name: str) -> tuple[str, ...]:

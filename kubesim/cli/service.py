@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 import click
 
@@ -44,7 +45,7 @@ def service(
     if name == "list":
         show(services(ask(profile, "GET", "/api/v1/services")["items"], namespace), output)
         return
-    path = f"/api/v1/namespaces/{namespace or 'default'}/services"
+    path = f"/api/v1/namespaces/{quote(namespace or 'default', safe='')}/services"
     if name is None:
         found = [each for each in ask(profile, "GET", path)["items"] if each["metadata"]["name"] != "kubernetes"]
         ports = [port for each in found for port in tcp_ports(each)]

@@ -239,3 +239,7 @@ def test_replaying_a_test_without_pytest_is_not_a_failed_test(call: Call, monkey
     monkeypatch.setattr("kubesim.testing.fault_search.failure_file.read_failure", lambda _: failure)
     monkeypatch.setitem(sys.modules, "pytest", None)
     assert "pytest is not installed" in call("test", "replay", "failure.json").err
+
+
+def test_completion_after_an_unknown_command_is_no_error() -> None:
+    assert ShellComplete(kubesim, {}, "kubesim", "").get_completions(["--version", "strat"], "x") == []

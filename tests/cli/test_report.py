@@ -72,6 +72,7 @@ def test_the_file_extension_selects_the_report_format(call: Any, tmp_path: Path)
         "run . --report run.svg",
         "run saved --report ./saved",
         "report . scenario.yaml",
+        "report . lesson.md",
         "report run.jsonl lesson.md --output html",
         "compare run.jsonl saved --report saved",
         "compare *.jsonl saved --report run.jsonl",
@@ -115,3 +116,13 @@ def test_a_command_that_cannot_start_keeps_earlier_results(
     done = call(*command.split())
     assert (done.code, "specify another file" in done.err) == (2, False)
     assert {path: path.read_text() for path in files.folder.iterdir()} == before
+
+
+def test_the_moments_of_a_recorded_namespace_name_its_commands(call: Any, tmp_path: Path) -> None:
+    recording = tmp_path / "shop.jsonl"
+    recording.write_text(
+        '{"t": 0, "meta": {"scenario": {"name": "shop"}, "start": "2026-01-01T00:00:00Z"}}\n'
+        '{"t": 0, "step": {"at": "0s", "kubectl": "apply -f a.yaml"}, "n": 0}\n'
+        '{"t": 1, "end": true}\n'
+    )
+    assert "steps.0: kubectl apply -f a.yaml" in call("narrate", str(recording), "--moments").out

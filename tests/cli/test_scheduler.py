@@ -38,3 +38,4 @@ def test_a_node_that_only_the_second_run_has_is_listed(call: Call, monkeypatch: 
 
     monkeypatch.setattr("kubesim.cli.scheduler._play", play)
     assert "node-b - - - 1 2 % 3 %" in " ".join(call("scheduler", "compare", "any", "a", "b").out.split())
+    assert "b/c.yaml: PODS" in call("scheduler", "compare", "any", "a/c.yaml", "b/c.yaml").out

@@ -394,3 +394,25 @@ def test_the_commands_in_the_notes_of_why_name_the_profile_too() -> None:
     answer = {"notes": [PAUSED]}
     add_profile(answer, "shop")
     assert "`kubesim resume -p shop` or `kubesim step -p shop`" in answer["notes"][0]
+
+
+@pytest.mark.usefixtures("stored")
+def test_a_registry_is_named_by_its_host(call, monkeypatch):
+    monkeypatch.setattr("kubesim.cli.registry.ask", Mock(return_value={"done": ""}))
+    names = ("docker.io", "localhost:5000", "https://docker.io", "nginx", "example.com/shop")
+    for verb in ("down", "slow", "limit"):
+        assert [call("registry", verb, name).code for name in names] == [0, 0, 2, 2, 2]
+    assert [call("registry", "private", name, "--username=a", "--password=b").code for name in names[2:]] == [2, 0, 0]
+
+
+@pytest.mark.usefixtures("stored")
+def test_the_runtime_of_a_stopped_node_is_not_reported_as_running(call, monkeypatch):
+    monkeypatch.setattr("kubesim.cli.node.ask", Mock(side_effect=[{"machine": "running"}, {"machine": "stopped"}]))
+    assert [call("node", "start-runtime", "node-1").code for _ in range(2)] == [0, 2]
+
+
+@pytest.mark.usefixtures("stored")
+def test_the_namespace_of_a_service_is_escaped_in_the_request(call, monkeypatch):
+    monkeypatch.setattr("kubesim.cli.service.ask", ask := Mock(side_effect=ServiceError("not found")))
+    call("service", "web", "-n", "my shop")
+    assert "/my%20shop/" in ask.call_args.args[2]

@@ -160,6 +160,7 @@ def test_a_program_that_ends_the_process_fails_its_stage(call: Call) -> None:
     [stage] = result["stages"]
     assert (code, stage["number"], stage["failure"]["rule"]) == (1, 2, "crash")
     assert "last words" in Path(result["output_file"]).read_text()
+    assert "crash" in call("lab", "hint").out
 
 
 GENERATED_LAB = """

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -37,5 +36,4 @@ def top(profile_name: str, home: Path) -> None:
     from kubesim.serve.profiles.profile import existing_profile
 
     service = partial(ask, existing_profile(home, profile_name), "POST")
-    gc.enable()  # This is a long-running process.
     Top(service, service("dashboard/news")).run()

@@ -144,7 +144,10 @@ def _steps_of(rows: Iterable[Mapping[str, Any]], figure: str, *, lists_all: bool
 
 
 def _summary(step: Mapping[str, Any]) -> str:
-    commands = "; ".join(f"kubectl {line}" for line in step.get("kubectl", ()))
+    lines = step.get("kubectl", ())
+    if isinstance(lines, str):  # `kubesim record --attach` writes the short form.
+        lines = [lines]
+    commands = "; ".join(f"kubectl {line}" for line in lines)
     actions = {name: value for name, value in step.items() if name not in ("at", "after")}
     return " ".join((step.get("say") or commands or _shown(actions)).split())[:WIDTH]
 
