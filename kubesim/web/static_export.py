@@ -39,6 +39,7 @@ WEIGHTS = {
 }  # fmt: skip
 WAIT_WEIGHT = 5
 REST_WEIGHT = 4
+READING_COMMAND = re.compile(r"kubectl (get|describe|logs|top|events) ")  # A frame does not show its output.
 
 WIDTH = 720
 MARGIN = 16
@@ -125,7 +126,8 @@ def animation_frames(data: Object) -> list[Frame]:
         if what in (What.FAULT, What.COMMAND) and time_of(lines[max(0, place - 2)]) < begin:
             seen.clear()
         seen[what] += 1
-        found.append((WEIGHTS.get(what, 0) / seen[what] + place / len(lines) / 2, place, None))
+        weight: float = 0 if READING_COMMAND.match(lines[place]["text"]) else WEIGHTS.get(what, 0)
+        found.append((weight / seen[what] + place / len(lines) / 2, place, None))
         if end - begin > 2 * NEWS_SECONDS:
             near = lines[bisect_right(lines, begin - 1, key=time_of) : following]
             seen[None] += 1
@@ -223,7 +225,7 @@ class Layout:
         if queued := list(picture.on[""].values()):
             yield text(MARGIN, self._queue_top + 14, f"{pluralize(len(queued), 'Pod')} not scheduled", "quiet")
             yield from pods_drawn(queued, self._queued, MARGIN, self._queue_top + 24, full)
-        services = (f"Service {short(key)}: {pluralize(count, 'endpoint')}" for key, count in picture.services.items())
+        services = (service_text(picture, key) for key in picture.services)
         yield text(MARGIN, self._services_top + 16, " · ".join(services), "quiet", room=full)
 
     def _node(self, name: str, node: Node, pods: list[Pod], seconds: float) -> Iterator[str]:
@@ -244,6 +246,13 @@ class Layout:
         yield text(width - GAP, 22, node.word, node.sign, is_right=True)
         yield from pods_drawn(pods, self._most, GAP, 34, width)
         yield text(GAP, self._height - 9, clock_of(node, seconds), "waiting")
+
+
+def service_text(picture: Picture, key: str) -> str:
+    """`Service web: 3 endpoints`."""
+    if picture.shown[key].get("isExternalName"):
+        return f"Service {short(key)}: ExternalName"
+    return f"Service {short(key)}: {pluralize(picture.services[key], 'endpoint')}"
 
 
 def heading(headline: Headline) -> Iterator[tuple[int, str, str, int]]:
@@ -323,12 +332,14 @@ def markdown_of(data: Object, title: str, seconds: float) -> str:
     rows = [f"# {plain(title)}"]
     for line in (line for line in data["lines"] if line["text"] and time_of(line) <= seconds):
         if line["style"] in ("say", "ask"):
-            prose = printable("".join(map(as_markdown, markdown.render_inline(line["text"]))))
+            prose = prose_of(line["text"])
             rows += ["", f"> {prose}" if line["style"] == "ask" else prose]
+            rows += [f"> - {prose_of(choice['text'])}" for choice in line.get("ask", {}).get("choices", ())]
             continue
         if not rows[-1].startswith("|"):
             rows += ["", "| time | who | what | because |", "|--:|---|---|---|"]
-        what = plain(line["text"])
+        indentation = len(line["text"]) - len(line["text"].lstrip(" "))  # Such as that of YAML output.
+        what = "&nbsp;" * indentation + plain(line["text"])
         what = f"**{what}**" if line["style"] in ("step", "fault", "failed") else what
         who = plain(line.get("actor", ""))
         because = plain(line.get("because", ""))
@@ -348,6 +359,11 @@ def markdown_of(data: Object, title: str, seconds: float) -> str:
         named = ", ".join(f"{pod.letter} {short(name)} ({pod.word})" for name, pod in pods.items())
         rows += [f"| {plain(short(key)) or 'none yet'} | {state} | {plain(named)} |"] * bool(node or pods)
     return "\n".join(rows) + "\n"
+
+
+def prose_of(words: str) -> str:
+    """An author's text as one line of Markdown."""
+    return printable("".join(map(as_markdown, markdown.render_inline(words))))
 
 
 def as_markdown(node: markdown.Node) -> str:

@@ -11,7 +11,7 @@ from msgspec import to_builtins
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What
 from kubesim.history.recording import read_recording
-from kubesim.presentation.picture.entries import Headline, node_of
+from kubesim.presentation.picture.entries import Headline, Service, node_of
 from kubesim.presentation.picture.overview import Picture
 from kubesim.presentation.picture.pods import PodIdentities, pod_entry
 from kubesim.web import data_of
@@ -109,3 +109,23 @@ def test_a_headline_has_the_authors_text_without_markdown() -> None:
     lines = [{"style": "say", "text": "**Scale** `web`."}, {"style": "step", "actor": "you", "text": "kubectl scale"}]
     data = data_of([{"t": 0, "line": line} for line in lines], has_slider=False)
     assert frame_of(data, 1).headline.what == "Scale web."
+
+
+def test_markdown_has_the_choices_of_a_question_and_the_indentation_of_output() -> None:
+    ask = {"question": "Which?", "choices": [{"text": "`a`"}, {"text": "b"}]}
+    lines = [{"style": "ask", "text": "Which?", "ask": ask}, {"style": "output", "text": "  name: db"}]
+    exported = markdown_of(data_of([{"t": 0, "line": line} for line in lines], has_slider=False), "", 0)
+    assert "> Which?\n> - `a`\n> - b\n" in exported
+    assert "| &nbsp;&nbsp;name: db |" in exported
+
+
+def test_an_external_name_service_has_no_count_of_endpoints() -> None:
+    picture = Picture(to_builtins({"Service default/db": Service(is_external_name=True)}))
+    assert "Service db: ExternalName" in texts(svg_of([Frame(0, picture, Headline())], ""))
+
+
+def test_commands_that_only_read_do_not_displace_changes_in_an_animation() -> None:
+    lines = [{"style": "change", "type": What.DELETED, "text": "Pod a is deleted"}]
+    lines += [{"style": "step", "type": What.COMMAND, "text": "kubectl get pods"}] * 10
+    data = data_of([{"t": t, "line": line | {"seconds": t}} for t, line in enumerate(lines)], has_slider=False)
+    assert animation_frames(data)[0].headline.what == "Pod a is deleted"
