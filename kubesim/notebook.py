@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from functools import wraps
 from html import escape
 from queue import Empty, SimpleQueue
-from textwrap import fill, wrap
+from textwrap import TextWrapper, wrap
 from typing import Any, Self, TypeVar
 
 import msgspec
@@ -183,10 +183,9 @@ class Cluster:
         answer = self.run(explain_object, self.simulated, {"object": what, "namespace": namespace})
         booted = self.simulated.booted_ns / 1e9
         lines = [Line(max(each["seconds"] - booted, 0), each["actor"], each["text"]) for each in answer["lines"]]
+        wrapper = TextWrapper(COLUMNS, break_on_hyphens=False)
         sections = [
-            "\n".join(
-                line for each in (heading, *paragraphs) for line in lines_of(each, lambda text: [fill(text, COLUMNS)])
-            )
+            "\n".join(line for each in (heading, *paragraphs) for line in lines_of(each, wrapper.wrap))
             for heading, paragraphs in sections_of(answer)
         ]
         return Text("\n\n".join([*sections, "\n".join(map(_format_line, lines))]))
@@ -249,9 +248,14 @@ class Recording:
         """A copy of the recording so far, with this narration and an end."""
         origin_ns = self._cluster.booted_ns
         now = round((self._cluster.sim.clock.now_ns() - origin_ns) / 1e9, 6)
+        faults = {row["t"]: row.get("after", 0) for row in self._rows if row.get("record") == FAULT}
+        narration: list[Object] = [{"t": round(line.seconds, 6), "line": line.as_row()} for line in lines]
+        for row in narration:
+            if row["t"] in faults:  # Otherwise the stop of a fault could precede its outage.
+                row["after"] = faults[row["t"]]
         rows = [
             *self._rows,
-            *({"t": round(line.seconds, 6), "line": line.as_row()} for line in lines),
+            *narration,
             {"t": now, APPENDIX: appendix_of(self._cluster, origin_ns, self._writer)},
             {"t": now, "end": True},
         ]
@@ -324,7 +328,7 @@ class LoopThread:
     def call(self, function: Callable[[], Any]) -> Any:
         """Calls a function on the loop and returns its result. Ctrl-C cancels the call but not the cluster."""
         if self._is_closed:
-            raise RuntimeError("this cluster is closed; make a new one")
+            raise RuntimeError("this cluster is closed; create a new one")
         if threading.current_thread() is self._thread:
             raise RuntimeError("inside of `run`, await the methods of `cluster.simulated` instead")
         call = Call(function)

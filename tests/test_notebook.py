@@ -97,6 +97,9 @@ def test_the_page_has_the_faults_of_the_run_and_invents_none(monkeypatch: pytest
         c.faults.crash("node-1")
         c.run_for(20)
         rows = c.page()
+        name = "-".join(["long"] * 12)
+        c.kubectl(f"run {name} --image=nginx")
+        assert "-\n" not in c.why(f"pod/{name}"), "a name is not split"
         assert repr(c) == "<kubesim cluster of 1 node, 220 s after its start>"
         with pytest.raises(ValueError, match="specify an object"):
             c.why("")
@@ -104,6 +107,8 @@ def test_the_page_has_the_faults_of_the_run_and_invents_none(monkeypatch: pytest
     data = data_of(rows, has_slider=False)
     assert "Step" not in [stop["title"] for stop in data["stops"]]
     assert "node-1 crashed" in data["explanations"][-1]["Node node-1"][0]
+    crash = [stop["title"] for stop in data["stops"]].index("Crash")
+    assert "node-1 crashed" in data["explanations"][crash]["Node node-1"][0]
 
 
 def test_plugins_do_not_silently_replace_a_scheduler_configuration() -> None:

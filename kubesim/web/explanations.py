@@ -57,12 +57,17 @@ def events_by_object(rows: Sequence[Object]) -> dict[str, list[Object]]:
 
 
 def rows_known_at(rows: Sequence[Object], stop: Stop) -> Iterator[Object]:
-    """Yields the rows before a stop, and the appendix, whose later instants `RecordingHistory` ignores itself."""
+    """Yields the rows before a stop, and the appendix, whose later instants `RecordingHistory` ignores itself.
+
+    It omits a decision whose first write follows in the same instant, because `why` would report a failed attempt.
+    """
     later = stop.seconds + SAME_INSTANT_SECONDS
+    writes = [row for row in rows if "decided" in row and row["t"] <= later]
+    pending = {row["decided"] for row in writes} - {row["decided"] for row in writes if is_before(row, stop)}
     for row in rows:
         if APPENDIX in row:
             yield row | {APPENDIX: [each for each in row[APPENDIX] if each["t"] > later or is_before(each, stop)]}
-        elif is_before(row, stop):
+        elif is_before(row, stop) and row.get("decision", {}).get("n") not in pending:
             yield row
 
 
@@ -70,7 +75,7 @@ def is_before(row: Object, stop: Stop) -> bool:
     """Whether a row of the recording has happened at a stop."""
     if row.get("initial") or abs(row["t"] - stop.seconds) > SAME_INSTANT_SECONDS:
         return bool(row.get("initial") or row["t"] < stop.seconds)
-    return bool(row.get("rev", row.get("decision", row).get("after", 0)) <= stop.revision)
+    return bool(row.get("rev", row.get("decision", row).get("after", 0)) <= stop.etcd_revision)
 
 
 def texts_in(data: Any) -> Iterator[str]:

@@ -103,6 +103,8 @@ def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:
         pods = [pod for pod in pods_on(past, node.name) if is_active(pod) and is_ready(pod.object)]
         if names := [pod.name for pod in pods if is_controlled_by(past, pod, workload)]:
             stale = f"The control plane has not noticed that yet, so it still counts {format_list(names)} as ready."
+            if not is_ready(node.object):
+                stale = f"The control plane still counts {format_list(names)} as ready."
             yield replace(down, text=f"{down.text} {stale}")
 
 

@@ -163,3 +163,10 @@ def test_heartbeats_that_a_restore_has_erased_are_not_missing(rows: list[dict[st
         appendix = {"t": 20, "appendix": [{"t": 0, "machines": machines}, *records]}
         data = data_of([appendix if "appendix" in row else row for row in rows], has_slider=False)
         assert ("no heartbeat" in str(data["explanations"])) == (not records)
+
+
+def test_the_panel_agrees_with_the_sentences_of_the_stops(rows: list[dict[str, Any]]) -> None:
+    data = data_of(rows, has_slider=False)
+    assert "has not been stored" not in str(data["explanations"])
+    complete = [stop["title"] for stop in data["stops"]].index("All replicas available")
+    assert "has 1 of 1" in data["explanations"][complete]["Deployment default/web"][0]

@@ -203,6 +203,13 @@ class AutomaticStops:
             if news.type.startswith("kubelet.container.crash-loop") and caption != "CrashLoopBackOff":
                 self._unreported.setdefault(key, {})[news] = decided  # The first write has only the exit.
 
+    def _include_status(self, key: str, write: Write, now: float) -> None:
+        """Runs the stop of a result, such as a complete rollout, on to the status update that reports it."""
+        news = self._queue[-1]
+        is_prompt = now - news.seconds <= SAME_INSTANT_SECONDS
+        if is_prompt and news.effect is Effect.SETTLED and write.origin.by == news.actor and key in news.objects:
+            news.index = self._index
+
     def _end_wait(self, subject: str, rule: Rule, now: float) -> None:
         for news in (*self._carried, *self._queue):
             if news.type == rule.id and now - news.began < LASTING_SECONDS:
@@ -213,6 +220,8 @@ class AutomaticStops:
         key = name_of(change.kind, change.new.name, change.new.namespace)
         if key in self._unreported:
             self._include_report(key, write, now)
+        if self._queue and change.kind != "Pod" and write.origin.request.endswith("/status"):
+            self._include_status(key, write, now)
         if change.verb == ADDED and change.kind == "Pod":
             self._created[key] = change.revision
         elif change.verb == DELETED:

@@ -66,6 +66,7 @@ class Stop(msgspec.Struct, frozen=True):
     is_script: bool = False  # It shows the `say`, an action or a question of a step without written stops.
     shown: Sequence[str] = ()  # Its `show`.
     commentary: Words | None = None  # Of a written stop, for a reader without its figure: Pods have their full names.
+    etcd_revision: int = 0  # Like `revision`, but including the writes that are not recorded, such as heartbeats.
 
 
 class Storyboard:
@@ -100,6 +101,7 @@ class Storyboard:
         self._command = self._earlier_command = ""  # The latest command now, and at the previous stop.
         self._errors: dict[str, Frame] = {}  # By figure: the last frame with an error response.
         self._seconds = 0.0
+        self._etcd_revision = 0
         self._last_stop: StopSpec | None = None  # The conclusion of a counterexample.
         self._has_stop = self._has_lines = False
         self._keys: set[str] = set()  # Of all objects so far. Only used for membership tests.
@@ -306,6 +308,7 @@ class Storyboard:
             _is_script(cue),
             focus.shown,
             commentary,
+            max(self._cluster.revision, self._etcd_revision),
         )
 
     def _observe(self, moments: Iterable[Moment], recorder: FrameRecorder | None = None) -> None:
@@ -319,6 +322,10 @@ class Storyboard:
             if isinstance(source, Line):
                 self.lines.append(source)
                 self._command = source.text if source.style == "step" else self._command
+            elif isinstance(source, Write):
+                self._etcd_revision = source.change.revision
+            elif not isinstance(source, StepStart):
+                self._etcd_revision = source.after
             if recorder is not None:
                 recorder.add(moment)
 
