@@ -40,6 +40,8 @@ def delete(profile: Profile) -> None:
     others = sorted(all_profiles(profile.home), key=lambda each: each.name != DEFAULT_NAME)
     running = {each.name: str(each.folder) for each in others if each.pid() is not None}
     removal = kubeconfig.remove(Path(written), profile.name, str(profile.folder), running) if written else None
+    if kubeconfig.current_context() == profile.name:  # An earlier start may have written another file.
+        removal = kubeconfig.remove(kubeconfig.target(None), profile.name, str(profile.folder), running) or removal
     if profile.exists():
         raise ServiceError(f'"{profile.name}" is stopped, but {profile.folder} cannot be deleted')
     click.echo(f'"{profile.name}" is deleted')

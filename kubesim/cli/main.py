@@ -125,7 +125,7 @@ REPLACED = {
 }
 IGNORES_PROFILE = ("completion", "list", "manual", "profile", "version", *WITHOUT_EFFECT)  # As in minikube.
 # These run for a long time without a simulation, which would enable the garbage collector.
-LONG_RUNNING = ("classroom", "course open", "mcp", "site", "top", "watch")
+LONG_RUNNING = ("classroom", "course open", "mcp", "service", "shell", "site", "top", "tunnel", "watch")
 TABLE = {name: row for group in GROUPS.values() for name, row in group.items()}
 COMMANDS = {name: target for name, (target, _) in TABLE.items()}
 SUMMARIES = {name: summary for name, (_, summary) in TABLE.items()}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import NoReturn
@@ -35,7 +34,6 @@ def run_tunnels(profile: Profile, ports: Ports, announce: Announce, *, same_port
 
     With `same_ports`, the local port has the number of the Service's port if it is available.
     """
-    gc.enable()  # This is a long-running process.
     with asyncio.Runner() as runner:
         runner.run(serve_while_running(profile, ports, announce, same_ports=same_ports))
     raise StoppedError(f'profile "{profile.name}" has stopped; `kubesim start -p {profile.name}` starts it')

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import json
 import os
 import posixpath
@@ -11,6 +10,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,6 +19,7 @@ import click
 from kubesim.api.session import STDERR, STDIN, Frame, session_pair
 from kubesim.cli.service_options import profile_options
 from kubesim.cli.ssh import forward_stdin
+from kubesim.cli.visible import visible
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, existing_profile, write_atomically
 from kubesim.system.event_loop import EventLoop
@@ -50,7 +51,6 @@ def shell(script: str | None, folder: Path | None, profile_name: str, home: Path
       kubesim shell --files manifests/
       kubesim shell -c 'kubectl get pods -w | head -3'
     """
-    gc.enable()  # This is a long-running process.
     with asyncio.Runner(loop_factory=EventLoop) as runner:
         return runner.run(run_shell(existing_profile(home, profile_name), script, folder))
 
@@ -141,13 +141,18 @@ def load_saved_home(path: Path) -> Any:
 
 
 def home_for(exercise: str, paths: list[str], saved: dict[str, Any]) -> dict[str, Any]:
-    """The saved home directory, without what another exercise has left at `paths` and in the kubeconfig."""
+    """The saved home directory. After another exercise, files at `paths` are renamed and the kubeconfig is reset."""
     from kubesim.kubectl.shell.student import HOME
 
     if saved.get("exercise", exercise) == exercise:
         return saved
-    stale = {".kube/config", *(path.removeprefix(f"{HOME}/") for path in paths)}
-    return saved | {"files": {name: file for name, file in saved["files"].items() if name not in stale}}
+    files = {name: file for name, file in saved["files"].items() if name != ".kube/config"}
+    for name in sorted(files.keys() & {path.removeprefix(f"{HOME}/") for path in paths}):
+        backups = (f"{name}.{number}.bak" for number in count(1))
+        backup = next(each for each in backups if each not in files)
+        files[backup] = files.pop(name)
+        click.echo(visible(f"{name} from an earlier exercise is renamed to {backup}."), err=True)
+    return saved | {"files": files}
 
 
 def merge_homes(before: dict[str, Any], after: dict[str, Any], meanwhile: dict[str, Any]) -> dict[str, Any]:

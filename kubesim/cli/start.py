@@ -398,11 +398,7 @@ def chosen_settings(profile: Profile, changes: dict[str, Any], minikube_node: st
             raise ServiceError("a cluster without kubelets has no nodes; remove --nodes")
         wanted = 0
     if profile.has_state():
-        if changes.get("etcd_members") not in (None, settings.etcd_members):
-            del changes["etcd_members"]
-            click.echo(f'The etcd of profile "{profile.name}" keeps its {settings.etcd_members} members.', err=True)
-        if wanted is not None and wanted != len(settings.nodes):
-            warn_of_kept_nodes(profile)
+        warn_of_kept_size(profile, wanted, changes.pop("etcd_members", None))
     elif names is not None:
         settings = msgspec.structs.replace(settings, nodes=names)
     elif wanted is not None or minikube_node:
@@ -497,14 +493,14 @@ def warn_of_ignored_options(profile: Profile, changes: dict[str, Any]) -> None:
     """Prints the options that have no effect on a running cluster."""
     names = {"history_bytes": "history", "scenario_overrides": "set"}
     settings = profile.settings()
-    present = msgspec.structs.asdict(settings) | {"nodes": len(settings.nodes), "speed": None}  # `speed` may change it.
+    warn_of_kept_size(profile, changes.pop("nodes"), changes.pop("etcd_members"))
+    present = msgspec.structs.asdict(settings) | {"speed": None}  # `speed` may change it.
     if set(changes["addons"] or ()) <= set(settings.addons):
         present["addons"] = changes["addons"]
+    if changes["audit_log"]:
+        changes["audit_log"] = str(Path(changes["audit_log"]).absolute())
     other = [name for name, value in changes.items() if value not in (None, present.get(name))]
     given = [f"--{names.get(name, name).replace('_', '-')}" for name in other]
-    if "--nodes" in given:
-        given.remove("--nodes")
-        warn_of_kept_nodes(profile)
     if "--scenario" in given or "--set" in given:
         advice = f"`kubesim delete -p {profile.name}` removes this one, or -p NAME creates another"
         click.echo(f"Ignored {', '.join(given)}: a scenario needs a new cluster; {advice}.", err=True)
@@ -515,11 +511,16 @@ def warn_of_ignored_options(profile: Profile, changes: dict[str, Any]) -> None:
         )
 
 
-def warn_of_kept_nodes(profile: Profile) -> None:
-    """Prints that --nodes has no effect on an existing cluster."""
-    advice = "`kubesim node add` and `kubesim node delete` change that"
-    nodes = pluralize(len(profile.settings().nodes), "node")
-    click.echo(f'Profile "{profile.name}" already has {nodes}; {advice}.', err=True)
+def warn_of_kept_size(profile: Profile, nodes: int | None, etcd_members: int | None) -> None:
+    """Prints that other values of --nodes and --etcd-members have no effect on an existing cluster."""
+    settings = profile.settings()
+    if etcd_members not in (None, settings.etcd_members):
+        kept = pluralize(settings.etcd_members, "member")
+        click.echo(f'The etcd of profile "{profile.name}" keeps its {kept}.', err=True)
+    if nodes not in (None, len(settings.nodes)):
+        advice = "`kubesim node add` and `kubesim node delete` change that"
+        kept = pluralize(len(settings.nodes), "node")
+        click.echo(f'Profile "{profile.name}" already has {kept}; {advice}.', err=True)
 
 
 def discard_damage(profile: Profile) -> None:

@@ -66,8 +66,10 @@ def trace_packet(
 def in_scenario(name: str, seconds: float | None, body: dict[str, object]) -> dict[str, Any]:
     """Runs a scenario up to the given time, and traces the packet then."""
     from kubesim.cli.trust import load_with_consent
+    from kubesim.cluster import NotReachedError
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.serve.control.trace_in_run import trace_in_run
+    from kubesim.sim import SimulationError
 
     try:
         loaded = load_with_consent(name)
@@ -75,7 +77,7 @@ def in_scenario(name: str, seconds: float | None, body: dict[str, object]) -> di
         if seconds is not None and seconds > until:
             raise click.UsageError(f"the run of {loaded.scenario.metadata.name} ends at {until:g} s")
         return trace_in_run(loaded, until if seconds is None else seconds, body)
-    except (ScenarioError, ApiError) as error:
+    except (ScenarioError, ApiError, SimulationError, NotReachedError) as error:
         raise click.UsageError(str(error)) from None
 
 

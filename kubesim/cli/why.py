@@ -20,7 +20,7 @@ from kubesim.cli.why_printer import show
 from kubesim.serve.errors import ServiceError
 
 # The part of a command that -p follows. `ssh` sends everything after the name of the node to its shell.
-COMMAND = re.compile(r"(?<=`)kubesim (?:ssh|resume|step|(?:node|component|addons|why) [^`]*)")
+COMMAND = re.compile(r"(?<=`)kubesim (?:ssh|resume|step|(?:node|component|addons|why|explain-schedule) [^`]*)")
 
 Body = dict[str, Any]
 

@@ -191,12 +191,19 @@ def _manifest(name: str, version: str, requests: Mapping[str, str], usual: str, 
 class ControlPlanePods:
     """The static Pods of a cluster's first node. Their directory belongs to `node`, so it survives kubelet restarts.
 
-    With `needs_node`, the components stop and start with that node.
+    With `needs_node`, the components stop and start with that node. Those in `without` have no Pod.
     """
 
-    def __init__(self, node: NodeConfig, flags: ExtraConfig = DEFAULTS, *, needs_node: bool = False) -> None:
+    def __init__(
+        self,
+        node: NodeConfig,
+        flags: ExtraConfig = DEFAULTS,
+        *,
+        needs_node: bool = False,
+        without: tuple[str, ...] = (),
+    ) -> None:
         self._needs_node = needs_node
-        self._manifests = manifests(node, flags)
+        self._manifests = {name: each for name, each in manifests(node, flags).items() if name not in without}
         self._folder = list(self._manifests.values())
         images = [each["spec"]["containers"][0]["image"] for each in self._folder]
         configuration = msgspec.structs.replace(node.configuration, static_pods=self._folder)

@@ -16,12 +16,14 @@ import pytest
 from kubesim.cli.etcd import format_value
 from kubesim.cli.main import main
 from kubesim.cli.shell import run_shell
-from kubesim.cli.start import already_running
+from kubesim.cli.start import already_running, write_kubeconfig
 from kubesim.cli.why import add_profile
 from kubesim.serve.control.client import IN_PROCESS
 from kubesim.serve.control.why import PAUSED
+from kubesim.serve.daemon.description import Description
 from kubesim.serve.errors import ServiceError, StoppedError
 from kubesim.serve.profiles.profile import Profile, Settings
+from kubesim.sim import SimulationError
 from kubesim.system import IS_WINDOWS
 from tests.cli.conftest import Call
 
@@ -129,7 +131,9 @@ def test_a_second_start_reports_that_the_cluster_is_already_running(
         ignored = "Ignored --cpus: this only applies at startup; run `kubesim stop -p kubesim` first.\n"
         assert run(capsys, "start", "--cpus", "5") == (0, told, ignored)
         assert "`kubesim node add`" in run(capsys, "start", "--nodes", "5")[2]
-        profile.save(Settings(addons=("dns", "ingress")))
+        assert "keeps its 1 member." in run(capsys, "start", "--etcd-members", "3")[2]
+        profile.save(Settings(addons=("dns", "ingress"), audit_log=str(Path("audit.log").absolute())))
+        assert run(capsys, "start", "--audit-log", "audit.log") == (0, told, "")
         assert run(capsys, "start", "--addons", "ingress") == (0, told, "")
         assert "Ignored --addons" in run(capsys, "start", "--addons", "metallb")[2]
         assert (
@@ -371,7 +375,7 @@ def test_watch_continues_after_an_exercise_is_reset(stored, call, monkeypatch):
     assert call("watch").code == 2
 
 
-async def test_the_shell_keeps_no_answer_or_context_of_an_earlier_exercise(stored, monkeypatch):
+async def test_the_shell_renames_the_files_of_an_earlier_exercise_and_resets_its_context(stored, monkeypatch):
     shells = []
 
     async def work(student, text, **_):
@@ -387,12 +391,17 @@ async def test_the_shell_keeps_no_answer_or_context_of_an_earlier_exercise(store
         await run_shell(stored, text, None)
     assert [each.read("app.yaml") for each in shells] == ["old", "old", "given", "given"]
     files = shells[-1].save()["files"]
-    assert [name for name in files if files[name]["data"] == files["notes.txt"]["data"]] == ["notes.txt"]
+    kept = [name for name in files if files[name]["data"] == files["notes.txt"]["data"]]
+    assert kept == ["answer.txt.1.bak", "app.yaml.1.bak", "notes.txt"]
+    stored.save(Settings(exercise="third"))
+    await run_shell(stored, "", None)
+    assert [shells[-1].read(f"app.yaml.{number}.bak") for number in (1, 2)] == ["old", "given"]
 
 
 def test_the_commands_in_the_notes_of_why_name_the_profile_too() -> None:
-    answer = {"notes": [PAUSED]}
+    answer = {"notes": [PAUSED, "`kubesim explain-schedule a`"]}
     add_profile(answer, "shop")
+    assert answer["notes"][1] == "`kubesim explain-schedule a -p shop`"
     assert "`kubesim resume -p shop` or `kubesim step -p shop`" in answer["notes"][0]
 
 
@@ -416,3 +425,22 @@ def test_the_namespace_of_a_service_is_escaped_in_the_request(call, monkeypatch)
     monkeypatch.setattr("kubesim.cli.service.ask", ask := Mock(side_effect=ServiceError("not found")))
     call("service", "web", "-n", "my shop")
     assert "/my%20shop/" in ask.call_args.args[2]
+
+
+def test_delete_also_cleans_the_current_kubeconfig_if_a_later_start_wrote_another(stored, home, call, monkeypatch):
+    for name in ("second", "first"):
+        write_kubeconfig(stored, 1, home / name)
+    monkeypatch.setenv("KUBECONFIG", str(home / "second"))
+    assert call("delete").code == 0
+    assert "server:" not in (home / "first").read_text() + (home / "second").read_text()
+
+
+def test_a_component_that_a_later_start_disables_has_no_static_pod(stored):
+    pods = Description(Settings(control_plane_pods=True, without=("scheduler",)), stored).control_plane
+    names = [pod["metadata"]["name"] for pod in pods.node.configuration.static_pods]
+    assert names == ["etcd", "kube-apiserver", "kube-controller-manager"]
+
+
+def test_trace_packet_reports_a_scenario_that_cannot_finish(call, monkeypatch):
+    monkeypatch.setattr("kubesim.serve.control.trace_in_run.run", Mock(side_effect=SimulationError("livelock")))
+    assert call("trace-packet", "node-1", "web", "--scenario", "stale-proxy").code == 2

@@ -285,3 +285,15 @@ def test_p_powers_on_a_stopped_control_plane_host():
     screen._story.now.whole.off = ["control-plane"]
     Top.action_power(screen)
     screen._act.assert_called_once_with("fault", {"restart": "control-plane"})
+
+
+def test_an_explanation_is_requested_again_when_other_objects_change(service: Service) -> None:
+    service.kubectl("expose deployment web --port=80", 2)
+    app = Top(service, service.everything(), NEVER)
+    app._ask = Mock()
+    app._chosen = "Service default/web"
+    app._explain()
+    service.kubectl("scale deployment web --replicas=0", 2)
+    for _ in range(2):
+        app._take(service(top_app.NEWS, {"after": app._story.place}))
+    assert app._ask.call_count == 2

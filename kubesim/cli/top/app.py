@@ -86,7 +86,7 @@ class Top(App[None]):
         self._past: int | None = None  # The selected line in the history; None for the live view.
         self._chosen = ""
         self._why: Answer | None = None
-        self._explained = ""  # The revision of the object that `_why` explains.
+        self._explained = ""  # The `_revision` that `_why` explains.
         self._has_manifest = False
         self._shown = ""
 
@@ -245,8 +245,9 @@ class Top(App[None]):
     # -- the object that is shown ---------------------------------------------------------------------
 
     def _revision(self) -> str:
+        """Changes with the object and with the narration, because an explanation also depends on other objects."""
         obj = self._story.object(self._chosen, None)
-        return str(obj["metadata"]["resourceVersion"]) if obj is not None else ""
+        return f"{obj['metadata']['resourceVersion']} {len(self._story.lines)}" if obj is not None else ""
 
     def _explain(self) -> None:
         kind, _, path = self._chosen.partition(" ")

@@ -1,6 +1,6 @@
 """The left pane: nodes with their Pods, workloads, Services and the control plane.
 
-The widgets redraw only what has changed, which matters over ssh.
+The widgets redraw only what has changed, which matters over ssh. Further replicas of a component are not listed.
 """
 
 from __future__ import annotations

@@ -132,7 +132,9 @@ def control_plane_pods(settings: Settings, flags: ExtraConfig) -> ControlPlanePo
     from kubesim.cluster.control_plane_pods import ControlPlanePods
 
     first = settings.nodes[0]
-    return ControlPlanePods(default_node(settings, first), flags, needs_node=first == settings.minikube_node)
+    return ControlPlanePods(
+        default_node(settings, first), flags, needs_node=first == settings.minikube_node, without=settings.without
+    )
 
 
 def loaded_scenario(settings: Settings, consent: Consent = TRUSTED) -> Loaded | None:
