@@ -3,6 +3,8 @@
 `apply` uses a three-way merge: it sets the fields of the manifest that differ from the live object, removes fields that
 were only in the last applied manifest, and keeps fields that others have written. `edit` and `set` compare two objects.
 
+Differences: in a list that is replaced as a whole, 1 equals true. Items with the same merge key are paired in order.
+
 Upstream: CreateThreeWayMergePatch in k8s.io/apimachinery/pkg/util/strategicpatch, and jsonmergepatch beside it.
 """
 

@@ -1,5 +1,7 @@
 """`kubectl set`: each form changes a copy of the object, and the difference is sent as a patch.
 
+Difference: errors name the resource in the plural even with --local, and no empty line separates them.
+
 Upstream: k8s.io/kubectl/pkg/cmd/set.
 """
 

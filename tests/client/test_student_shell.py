@@ -48,6 +48,7 @@ async def test_kubectl_works_with_pipes_redirections_and_substitution(cluster: S
     assert await shell.run(script) == ("pod/web\n", "", 0, "")
     assert await shell.run("kubectl get pod none 2>&1 | wc -l") == ("1\n", "", 0, "")
     assert await shell.run("kubectl exec -i web -- sh -c 'cat; exit 3' 2>/dev/null", "a\n") == ("a\n", "", 3, "")
+    assert (await shell.run("kubectl exec -i web -- cat /dev/stdin", "a\n")).stdout == "a\n"
     assert cluster.sim.clock.now() == began
 
 
@@ -82,10 +83,13 @@ async def test_port_forward_listens_on_the_localhost_of_the_shell(cluster: SimCl
         assert "Forwarding from 127.0.0.1:8080 -> 80" in await press("kubectl port-forward web 8080:80 &\r")
         await press("\x03")
         assert "Welcome to nginx!" in await press("curl -s localhost:8080\r")
+        assert "Welcome to nginx!" in await press("curl -s 0.0.0.0:8080\r")
         assert "address already in use" in await press("kubectl port-forward web 8080:80\r")
         await press("kill %1\r")
         assert "\n7\n" in await press("curl -s localhost:8080; echo $?\r")
         assert "kubesim: this shell reaches only the ports" in await press("curl -s 192.168.49.2:30080\r")
+        await press("kubectl port-forward web 8080:81 &\r")
+        assert "(52) Empty reply from server" in await press("curl -sS localhost:8080\r")
 
 
 async def test_the_home_directory_is_saved_with_its_kubeconfig(cluster: SimCluster) -> None:

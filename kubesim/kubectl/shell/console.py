@@ -13,7 +13,7 @@ import shlex
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, contextmanager
-from itertools import count
+from itertools import count, takewhile
 from typing import Any, TypeVar
 
 from kubesim.containers.program import ERR, OUT, Await, Effect, Program, Read, Sleep, Until, Write
@@ -25,6 +25,7 @@ from kubesim.kubectl.shell.localhost import Localhost
 from kubesim.kubectl.terminal import Serve, Terminal
 
 LINGER_SECONDS = 1.0  # Gives a program that is about to exit time to do so.
+STDIN_PATH = "/dev/stdin"
 Result = TypeVar("Result")
 Main = Callable[[Sequence[str], "Console"], Coroutine[Any, Any, int]]
 Keys = list[asyncio.Queue[bytes]]  # One queue per program in raw mode; the last one receives the keys.
@@ -134,8 +135,16 @@ class Console(Terminal):
         """The absolute form of a path."""
         return self._shell.path(path)
 
+    async def buffer_stdin(self, words: Sequence[str]) -> None:
+        """Reads standard input if an argument before `--` names it as a file, because `read_file` cannot wait."""
+        if any(word.rpartition("=")[2] == STDIN_PATH for word in takewhile(lambda word: word != "--", words)):
+            while data := await self.read():
+                self._stdin += data
+
     def read_file(self, path: str) -> bytes:
         """The content of a file; raises OSError."""
+        if path == STDIN_PATH and self._stdin:
+            return self._stdin
         return read_file(self._shell.files, self.absolute(path))
 
     def write_file(self, path: str, data: bytes, mode: int = 0o666) -> None:  # noqa: ARG002 (there is one user)

@@ -17,7 +17,6 @@ from kubesim.api.traffic import (
     LOST,
     NO_TLS,
     REFUSED,
-    RESET,
     UNREACHABLE,
     Addresses,
     HttpCall,
@@ -57,7 +56,7 @@ class Localhost:
 
     async def perform(self, wanted: Dial | Lookup) -> None:
         """Performs a network request for curl, wget or nc."""
-        if isinstance(wanted, Dial) and wanted.address.startswith("127."):
+        if isinstance(wanted, Dial) and wanted.address.startswith(("127.", "0.0.0.0")):
             try:
                 async with asyncio.timeout(wanted.seconds or CONNECT_SECONDS):
                     wanted.reply = await self._dial(wanted)
@@ -96,6 +95,6 @@ async def _answer(connection: Session) -> Reply:
         data += frame.data
     head, _, body = data.partition(b"\r\n\r\n")
     if not head.startswith(b"HTTP/"):
-        return Reply(RESET, reason="Connection reset by peer")
+        return Reply(CONNECTED)  # kubectl has accepted the connection, so curl reports an empty reply.
     status, *lines = head.decode(errors="replace").split("\r\n")
     return Reply(ANSWERED, int(status.split()[1]), dict(line.partition(": ")[::2] for line in lines), body)

@@ -61,7 +61,7 @@ class StudentShell:
             self._kubectl.make_connection = partial(_enclosed, kubectl.make_connection)
         self._editor = editor
         self._help = partial(print_help, suggestions)
-        self._programs: dict[str, Main] = {"kubectl": self._kubectl.main, **dict.fromkeys(EDITORS, self._edit)}
+        self._programs: dict[str, Main] = {"kubectl": self._run_kubectl, **dict.fromkeys(EDITORS, self._edit)}
         self._programs |= programs or {}
         self._variables = VARIABLES | dict(variables or {})
         self._localhost = Localhost(sockets)
@@ -127,6 +127,10 @@ class StudentShell:
         if is_terminal:
             shell.history = self.history
         return shell
+
+    async def _run_kubectl(self, words: Sequence[str], console: Console) -> int:
+        await console.buffer_stdin(words)
+        return await self._kubectl.main(words, console)
 
     async def _edit(self, words: Sequence[str], console: Console) -> int:
         """Implements `vi FILE` and all other editors with the editor that was passed to the shell."""
