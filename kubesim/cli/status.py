@@ -115,3 +115,6 @@ def show_nodes(nodes: list[dict[str, str]]) -> None:
     """Prints the nodes, with their power state and their status in the API."""
     rows = [(node["name"], node["machine"], node["ready"], node["address"]) for node in nodes]
     print_table(("NODE", "MACHINE", "READY", "ADDRESS"), rows)
+    for node in nodes:
+        if "kubelet" in node:
+            click.echo(f"The kubelet of {node['name']} is not running ({node['kubelet']}).", err=True)

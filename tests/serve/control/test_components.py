@@ -14,9 +14,11 @@ from kubesim.api.wire import Options
 from kubesim.apiserver.admission.pod_security import evaluate_pods_in_namespace
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.apiserver.pod_security import policy_to_evaluate
+from kubesim.cli.status import show_nodes
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubelet import default_nodes
+from kubesim.serve.control.nodes import list_nodes
 from kubesim.serve.daemon.control_api import PREFIX, Control
 
 ADMIN = User("admin", groups=(MASTERS,))
@@ -80,12 +82,16 @@ async def test_without_etcd_api_requests_time_out(cluster: SimCluster) -> None:
     assert (await cluster.client.list(NODES)).items
 
 
-async def test_a_node_without_its_kubelet_is_marked_ready_unknown(cluster: SimCluster) -> None:
+async def test_a_node_without_its_kubelet_is_marked_ready_unknown(
+    cluster: SimCluster, capsys: pytest.CaptureFixture[str]
+) -> None:
     await switch(cluster, "kubelet", "stop", node="node-2")
     await cluster.run_for(60)
     node = cluster.get(NODES, "node-2")
     assert node is not None
     assert condition(node.object, "Ready")["status"] == "Unknown"
+    show_nodes(list_nodes(cluster)["nodes"])
+    assert capsys.readouterr().err == "The kubelet of node-2 is not running (stopped).\n"
     await switch(cluster, "kubelet", "start", node="node-2")
     await cluster.run_for(5)
 
