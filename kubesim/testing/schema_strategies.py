@@ -60,7 +60,8 @@ def texts_of(schema: Object) -> SearchStrategy[str]:
     """Short strings, or strings that match the schema's pattern or format."""
     least = schema.get("minLength", 0)
     most = schema.get("maxLength")
-    if pattern := schema.get("pattern"):
+    pattern: str = schema.get("pattern", "")
+    if pattern:
         texts = st.from_regex(pattern, alphabet=PRINTABLE_ASCII | st.sampled_from(sorted(set(pattern))))
         try:
             texts.validate()

@@ -90,8 +90,7 @@ def simulate(
         @wraps(test)
         def play(*arguments: Any, **fixtures: Any) -> None:
             __tracebackhide__ = True
-            if "cluster" not in parameters and not any(each.kind is each.VAR_KEYWORD for each in parameters.values()):
-                raise MistakeError(f"the test has no `cluster` parameter: write `async def {test.__name__}(cluster)`")
+            check_takes_cluster(test)
             loaded = [each for each in test.__globals__.values() if isinstance(each, CustomKind)]
             make = operator_of(operator)
             served, known = webhooks_of(make, webhook_files, custom_kinds(kinds or loaded), webhook_port)
@@ -104,6 +103,14 @@ def simulate(
         return with_fixtures(play, test, strategies)
 
     return decorate
+
+
+def check_takes_cluster(test: Test) -> None:
+    """Raises MistakeError if the test cannot be called with the argument `cluster`."""
+    __tracebackhide__ = True
+    parameters = inspect.signature(test).parameters
+    if "cluster" not in parameters and not any(each.kind is each.VAR_KEYWORD for each in parameters.values()):
+        raise MistakeError(f"the test has no `cluster` parameter: write `async def {test.__name__}(cluster)`")
 
 
 def with_fixtures(play: Callable[..., None], test: Test, strategies: dict[str, Any]) -> Callable[..., None]:
