@@ -1,6 +1,7 @@
 """Reads the files of -f, with the real kubectl's error messages.
 
 A scenario step uses `manifests` instead, whose errors name the file and line.
+Only the server checks the types of finalizers and owner references.
 
 Upstream: k8s.io/cli-runtime/pkg/resource/visitor.go, k8s.io/kubectl/pkg/validation.
 """
@@ -21,7 +22,15 @@ from kubesim.api.regexp.limited import matching_names
 from kubesim.api.stored import Object
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.errors import KubectlError, PlainError, aggregate, format_errors
-from kubesim.kubectl.manifests import Manifest, encoding_of, is_list, json_pieces, read_manifests, with_final_newline
+from kubesim.kubectl.manifests import (
+    Manifest,
+    ManifestError,
+    encoding_of,
+    is_list,
+    json_pieces,
+    read_manifests,
+    with_final_newline,
+)
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
 from kubesim.system.files import with_slashes
@@ -67,10 +76,14 @@ async def documents(session: Session) -> list[Document]:
 
 def step_manifests(command: Command, terminal: StepTerminal) -> list[Manifest]:
     """The objects of -f for a step."""
-    paths = _paths(command, terminal) if command.switch("recursive") else command.values("filename")
-    return [
-        each for path in paths for each in read_manifests(terminal.folder / path, terminal.consent, terminal.expand)
-    ]
+    names = command.values("filename")
+    is_recursive = command.switch("recursive")
+    found: list[Manifest] = []
+    for path in _paths(command, terminal) if is_recursive else names:
+        found += read_manifests(terminal.folder / path, terminal.consent, terminal.expand, allow_empty=is_recursive)
+    if is_recursive and not found:
+        raise ManifestError(f"{', '.join(names)}: the files contain no Kubernetes objects")
+    return found
 
 
 def _read(session: Session, path: str) -> bytes:

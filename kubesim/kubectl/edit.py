@@ -1,7 +1,8 @@
 """`kubectl edit`: opens objects in the user's editor, and sends the changes as a patch.
 
 If the server rejects the result as invalid, the editor reopens with the errors at the top, until the user saves without
-a change. An empty file is invalid, even with --validate=false.
+a change. An empty file is invalid, even with --validate=false. Unlike upstream, reformatting the reopened file or
+removing the namespace counts as a change.
 
 Upstream: k8s.io/kubectl/pkg/cmd/util/editor/editoptions.go.
 """

@@ -1,5 +1,7 @@
 """`kubectl events`: unlike `get events`, it sorts by time and can filter by object.
 
+The name in --for is not validated: an empty or malformed one matches no event.
+
 Upstream: k8s.io/kubectl/pkg/cmd/events.
 """
 

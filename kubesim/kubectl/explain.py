@@ -1,5 +1,7 @@
 """`kubectl explain`: the fields of a kind, from the OpenAPI document that the server publishes, custom kinds too.
 
+Unlike upstream, a category such as `all` means its first kind, and malformed paths have other error messages.
+
 Upstream: k8s.io/kubectl/pkg/explain/v2.
 """
 

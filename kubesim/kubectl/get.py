@@ -1,5 +1,7 @@
 """`kubectl get`. The server returns a Table; kubectl adds namespace, kind and labels, and aligns the columns.
 
+Unlike upstream, it rejects `--raw -o ""`, and `-f FILE -A -n OTHER`. Cluster-scoped kinds never get a NAMESPACE column.
+
 Upstream: k8s.io/kubectl/pkg/cmd/get, k8s.io/cli-runtime/pkg/printers/tableprinter.go.
 """
 
@@ -150,11 +152,10 @@ async def _print_tables(session: Session, infos: list[Info]) -> None:
 def _sorted(table: Object, path: str) -> Object:
     """Sorts a Table. As upstream, one that cannot be sorted loses its rows, and "No resources found" is printed."""
     rows = table["rows"] or []
+    if not path or len(rows) < 2:
+        return {**table, "rows": rows}
     try:
-        return {
-            **table,
-            "rows": [rows[at] for at in sort_order([row["object"] for row in rows], path)] if path else rows,
-        }
+        return {**table, "rows": [rows[at] for at in sort_order([row["object"] for row in rows], path)]}
     except KubectlError:
         return {**table, "rows": []}
 

@@ -3,6 +3,7 @@
 A template is parsed into a tree of `Node`s. A pipeline is a row of commands, a command a row of `Term`s.
 Upstream: text/template of Go, with kubectl's functions `exists` and `base64decode`. Left out: `call` and `js`,
 constants such as `'a'`, `0x10` and `1e3`, the bytes of a string, `=` in a condition, and some syntax errors.
+Some error messages differ, as do `%05s` and `%s` of nested numbers.
 An execution that loops or prints without bound stops with an error (`api/work_limit.py`).
 """
 

@@ -5,6 +5,7 @@ updated.
 
 Upstream: sigs.k8s.io/kustomize. Left out, and rejected with an error: replacements, vars, plugins, Helm, URLs.
 Field names are case-sensitive. References and selectors are found by the name of their field, not by their path.
+References in annotations and in a CRD's conversion webhook are not updated. The order of objects and ports can differ.
 """
 
 from __future__ import annotations
@@ -56,7 +57,9 @@ ENTRY_FIELDS = {
     "secretGenerator": (*GENERATOR_FIELDS, "type"),
     "images": ("name", "newName", "newTag", "digest"),
     "labels": ("pairs", "includeSelectors", "includeTemplates"),
-    "patches": ("path", "patch", "target"),
+    "patches": ("path", "patch", "target", "options"),
+    "target": ("group", "version", "kind", "name", "namespace", "labelSelector", "annotationSelector"),
+    "generatorOptions": ("labels", "annotations", "disableNameSuffixHash", "immutable"),
 }
 LOCAL_CONFIG = "config.kubernetes.io/local-config"
 # Dependencies come first and webhooks last; "" marks the position of all other kinds.
@@ -80,7 +83,7 @@ SELECTORS = {
 NAMING = {
     "secretName": "Secret", "serviceAccountName": "ServiceAccount", "claimName": "PersistentVolumeClaim",
     "serviceName": "Service", "storageClassName": "StorageClass", "volumeName": "PersistentVolume",
-    "priorityClassName": "PriorityClass",
+    "priorityClassName": "PriorityClass", "policyName": "ValidatingAdmissionPolicy",
 }  # fmt: skip
 AROUND_NAME = {
     **dict.fromkeys(("configMap", "configMapRef", "configMapKeyRef"), "ConfigMap"),
@@ -101,6 +104,7 @@ class Item:
     needs_hash: bool = False
     former: list[str] = field(default_factory=list)
     former_namespaces: list[str] = field(default_factory=list)
+    affixes: str = ""  # Its name prefixes and suffixes, which distinguish overlays of the same base.
 
     @property
     def name(self) -> str:
@@ -241,8 +245,12 @@ def _below(folder: str, name: str) -> str:
 
 
 def _check_entries(session: Session, path: str, plan: Object) -> None:
+    listed = plan | {
+        "target": [entry.get("target") or {} for entry in plan.get("patches", ())],
+        "generatorOptions": [plan.get("generatorOptions", {})],
+    }
     for key, known in ENTRY_FIELDS.items():
-        for name in (name for entry in plan.get(key, ()) for name, _ in entry.items() if name not in known):
+        for name in (name for entry in listed.get(key, ()) for name, _ in entry.items() if name not in known):
             session.reject(KubectlError(f'{path}: the built-in kustomize does not support the field "{key}.{name}"'))
 
 
@@ -301,12 +309,12 @@ def _in_namespace(session: Session, named: list[Item], namespace: str | None, mi
 def _transform(session: Session, folder: str, plan: Object, items: list[Item]) -> list[Item]:
     """Runs the transformers of a kustomization in kustomize's order."""
     old = [{"patch" if "\n" in text else "path": text} for text in plan.get("patchesStrategicMerge", ())]
-    for patch, target in _patches(session, folder, [*old, *plan.get("patches", ())]):
-        items = _patch(session, items, patch, target)
+    for patch, entry in _patches(session, folder, [*old, *plan.get("patches", ())]):
+        items = _patch(session, items, patch, entry)
     for item in items:
         _set_metadata(plan, item)
-    for patch, target in _patches(session, folder, plan.get("patchesJson6902", [])):
-        items = _patch(session, items, patch, target)
+    for patch, entry in _patches(session, folder, plan.get("patchesJson6902", [])):
+        items = _patch(session, items, patch, entry)
     if error := _duplicate_error(items):
         session.reject(error)
     for entry in plan.get("replicas", ()):
@@ -321,16 +329,17 @@ def _transform(session: Session, folder: str, plan: Object, items: list[Item]) -
     return items
 
 
-def _patches(session: Session, folder: str, listed: list[Object]) -> Iterator[tuple[Any, Object | None]]:
+def _patches(session: Session, folder: str, listed: list[Object]) -> Iterator[tuple[Any, Object]]:
     for entry in listed:
         text, source = _read_text(session, folder, entry["path"]) if "path" in entry else (entry["patch"], "a patch")
         is_json_patch = isinstance(next(contents(text, source), None), list)
         for patch in contents(text, source, Loader if is_json_patch else KustomizeLoader):
-            yield patch, entry.get("target")
+            yield patch, entry
 
 
-def _patch(session: Session, items: list[Item], patch: Any, target: Object | None) -> list[Item]:
+def _patch(session: Session, items: list[Item], patch: Any, entry: Object) -> list[Item]:
     """Applies a patch. Without a target, it applies to the object with the patch's kind, namespace and name."""
+    target = entry.get("target")
     if target is None and isinstance(patch, list):
         raise KubectlError("must specify a target for JSON patch")
     wanted = target if target is not None else {"kind": patch["kind"], "name": quote_meta(patch["metadata"]["name"])}
@@ -343,15 +352,17 @@ def _patch(session: Session, items: list[Item], patch: Any, target: Object | Non
         return [item for item in items if item not in chosen]
     for item in chosen:
         obj = item.object
+        item.former.append(item.name)
         if isinstance(patch, list):
-            item.former.append(item.name)
             # kustomize keeps its own state in annotations, so a patch can rely on that map.
             obj = patched(with_fields(obj, {}, "metadata", "annotations"), patch, JSON_PATCH)
             item.object = with_fields(obj, {"annotations": annotations_of(obj) or None}, "metadata")
         else:
-            identity = {"name": item.name, "namespace": obj["metadata"].get("namespace")}
+            name = patch["metadata"]["name"] if meta.field(entry, "options.allowNameChange") else item.name
+            kind = patch["kind"] if meta.field(entry, "options.allowKindChange") else obj["kind"]
+            identity = {"name": name, "namespace": obj["metadata"].get("namespace")}
             result = _merge(obj, patch, Schema.load().kind(obj["apiVersion"], obj["kind"]))
-            item.object = merged(result, {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "metadata": identity})
+            item.object = merged(result, {"apiVersion": obj["apiVersion"], "kind": kind, "metadata": identity})
     return items
 
 
@@ -408,6 +419,7 @@ def _set_metadata(plan: Object, item: Item) -> None:
         item.rename(plan["namespace"])
     elif kind not in NEVER_RENAMED:
         item.rename(plan.get("namePrefix", "") + item.name + plan.get("nameSuffix", ""))
+        item.affixes += plan.get("namePrefix", "") + plan.get("nameSuffix", "")
     obj = item.object
     if "namespace" in plan and kind in ("RoleBinding", "ClusterRoleBinding") and obj.get("subjects"):
         moved = {"namespace": plan["namespace"]}
@@ -450,8 +462,11 @@ def _with_image(entry: Object, key: str, value: Object) -> Object:
     found = re.fullmatch(rf"{re.escape(entry['name'])}([:@][^/]*)?", str(value.get("image")))
     if key not in ("containers", "initContainers") or found is None:
         return value
+    if not isinstance(entry.get("newTag") or "", str):
+        raise ValueError("newTag must be a string; put it in quotes")
+    repository = re.sub(r"[:@][^/]*$", "", entry["name"])
     version = "".join(sign + entry[name] for sign, name in ((":", "newTag"), ("@", "digest")) if entry.get(name))
-    return {**value, "image": (entry.get("newName") or entry["name"]) + (version or found[1] or "")}
+    return {**value, "image": (entry.get("newName") or repository) + (version or found[0].removeprefix(repository))}
 
 
 def _follow_names(items: list[Item]) -> None:
@@ -486,6 +501,7 @@ def _referent(
         named = [item for item in named if item.has_been_in(namespace)]
     elif referrer.is_namespaced:
         named = [item for item in named if not item.is_namespaced or item.namespace == referrer.namespace]
+    named.sort(key=lambda item: item.affixes != referrer.affixes)
     return min(named, key=lambda item: (item.name != name, item.namespace != namespace), default=None)
 
 

@@ -1,5 +1,7 @@
 """`kubectl logs`. The API server stores no logs; it fetches them from the kubelet on the Pod's node.
 
+Unlike upstream, it accepts --pod-running-timeout=0, and has one error message for every invalid --since-time.
+
 Upstream: k8s.io/kubectl/pkg/cmd/logs.
 """
 

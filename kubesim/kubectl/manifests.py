@@ -81,7 +81,9 @@ class Manifest(NamedTuple):
         return line
 
 
-def read_manifests(path: Path, consent: Consent = TRUSTED, expand: Callable[[str], str] = str) -> list[Manifest]:
+def read_manifests(
+    path: Path, consent: Consent = TRUSTED, expand: Callable[[str], str] = str, *, allow_empty: bool = False
+) -> list[Manifest]:
     """All objects in a file, or in every .yaml, .yml and .json file of a directory, sorted by file name."""
     consent.check_read(path)
     files = [path]
@@ -93,7 +95,7 @@ def read_manifests(path: Path, consent: Consent = TRUSTED, expand: Callable[[str
     for file in files:
         consent.check_read(file)
         manifests += parse_manifests(expand(read_text(file)), str(file))
-    if not manifests:
+    if not manifests and not allow_empty:
         raise ManifestError(f"{path}: the file contains no Kubernetes objects")
     return manifests
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubesim.api.errors import ApiError
+from kubesim.api.errors import ApiError, InvalidError
 from kubesim.api.patch import apply_json_patch, apply_merge_patch, apply_strategic_merge_patch, go_text
 from kubesim.api.patch.strategic_merge_patch import DELETE_PREFIX, ORDER_PREFIX, RETAIN_KEYS
 from kubesim.api.resources import Resource
@@ -117,7 +117,10 @@ def patched(obj: Object, patch: Any, patch_type: str) -> Object:
         if Schema.load().kind(*gvk) is not None:
             return apply_strategic_merge_patch(obj, patch, Schema.load(), gvk)
     except ApiError as error:
+        why = str(error)
+        if patch_type == JSON_PATCH and isinstance(error, InvalidError):  # That message is about a server.
+            why = "an operation failed; check " + ", ".join(str(each.get("path", each)) for each in patch if each)
         raise KubectlError(
-            f"the patch cannot be applied to {obj['kind']} {obj['metadata'].get('name')}: {error}"
+            f"the patch cannot be applied to {obj['kind']} {obj['metadata'].get('name')}: {why}"
         ) from None
     raise KubectlError(f"strategic merge patch is not supported for {gvk[0]}, Kind={gvk[1]} locally, try --type merge")

@@ -22,7 +22,7 @@ from kubesim.api.wire import STRATEGIC_MERGE_PATCH
 from kubesim.api.yaml_writer import to_yaml
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
-from kubesim.kubectl import Kubectl, KubectlError, parse_command, process
+from kubesim.kubectl import Kubectl, KubectlError, ManifestError, parse_command, process
 from kubesim.kubectl.command import parse_words, split
 from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.go_template import Template, TemplateError
@@ -330,10 +330,17 @@ KUSTOMIZATIONS = [
     (patches(container(env=[{"$patch": "delete"}])), [container(env=[{"name": "A"}])], "containers", '[{"name":"c"}]'),
     ({"namespace": "z"}, [manifest("APIService", spec={"service": {"name": "x"}})], "service.namespace", "z"),
     ({}, [LOCAL, container()], "kind", "Pod"),
+    ({"images": [{"name": "r:5/a:1", "newTag": "2"}]}, [container(image="r:5/a:1")], "image", "r:5/a:2"),
+    (patches(manifest("Pod", "new"), target={"kind": "Pod"}, options={"allowNameChange": True}), [container()],
+     "metadata.name", "new"),
+    ({"namePrefix": "p-"}, [manifest("ValidatingAdmissionPolicy"), manifest("ValidatingAdmissionPolicyBinding",
+     version=WEBHOOK["apiVersion"], spec={"policyName": "x"})], "policyName", "p-x"),
 ]  # fmt: skip
 INVALID_KUSTOMIZATIONS = [
     (patches(manifest("ServiceAccount")), "no resource matches"),
     ({"images": [{"name": "a", "tag": "2"}]}, '"images.tag"'),
+    (patches([], target={"names": "x"}), '"target.names"'),
+    ({"generatorOptions": {"label": {}}}, '"generatorOptions.label"'),
     ({"replicas": [{"name": "web", "count": 2}]}, "web does not match"),
     ({"namespace": "z"}, "already registered id"),
     ({"resources": ["../a=b.yaml"]}, "security"),
@@ -357,6 +364,36 @@ def test_kustomize_builds_the_same_objects_as_the_real_one(tmp_path: Path) -> No
 
     assert_for_each(KUSTOMIZATIONS, check)
     assert kustomized(tmp_path, {}, TWINS, encoding="utf-16") == TWINS
+
+
+def test_a_reference_stays_within_its_overlay(tmp_path: Path) -> None:
+    (tmp_path / "base").mkdir()
+    (tmp_path / "canary").mkdir()
+    kustomized(tmp_path / "base", generator(), [container(envFrom=[{"configMapRef": {"name": "c"}}])])
+    (tmp_path / "canary/kustomization.yaml").write_text("resources: [../base]\nnamePrefix: canary-")
+    objects = kustomized(tmp_path, {"resources": ["canary", "base"]}, [])
+    assert values_at({"items": objects}, "{..configMapRef.name}") == ["canary-c-6ct58987ht", "c-6ct58987ht"]
+
+
+def test_kustomize_explains_a_numeric_tag_and_a_failed_json_patch(tmp_path: Path) -> None:
+    with pytest.raises(KubectlError, match="newTag must be a string"):
+        kustomized(tmp_path, {"images": [{"name": "a", "newTag": 1.25}]}, [container(image="a")])
+    with pytest.raises(KubectlError, match="/spec/absent"):
+        kustomized(tmp_path, patches([{"op": "remove", "path": "/spec/absent"}], target={}), [container()])
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_single_row_needs_no_field_to_sort_by(cluster: SimCluster) -> None:
+    assert "Active" in await cluster.kubectl("get namespace default --sort-by=.absent")
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_recursive_step_skips_files_without_objects(cluster: SimCluster, tmp_path: Path) -> None:
+    (tmp_path / "a.yaml").write_text("# Disabled.\n")
+    with pytest.raises(ManifestError, match="no Kubernetes objects"):
+        await Kubectl(cluster.client, tmp_path).run("apply -R -f .")
+    (tmp_path / "b.yaml").write_text(to_yaml(manifest("ConfigMap")))
+    assert await Kubectl(cluster.client, tmp_path).run("apply -R -f .") == ["configmap/x created"]
 
 
 @pytest.mark.parametrize(("plan", "words"), INVALID_KUSTOMIZATIONS)

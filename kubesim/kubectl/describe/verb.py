@@ -1,6 +1,7 @@
 """`kubectl describe`: selects the describer for a kind, and fetches the related objects.
 
 Unlike `get`, whose columns come from the server, a description is built in the client from several requests.
+With `TYPE,TYPE NAME`, a missing object leads to a prefix search in the first type; upstream reports an error.
 
 Upstream: k8s.io/kubectl/pkg/cmd/describe.
 """
