@@ -12,6 +12,7 @@ import { ask } from "../../kubesim/web/page/live/server.js";
 import { TablesTab } from "../../kubesim/web/page/panel/components.js";
 import { EventsTab } from "../../kubesim/web/page/panel/events_tab.js";
 import { headerOf } from "../../kubesim/web/page/panel/header.js";
+import { HistoryTab } from "../../kubesim/web/page/panel/history_tab.js";
 import { partsOf } from "../../kubesim/web/page/panel/links.js";
 import { LogsTab } from "../../kubesim/web/page/panel/logs_tab.js";
 import { ObjectsTab } from "../../kubesim/web/page/panel/objects_tab.js";
@@ -19,6 +20,7 @@ import { relatedObjects } from "../../kubesim/web/page/panel/related.js";
 import { Scheduling } from "../../kubesim/web/page/panel/scheduling.js";
 import { make } from "../../kubesim/web/page/shared/dom.js";
 import { questionCard } from "../../kubesim/web/page/shared/question.js";
+import { span } from "../../kubesim/web/page/shared/words.js";
 
 const POD = "Pod default/web-0";
 const SERVICE = "Service default/web";
@@ -164,7 +166,8 @@ test("a user's object is not built in because of its name", async () => {
   for (const key of ["Pod kube-system/a", "PriorityClass system-node-critical", "ClusterRole system:node"]) {
     assert.match(await list(key), /Built-in/);
   }
-  for (const key of ["Pod system-test/a", "Node kube-worker"]) assert.doesNotMatch(await list(key), /Built-in/);
+  for (const key of ["Pod system-test/a", "Node kube-worker", "ClusterRole kube-state-metrics"])
+    assert.doesNotMatch(await list(key), /Built-in/);
 });
 
 /** @param {object[]} ownerReferences */
@@ -235,4 +238,55 @@ test("the Enter that ends an input method's composition does not submit the answ
   const enter = Object.assign(new Event("keydown", { cancelable: true }), { key: "Enter", isComposing: true });
   field.dispatchEvent(enter);
   assert.equal(enter.defaultPrevented, false);
+});
+
+test("a line is not a cause merely because it precedes a write that has no line", () => {
+  const causeWithOwner = (uid = "") => {
+    const pod = created(POD, { metadata: { ownerReferences: [{ uid }] } });
+    const changes = [pod, created("ReplicaSet default/web", { metadata: { uid: "web" } }, 2)];
+    const lines = [
+      { turn: 1, seconds: 1, revisions: [1] },
+      { turn: 3, seconds: 3, reasons: [2] },
+    ];
+    const { run } = contextOf(POD, { changes, lines });
+    return run.causeOf(run.lines[1])?.t;
+  };
+  assert.deepEqual(["web", "other"].map(causeWithOwner), [1, undefined]);
+});
+
+const crash = (node = "a") => ({ text: `crash ${node}`, style: "fault", nodes: [`Node ${node}`] });
+const KUBELET_LINE = { text: "restarted", objects: [POD], nodes: ["Node a"] };
+
+test("a node's fault is no cause for a Pod that was created later", () => {
+  const changes = [created(POD, {}, 2)];
+  const causeOfFaultAt = (turn = 0) => {
+    const lines = [
+      { ...crash(), turn, seconds: turn },
+      { ...KUBELET_LINE, turn: 4, seconds: 4 },
+    ];
+    const { run } = contextOf(POD, { changes, lines });
+    return run.causeOf(run.lines[1])?.t;
+  };
+  assert.deepEqual([3, 1].map(causeOfFaultAt), [3, undefined]);
+});
+
+test("a cause that stands for several faults counts the others", async () => {
+  const lines = [crash("b"), { ...crash(), isLike: true }, { ...KUBELET_LINE, turn: 1 }];
+  const context = contextOf(POD, { lines, changes: [{ ...created(POD), initial: true }] });
+  assert.match(await textOf(new HistoryTab(), context), /crash b, and 1 more/);
+});
+
+test("a write without a listed field says so", async () => {
+  const context = contextOf(POD, { changes: [created(POD), created(POD, {}, 2)] });
+  assert.match(await textOf(new HistoryTab(), context), /created.*not shown/);
+});
+
+test("the kubelet's list says that it leaves out system Pods", async () => {
+  const steps = [{ component: "node/a", what: "started", data: { object: "Pod kube-system/dns" } }];
+  assert.match(await tables("Node a", { details: [{ turn: 1, t: 1, steps }] }), /outside the system namespaces/);
+});
+
+test("a long duration has hours or days", () => {
+  const texts = [0, 59.6, 252, 3605, 7500, 462829].map((seconds) => span(seconds).replaceAll("\u00a0", " "));
+  assert.deepEqual(texts, ["0 s", "1 min", "4 min 12 s", "1 h", "2 h 5 min", "5 d 8 h"]);
 });

@@ -121,7 +121,7 @@ export function kubeletColumn(node, scene) {
     ...section("Waiting", isOff ? [] : waits, (wait) => drawWait(wait, scene.picture)),
     ...section("Probes", isOff ? [] : probes, (probe) => drawProbe(probe, scene.picture)),
     heading("Latest decisions"),
-    ...(decisions.length ? decisions : [note("None recorded.")]),
+    ...(decisions.length ? decisions : [note("None recorded outside the system namespaces.")]),
   );
 }
 

@@ -30,6 +30,14 @@ function positionOf(beat) {
   return turn + (beat.number + 1) / 2 ** 20;
 }
 
+/** Whether a change is to an object that a beat has written, or to its owner. @param {Change} change @param {Beat} beat */
+function follows(change, { writes }) {
+  const isChanged = (/** @type {{uid: string}} */ { uid }) => uid === change.object?.metadata?.uid;
+  return writes.some(
+    ({ key, object, old }) => key === change.key || (object ?? old)?.metadata?.ownerReferences?.some(isChanged),
+  );
+}
+
 /** Replaces the steps of each group with its main step, which takes over their writes. @param {Step[]} steps */
 function mergeGroups(steps) {
   const merged = [...Map.groupBy(steps, (step) => step.group || step).values()].map((group) => {
@@ -325,7 +333,9 @@ export class Run {
   causeOf(line) {
     const reasons = [...line.reasons].map((revision) => {
       const writes = this.byRevision.get(revision) ?? []; // Several after an etcd restore.
-      return this.beatOf.get(writes.findLast((write) => write.beat <= line.beat) ?? writes[0] ?? revision);
+      const write = writes.findLast((each) => each.beat <= line.beat) ?? writes[0];
+      const beat = this.beatOf.get(write ?? revision); // For a write without a line, it is merely the previous one.
+      return write && beat && !follows(write, beat) ? undefined : beat;
     });
     const known = reasons.filter((beat) => beat && beat.number < line.beat);
     if (known.length || ["fault", "step"].includes(line.style)) return known.at(-1);
@@ -335,7 +345,10 @@ export class Run {
     if (line.nodes.length) {
       const isFault = (/** @type {any} */ other) =>
         ["fault", "warning"].includes(other.style) && !other.revisions.length;
-      return last((other) => isFault(other) && [...other.nodes].some((node) => line.nodes.includes(node)));
+      const fault = last((other) => isFault(other) && [...other.nodes].some((node) => line.nodes.includes(node)));
+      const [key = ""] = line.objects;
+      const isLaterPod = fault && key.startsWith("Pod ") && !this.changeOf(key, fault.first)?.object;
+      return isLaterPod ? undefined : fault;
     }
     return line.actor.includes("kubelet") ? last((other) => other.objects.includes(line.objects[0])) : undefined;
   }

@@ -13,6 +13,7 @@ import { hasHappened, lineButton } from "./narration_tab.js";
 const LINES_MAX = 60;
 const WRITES_MAX = 40;
 const FIELDS_MAX = 6;
+const NO_FIELDS = "The changed fields are not shown, such as timestamps or the values of a Secret.";
 
 /** The causes of a line. Of a line about several Pods, only the selected one is followed. @param {any} line @param {Context} context @returns {Beat[]} */
 function causesOf(line, context) {
@@ -37,7 +38,7 @@ export function threadOf(context, count) {
     const pause = number ? beat.t - beats[number - 1].t : 0;
     return [
       pause >= 1 ? make("li", { class: "gap" }, note(`${span(pause)} later`)) : "",
-      make("li", { class: own.has(line) ? "own" : "cause" }, lineButton(line, context)),
+      make("li", { class: own.has(line) ? "own" : "cause" }, lineButton(line, context, !own.has(line))),
     ];
   });
   return items.length ? make("ol", { class: "thread", "aria-label": "History and causes" }, ...items) : "";
@@ -49,6 +50,7 @@ function writeItem(change) {
   const listed = fields.slice(0, FIELDS_MAX).map((field) => make("p", {}, make("code", {}, field)));
   const more = fields.length - listed.length;
   const writer = note(`${clock(change.t)} ${change.by ?? ""}`);
+  if (!fields.length) return make("li", {}, writer, make("p", {}, note(NO_FIELDS)));
   return make("li", {}, writer, ...listed, more ? note(`and ${more} more fields`) : "");
 }
 

@@ -29,7 +29,9 @@ const origin = ({ actor, because }, time) =>
   note(make("time", {}, time), ` ${actor}`, ...unbroken(because ? ` ← ${because}` : ""));
 
 /** A line as a button that goes to its moment. @param {any} line @param {Context} context */
-export function lineButton(line, { run, seekLine }, addition = "") {
+export function lineButton(line, { run, seekLine }, countsSimilar = true) {
+  const more = run.beats[line.beat].lines.length - 1;
+  const addition = countsSimilar && more ? `, and ${more} more` : "";
   const symbolOf = (/** @type {string} */ key) => podEntrySymbol(run.history.lastEntry(key, run.beats[line.beat].last));
   const pods = [...line.objects].filter((key) => key.startsWith("Pod "));
   const symbols = pods.length <= SYMBOLS_MAX && pods[0] === line.objects[0] ? pods.map(symbolOf) : [];
@@ -55,8 +57,7 @@ function lineItem(line, context) {
     const verdict = make("span", { class: "heard" }, style === "met" ? "met: " : "not met: ");
     return make("li", { class: `verdict ${style}` }, mark(style), verdict, text.slice(2));
   }
-  const more = context.run.beats[line.beat].lines.length - 1;
-  return make("li", { class: `line ${style}` }, lineButton(line, context, more ? `, and ${more} more` : ""));
+  return make("li", { class: `line ${style}` }, lineButton(line, context));
 }
 
 export class NarrationTab {

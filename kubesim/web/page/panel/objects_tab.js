@@ -11,7 +11,8 @@ import { objectLink, panelButton, partsOf } from "./links.js";
 
 const FIRST_KINDS = ["Deployment", "StatefulSet", "DaemonSet", "CronJob", "Job", "Pod", "Service", "Node"];
 const BUILT_IN_KEYS = [
-  /(?<!Node) (kube-|kubeadm:|system:)/,
+  / (kube-[^/]+\/|kubeadm:|system:)/,
+  /^Namespace kube-/,
   /^PriorityClass system-/,
   /^(Namespace |ServiceAccount \S+\/)default$/,
   /^(Service|ServiceCIDR|Endpoints|EndpointSlice) (default\/)?kubernetes$/,

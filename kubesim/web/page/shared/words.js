@@ -16,8 +16,11 @@ function elapsed(t) {
 export const clock = (t) => day.begin ? ofDay(t) : elapsed(t + 0.001);
 export const tenths = (t) => day.begin || t + 0.001 >= LONG ? "" : `.${Math.floor(((t + 0.001) % 1) * 10)}`;
 
-// "4 min 12 s", which no line break takes apart.
+// The two largest units, such as "4 min 12 s" or "5 d 8 h", with non-breaking spaces.
 export function span(seconds) {
-  const whole = Math.round(seconds), minutes = Math.floor(whole / 60), rest = whole % 60;
-  return [minutes && `${minutes} min`, (rest || !minutes) && `${rest} s`].filter(Boolean).join(" ").replaceAll(" ", "\u00a0");
+  const whole = Math.round(seconds);
+  const units = Object.entries({ d: whole / 86400, h: (whole / 3600) % 24, min: (whole / 60) % 60, s: whole % 60 });
+  const parts = units.map(([unit, amount]) => amount >= 1 && `${Math.floor(amount)}\u00a0${unit}`);
+  const first = parts.findIndex(Boolean);
+  return first < 0 ? "0\u00a0s" : parts.slice(first, first + 2).filter(Boolean).join("\u00a0");
 }
