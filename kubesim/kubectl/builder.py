@@ -8,6 +8,7 @@ Upstream: k8s.io/cli-runtime/pkg/resource/builder.go and visitor.go, k8s.io/clie
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -29,6 +30,7 @@ from kubesim.kubectl.session import Session
 from kubesim.kubectl.verbs import function_of
 
 AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
+YIELDS_FOR_NEW_CRDS = 200  # Establishing a CRD takes no virtual time, but a few iterations of the event loop.
 # If the API server cannot decode an object, it names the invalid field only in the message text.
 FIELD_IN_MESSAGE = re.compile(r'(?:(?:unknown|duplicate) field "|Go struct field \w+\.)([\w.\[\]]+)')
 EXAMPLES = "Example resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'"
@@ -312,6 +314,8 @@ async def resources_for(session: Session, word: str) -> list[Resource]:
             members.setdefault(each.qualified, each)
     if members:
         return list(members.values())
+    if row := matching(await rediscover(session), word):
+        return [row]
     if session.is_step:
         return [resource_named(word)]  # Raises an error that suggests the closest name.
     raise KubectlError(f"the server doesn't have a resource type {quoted(word.partition('.')[0])}")
@@ -327,7 +331,11 @@ async def resource_of(session: Session, obj: Object) -> Resource | None:
             for row in await _defined(session):
                 if row.gvk == gvk:
                     return row
-    return next((row for row in await discover(session) if row.gvk == gvk), None)
+    for source in (discover, rediscover):
+        for row in await source(session):
+            if row.gvk == gvk:
+                return row
+    return None
 
 
 def _about_to_be_defined(obj: Object, earlier: Sequence[Info]) -> Resource | None:
@@ -359,6 +367,16 @@ async def discover(session: Session) -> list[Resource]:
             for entry in version.get("resources") or ()
         ]
     return session.discovered
+
+
+async def rediscover(session: Session) -> list[Resource]:
+    """Repeats discovery once after a failed lookup, because the previous command may have just created the CRD."""
+    if not session.has_rediscovered:
+        session.has_rediscovered = True
+        session.discovered = None
+        for _ in range(YIELDS_FOR_NEW_CRDS):  # A timer would never fire in a paused cluster.
+            await asyncio.sleep(0)
+    return await discover(session)
 
 
 def _row(group: str, version: str, entry: Object) -> Resource:

@@ -153,6 +153,8 @@ async def _arguments(session: Session, last: str) -> Iterable[str]:
         return SCRIPTS if verb.name == "completion" else []
     if not given and verb.path[0] in FIRST_ARGUMENTS:
         return FIRST_ARGUMENTS[verb.path[0]].split()
+    if given and verb.name == "explain":
+        return []
     if given and verb.name != "auth can-i":
         return [name for name in await _names(session, given[0]) if name not in given]
     return [row.plural for row in await discover(session) if "get" in row.verbs]

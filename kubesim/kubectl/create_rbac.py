@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from kubesim.api.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES, SERVED, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object
-from kubesim.kubectl.builder import discover, matching
+from kubesim.kubectl.builder import discover, matching, rediscover
 from kubesim.kubectl.create import create_one, creates, name_of
 from kubesim.kubectl.errors import KubectlError, PlainError
 from kubesim.kubectl.printing import Printer
@@ -66,6 +66,8 @@ async def _resource_in(session: Session, word: str, verbs: list[str]) -> tuple[s
     """The group and the resource of `deploy` or `deployments.apps/scale`."""
     kind, slash, part = word.partition("/")
     row = matching(SERVED, kind) or matching(await discover(session), kind)
+    if row is None and kind != "*":
+        row = matching(await rediscover(session), kind)
     qualified = row.qualified if row is not None else kind
     plural, _, group = qualified.partition(".")
     special = [verb for verb in verbs if verb in SPECIAL_VERBS]

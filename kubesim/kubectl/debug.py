@@ -70,7 +70,9 @@ def _check(command: Command, *, has_target: bool) -> None:
     copy = command.flag("copy-to")
     policy = command.flag("image-pull-policy")
     is_vague = not image and not command.flag("container")
-    only_copies = [name for name in ("replace", "same-node", "set-image") if command.flag(name) not in ("", "false")]
+    only_copies = [name for name in ("replace", "same-node") if command.switch(name)]
+    if command.flag("set-image"):
+        only_copies.append("set-image")
     problems = {
         f"unknown profile: {command.flag('profile')}": command.flag("profile") not in PROFILES,
         "you must specify --container or create a new container using --image in order to attach.": is_vague

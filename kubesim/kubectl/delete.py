@@ -158,6 +158,8 @@ async def _replace_by_force(session: Session, printer: Printer) -> None:
     for info in infos:
         with continue_on_error(session, info, "deleting"), suppress(NotFoundError):
             deleted.append(await delete_one(session, info, options))
+    if session.failures:
+        return
     await wait_for_deletion(session, deleted, session.command.seconds("timeout") or REPLACE_SECONDS)
     for info in infos:
         with continue_on_error(session, info):

@@ -63,6 +63,7 @@ class Session:
         self.warnings: dict[str, None] = {}
         self.mistakes: list[str] = list(command.mistakes)  # What a step warns about if it succeeds.
         self.discovered: list[Resource] | None = None
+        self.has_rediscovered = False
 
     # -- streams and files ----------------------------------------------------------------------------
 

@@ -82,7 +82,8 @@ a missing one. It then reports kubectl's error as a warning: `kubesim run` print
 ## Differences
 
 The help texts are shorter. `proxy`, `plugin`, `kuberc`, `alpha` and the flags marked *not supported* below are
-rejected with an error that names them. Other differences are listed with each verb.
+rejected with an error that names them. Some malformed arguments, such as `--current-replicas=-2` or `--tcp=80:81:82`,
+are validated differently or get another error message. Other differences are listed with each verb.
 
 Manifests are parsed as kubectl parses them, on the command line and in the browser version. Like kubectl, kubesim
 rejects an unquoted `?` inside `[ ]` or `{{ }}`: write `[wget, "http://web/?q=1"]`. In the steps and manifests of a

@@ -233,6 +233,10 @@ async def test_unusual_forms_of_commands_have_the_results_of_the_real_kubectl(cl
 ROLE = "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: r}, %s}"
 FILES = {
     "empty": "",
+    "crd": "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: cats.a.io}, spec: "
+    "{group: a.io, scope: Cluster, names: {kind: Cat, plural: cats}, versions: "
+    "[{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}",
+    "cat": "{apiVersion: a.io/v1, kind: Cat, metadata: {name: a}}",
     "nulls": "{contexts: [{name: dev, context: {namespace: null}}], users: [{name: a, user: {client-key: null}}]}",
     "number": "contexts: [{name: a}, {name: 2}]",
     "latin1": b"A=p\xe4ss\n",
@@ -285,6 +289,12 @@ UNUSUAL_FORMS = {
     "k auth reconcile -f aggregated --remove-extra-permissions -o yaml": "/a/*",
     "k create -f float; k describe -f float": "1.5000005e+06",
     "k __complete kustomize ''; k __complete --certificate-authority ''": ":0\n:0",
+    "k apply -f crd; k apply -f cat": "cat.a.io/a created",
+    "k replace --force -f crd; k get cats": "No resources found",
+    "k replace --force -f crd; k create role cats --verb=get --resource=cats": "/cats created",
+    "echo errors: $(k replace --force -f pod --as=ann 2>&1 | grep -c Forbidden)": "errors: 1",
+    "k debug p --image=a --replace=0": "Defaulting debug container",
+    "echo [$(k __complete explain pods '')]": "[:4]",
     "k __complete auth can-i l": "list",
     "k config get-contexts --kubeconfig=nulls": "dev",
     "k config view --flatten --kubeconfig=nulls": "user: {}",

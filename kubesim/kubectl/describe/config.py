@@ -135,7 +135,10 @@ def _content(fields: Object) -> Lines:
 
 
 def _title(name: str) -> str:
-    """The title of a field: `apiVersion` becomes "API Version". A name with digits or symbols is unchanged."""
+    """The title of a field: `apiVersion` becomes "API Version". A name with digits or symbols is unchanged.
+
+    Unlike upstream, only an ASCII capital starts a word.
+    """
     if not name.replace("-", "").isalpha():
         return name
     words = WORD.findall(name)
