@@ -14,6 +14,7 @@ import pytest
 from kubesim.history.recording import read_recording
 from kubesim.presentation.picture.entries import clock_of
 from kubesim.presentation.picture.overview import Picture
+from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.web import data_of
 from tests.cli.conftest import Call
 
@@ -123,3 +124,22 @@ def test_a_stored_lab_directory_keeps_its_progress(call: Call, tmp_path: Path, m
     done = call("lab", "check")
     assert [line[:7] for line in done.out.splitlines()[:2]] == ["PASS  1", "FAIL  2"]
     assert "Broken rule: cordoned-node" in done.out
+
+
+def test_a_stored_scenario_keeps_all_its_stops(call: Call) -> None:
+    done = call("run", str(STORED / "0.3.0/stops"), "--no-ask", "--strict")
+    assert (done.code, done.err) == (0, "")
+    assert "The desired state changes from 3 to 10 replicas." in done.out
+
+
+def test_a_stored_recording_keeps_all_its_stops() -> None:
+    stops, omitted = stops_of(read_recording(STORED / "0.3.0/stops.jsonl.gz"))
+    assert not omitted
+    assert (len(stops), stops[3].words.title) == (10, "One number changes")
+
+
+def test_a_stored_baseline_still_accepts_its_findings(call: Call) -> None:
+    directory = STORED / "0.3.0/baseline"
+    done = call("test", "app", str(directory / "app.yaml"), "--depth=1", "--baseline", str(directory / "baseline.yaml"))
+    assert done.code == 0
+    assert "1 finding and 1 warning, accepted by the baseline" in done.out

@@ -1,0 +1,153 @@
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata:
+  name: scale-up-and-down
+spec:
+  title: Scaling a Deployment up and down
+  tags: [Deployment, ReplicaSet, scaling, desired state, reconcile, control loop]
+  about: |
+    Scaling changes one number in the desired state of a Deployment. Controllers then reconcile: they create or delete
+    Pods until the actual state matches. When scaling down, fixed rules decide which Pods are deleted first.
+  replayable: true
+  seed: 1
+  cluster:
+    nodes: 3
+  until: 2m30s
+  unfold: [replicaset-controller, scheduler]
+  steps:
+    - at: 0s
+      open: controller-manager
+      say: The Deployment starts with three replicas.
+      kubectl: apply -f manifests/web.yaml
+      stops:
+        - see: deployment.complete
+          figure: control-loop
+          mark: spec
+          title: Desired state
+          say: >-
+            You ask for {desired} **replicas**, or copies, of a Pod. This **desired state** is stored in an object
+            called a **ReplicaSet**.
+          note: >-
+            The command creates a **Deployment**, which manages the ReplicaSet. The **API server** holds all objects of
+            the cluster.
+        - mark: compare
+          title: Actual state
+          say: >-
+            The Pods that exist are the **actual state**. A program called a **controller** compares the two states, and
+            finds no difference.
+    - at: 30s
+      say: Traffic grows, so you scale to ten replicas. Only spec.replicas changes.
+      kubectl: scale deployment/web --replicas=10
+      stops:
+        - see: command
+          mark: spec
+          title: More traffic
+          say: You need more Pods, so you **scale** the Deployment with `kubectl scale`.
+          ask:
+            question: Does scaling create a new ReplicaSet?
+            after: 0s
+            choices:
+              - text: "No"
+                right: true
+                say: Only its number of replicas changes.
+              - text: "Yes"
+                say: Only a change to the Pods themselves, such as a new image, creates a new ReplicaSet.
+        - see: scaled replicaset
+          mark: spec
+          title: One number changes
+          say: The desired state changes from {old} to {new} replicas. No Pod has been created yet.
+          note: kubectl changes only the Deployment. The Deployment controller copies the number to the ReplicaSet.
+        - see: replicaset.scale-up
+          mark: compare
+          title: A difference
+          say: >-
+            The API server reports the change to the controller, which finds {desired} desired and {actual} actual Pods.
+          note: >-
+            Components never call each other. Each keeps a **watch** open: a request on which the API server sends every
+            change.
+        - see: created pod
+          all: true
+          mark: act
+          title: Reconcile
+          say: The controller creates the {pods:#missing Pod}. Removing the difference is called **reconciling**.
+          note: >-
+            It creates them in batches of 1, 2, 4 and so on. If the first is rejected, it does not send many more
+            failing requests.
+        - see: deployment.complete
+          figure: cluster
+          mark: scheduler
+          title: The Pods start
+          say: >-
+            The **scheduler** has chosen a node for each new Pod. Each node's agent, the **kubelet**, has started the
+            containers.
+    - at: 1m15s
+      say: Traffic drops, so you scale to two replicas. Watch which Pods remain.
+      kubectl: scale deployment/web --replicas=2
+      stops:
+        - see: scaled deployment
+          figure: control-loop
+          mark: pods
+          title: Less traffic
+          say: You scale the Deployment down to {new:#replica}, but there are still {actual:#Pod}.
+          ask:
+            question: Which component chooses the Pods to delete?
+            after: 0s
+            choices:
+              - text: The kubelet on each node
+                say: A kubelet stops Pods that were deleted. It does not choose them.
+              - text: The scheduler
+                say: The scheduler only chooses nodes for new Pods.
+              - text: The ReplicaSet controller
+                right: true
+                say: It compares the two states again, and ranks the Pods.
+        - see: deleted pod
+          all: true
+          mark: act
+          title: Scale down
+          say: >-
+            The controller finds too many Pods, and deletes {pods:#Pod}. They are **terminating**: shutting down, and no
+            longer counted.
+          note: Each has up to {seconds:duration} to finish its work.
+        - see: gone pod
+          all: true
+          after: 1s
+          mark: compare
+          title: The states match
+          say: >-
+            Pods {active_pods} remain. In both directions, you changed only the desired state, and the controller
+            reconciled.
+          note: It deletes unready Pods first, then Pods on nodes with more replicas, then newer Pods.
+  expect:
+    - eventually:
+        get: deployment/web
+        where:
+          status.readyReplicas: 3
+      by: 30s
+      say: three replicas are ready
+    - eventually:
+        get: deployment/web
+        where:
+          status.readyReplicas: 10
+      from: 30s
+      by: 1m15s
+      say: ten replicas are ready
+    - stays:
+        get: pods
+        selector: app=web
+        count: 2
+      from: 1m15s
+      by: 2m
+      say: two Pods remain after the others have terminated gracefully
+    - always:
+        get: replicasets
+        count: 1
+      from: 10s
+      say: scaling creates no new ReplicaSet, because the Pod template is unchanged
+    - eventually:
+        get: endpointslices
+        where:
+          endpoints[1].conditions.ready: true
+          endpoints[2].addresses: {exists: false}
+      from: 1m16s
+      by: 2m
+      say: the Service sends traffic to the two remaining Pods
