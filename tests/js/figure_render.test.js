@@ -43,3 +43,12 @@ test("a text that was drawn in a hidden tab is shortened once it can be measured
   }
   assert.equal(element.textContent, "a-lo…");
 });
+
+test("a shortened name keeps its ordinal or its tag", () => {
+  const { element, draw } = mockCanvas();
+  const shortened = ["my-release-postgresql-2", "kubernetes-bootcamp:v2", "nginx:1.27-alpine3.19"].map((name) => {
+    draw(text(0, 0, name, { fit: 100 }));
+    return element.textContent;
+  });
+  assert.deepEqual(shortened, ["my-rele…-2", "kubern…:v2", "nginx:1.2…"]);
+});

@@ -38,6 +38,34 @@ test("the long images of two revisions keep their tags", () => {
   assert.match(words, /…[\w-]+:v1.*…[\w-]+:v2/);
 });
 
+test("the axis of a daily or weekly CronJob counts days", () => {
+  const state = { groups: [{ key: "a", title: "", lanes: [] }], begin: 0, timeOfDay: 0 };
+  const axis = (/** @type {number} */ days) => draw("kubelet", { ...state, end: days * 86_400 }).words;
+  assert.match(axis(1), /6:00\|12:00/);
+  assert.match(axis(3), /\+1d\|\+2d/);
+  assert.match(axis(14), /\+2d\|\+4d/);
+});
+
+test("a long name does not displace a card's fact on a phone", () => {
+  const empty = { plan: { isLive: true }, components: { apiserver: { link: {} }, etcd: { link: {} } }, nodes: [] };
+  const card = { key: "a", kind: "Deployment", replicas: { desired: 0, ready: 0 } };
+  for (const name of ["web", "my-release-wordpress-frontend"]) {
+    const state = { ...empty, objects: [{ ...card, name, facts: [{ label: "image", value: "nginx" }] }] };
+    assert.match(draw("cluster", state, { isNarrow: true }).words, /nginx/);
+  }
+});
+
+test("the dependencies have room for a node's failure and for what is hidden", () => {
+  const items = ["a", "b", "c"].map((key) => ({ key, name: key, shape: "node", row: "nodes", note: "powered off" }));
+  const tabs = ["a", "b", "c", "d"].map((topic) => ({ topic }));
+  const state = { topic: "images", items, links: [], places: {}, tabs, hidden: "+3 Pods, +1 Secret, +6 references" };
+  for (const isNarrow of [false, true]) {
+    const { all } = draw("dependencies", state, { isNarrow });
+    const room = (/** @type {string} */ words) => Number(all.find(({ children }) => children === words)?.fit);
+    assert.deepEqual([room("powered off") > 90, room(state.hidden) > 300], [true, true]);
+  }
+});
+
 function requestPath(changes = {}) {
   const services = [{ key: "Service default/a", selector: [{ text: "app=a" }] }];
   const groups = [{ key: "a", workload: POD.key, tags: [], backends: [{ pod: POD }] }];

@@ -5,7 +5,7 @@
 /** @import { Scene } from "./figure_types.js" */
 
 import { area, bottomOf, CLIENT_GAP, columns, topRow, zoneAreas } from "./figure_cluster_layout.js";
-import { linesOf } from "./figure_cluster_objects.js";
+import { hasLongHeading, linesOf } from "./figure_cluster_objects.js";
 import { NARROW_WIDTH, WIDE } from "./figure_shapes.js";
 
 const SIZES = {
@@ -115,7 +115,8 @@ function chipAreas({ chipCount = 0 }, header, isNarrow, room) {
 }
 
 /** On a phone, each card has only the height that it needs. @param {State} state @param {Area} row @param {Sizes} sizes @param {number} room */
-function cardAreas({ plan, objects }, row, { isNarrow, cardHeading, line }, room) {
+function cardAreas({ plan, objects }, row, sizes, room) {
+  const { isNarrow, cardHeading, line } = sizes;
   /** @param {number} lines */
   const heightOf = (lines) => cardHeading + Math.min(CARD_LINE_HEIGHTS.length, lines) * line + 6;
   const fittingLines = CARD_LINE_HEIGHTS.filter((height) => height <= room).length;
@@ -123,10 +124,11 @@ function cardAreas({ plan, objects }, row, { isNarrow, cardHeading, line }, room
   if (!isNarrow) return columns({ ...row, height: heightOf(fittingLines) }, count, GAP);
   const areas = Array.from({ length: count }, () => ({ ...row, height: heightOf(0) }));
   let y = row.y;
-  for (const { facts, replicas, timer, isMissing, place = 0 } of objects) {
+  for (const object of objects) {
+    const { facts, replicas, timer, isMissing, place = 0 } = object;
     let lines = facts.reduce((sum, fact) => sum + linesOf(fact), replicas ? 2 : 0);
     if (timer || isMissing) lines++;
-    areas[place] = { ...row, y, height: heightOf(lines) };
+    areas[place] = { ...row, y, height: heightOf(lines) + (hasLongHeading(object, row, sizes) ? line : 0) };
     y = bottomOf(areas[place]) + 8;
   }
   return areas;

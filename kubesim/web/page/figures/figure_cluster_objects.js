@@ -1,7 +1,7 @@
 // @ts-check
 // The cards of objects in the whole-cluster figure, with their facts, and their desired and actual Pods.
 
-/** @import { Area, Fact, Layout, ObjectCard, Replicas } from "./figure_cluster_types.js" */
+/** @import { Area, Fact, Layout, ObjectCard, Replicas, Sizes } from "./figure_cluster_types.js" */
 
 import { bottomOf } from "./figure_cluster_layout.js";
 import { noteLine, timerNote } from "./figure_cluster_notes.js";
@@ -131,11 +131,17 @@ function headingWidths(object, font) {
   };
 }
 
+/** Whether a live card's kind and name need two lines. @param {ObjectCard} object @param {Area} area @param {Sizes} sizes */
+export function hasLongHeading(object, { width }, { font, padding }) {
+  const { kind, name } = headingWidths(object, font);
+  return kind + name > width - 2 * padding - 4;
+}
+
 /** Whether a live card's name needs a separate line, and has room for it. @param {ObjectCard} object @param {Layout} layout */
 function hasNameLine(object, layout) {
-  const { kind, name } = headingWidths(object, layout.font);
-  const hasRoom = layout.objects[object.place ?? 0].height > layout.cardHeading + 3 * layout.line;
-  return hasRoom && kind + name > lastRow(object, layout).width;
+  const area = layout.objects[object.place ?? 0];
+  const hasRoom = layout.isNarrow || area.height > layout.cardHeading + 3 * layout.line;
+  return hasRoom && hasLongHeading(object, area, layout);
 }
 
 /** The kind is shortened before the name. @param {ObjectCard} object @param {Area} area @param {Layout} layout */

@@ -66,7 +66,7 @@ function fileUpdates({ items, links }, now) {
   });
 }
 
-/** A request travels down a line, and an image or a value returns. @param {SentMessage} message @param {Map<string, Placed>} placed @param {Sheet} sheet */
+/** A request travels down a line, and an image or a value returns. On a phone, it may pass the figure's edge. @param {SentMessage} message @param {Map<string, Placed>} placed @param {Sheet} sheet */
 function drawTransfer({ route, target = "", kind, label: words, progress }, placed, sheet) {
   const [line] = routeLink({ start: route, end: target, state: "works" }, placed, sheet);
   const source = placed.get(target);

@@ -4,6 +4,7 @@
 /** @import { Shapes } from "./figure_types.js" */
 /** @import { Attempts, Dependencies, Sheet } from "./figure_dependencies_layout.js" */
 
+import { COUNT_HEIGHT } from "./figure_dependencies_layout.js";
 import { arrow, box, card, END, group, label, MIDDLE, OFF, path, region, text } from "./figure_shapes.js";
 import { badge, countdown, pod, timer } from "./figure_symbols.js";
 
@@ -11,15 +12,13 @@ const AXIS_SECONDS_MIN = 16;
 
 /** @param {Dependencies} state @param {Sheet} sheet @returns {Shapes} */
 export function drawDependencyFooter(state, sheet) {
-  const { size, width, footer, height, isNarrow } = sheet;
+  const { size, footer, height, isNarrow } = sheet;
   const hasNames = Boolean(state.identities?.length);
   const pitch = isNarrow ? 94 : 156;
-  const countY = state.hasFooter && !hasNames ? footer + 14 : height - 14;
-  const isCountCovered = isNarrow && (hasNames || !state.hasFooter) && state.tabs?.length;
   return [
     hasNames && group("names", 0, footer, drawIdentities(state, sheet)),
     !hasNames && state.attempts && group("attempts", 0, footer, drawAttempts(state.attempts, sheet)),
-    label(width - 84, isCountCovered ? footer - 4 : countY, state.hidden ?? "", { size, fit: width * 0.28, ...END }),
+    drawHiddenCount(state, pitch * (state.tabs?.length ?? 0), sheet),
     state.tabs?.map(({ topic, isBroken }, index) => {
       const isCurrent = topic === state.topic;
       const shapes = [
@@ -30,6 +29,14 @@ export function drawDependencyFooter(state, sheet) {
       return group(`tab ${topic}`, index * pitch, height - 28, shapes, { object: `subject ${topic}`, name: topic });
     }),
   ];
+}
+
+/** @param {Dependencies} state @param {number} tabsWidth @param {Sheet} sheet */
+function drawHiddenCount({ hidden = "", hasFooter, identities }, tabsWidth, { size, width, footer, height, isNarrow }) {
+  const style = { size, ...END };
+  if (isNarrow && tabsWidth) return label(width, height - 16 - COUNT_HEIGHT, hidden, { ...style, fit: width });
+  if (hasFooter && !identities?.length) return label(width - 84, footer + 14, hidden, { ...style, fit: width * 0.28 });
+  return label(width, height - 14, hidden, { ...style, fit: width - tabsWidth });
 }
 
 /** Each wait is a bar as long as its delay. @param {Attempts} attempts @param {Sheet} sheet @returns {Shapes} */

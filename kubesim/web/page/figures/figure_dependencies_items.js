@@ -64,8 +64,13 @@ function paintNode(item, { size }) {
   const margin = size - 4;
   const words = width > 400 ? note : note.split(",")[0];
   const nameWidth = note ? Math.max(size * 4.7, width - widthOf(words, size) - 3 * margin) : width - margin;
+  const body = box("body", -width / 2, 0, width, height, { ...(isAbsent(item) && OFF), part: item.key });
+  if (note && width < ROOMY_WIDTH) {
+    const style = { size, fit: width - 6, ...MIDDLE };
+    return [body, title(0, 14, item.name, style), title(0, 31, words, { ...style, colour: "failed" })];
+  }
   return [
-    box("body", -width / 2, 0, width, height, { ...(isAbsent(item) && OFF), part: item.key }),
+    body,
     title(margin - width / 2, 23, item.name, { size: size + 2, fit: nameWidth, key: "name" }),
     text(width / 2 - margin, 23, words, {
       size,

@@ -52,12 +52,14 @@ export const CHIP_HEIGHT = 50;
 const NARROW_HEIGHTS = { images: 450, configuration: 480, volumes: 490, permissions: 460 };
 const FOOTER_HEIGHT = 92;
 const MARGIN_HEIGHT = 32; // For the tabs, and the count of what is hidden.
+export const COUNT_HEIGHT = 28; // On a phone, that count is above the tabs.
 
 /** @param {Dependencies} state @param {boolean} isNarrow @param {number} now @returns {Sheet} */
 export function sheetOf(state, isNarrow, now) {
   const hasCountBelowNames = Boolean(state.identities?.length && state.hidden);
   const hasMargin = Boolean(state.tabs?.length) || !state.hasFooter || hasCountBelowNames;
-  const below = (state.hasFooter ? FOOTER_HEIGHT : 0) + (hasMargin ? MARGIN_HEIGHT : 0);
+  const margin = MARGIN_HEIGHT + (isNarrow && state.tabs?.length ? COUNT_HEIGHT : 0);
+  const below = (state.hasFooter ? FOOTER_HEIGHT : 0) + (hasMargin ? margin : 0);
   const narrowHeight = state.items.some((item) => item.limit) ? 510 : NARROW_HEIGHTS[state.topic];
   const height = isNarrow ? narrowHeight + below : WIDE.height;
   const footer = height - below;
@@ -142,7 +144,7 @@ function placeSources(state, sheet) {
   return [...sources, ...images];
 }
 
-/** The API server is beside the node, and the chain below both. @param {Dependencies} state @param {Sheet} sheet */
+/** The API server is beside the node, and the chain below both. On a phone, the line to a second binding passes behind the first. @param {Dependencies} state @param {Sheet} sheet */
 function placeChain(state, { isNarrow, width, nodeBottom, footer }) {
   const side = isNarrow ? 112 : 280;
   const top = { y: 0, width: side, height: nodeBottom };

@@ -10,7 +10,8 @@ import { axisOf, placeGroups } from "./figure_kubelet_layout.js";
 import { arrow, box, card, group, label, MIDDLE, OFF, path, region, text, title, widthOf } from "./figure_shapes.js";
 import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./figure_symbols.js";
 
-const TICK_SECONDS = [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600, 21600, 86400];
+const TICK_SECONDS = [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600, 21600];
+const DAY_SECONDS = 86400;
 const REPORT_SHARE = 0.08; // A report stays while the clock passes this share of the axis.
 const AXIS_SECONDS_MIN = 10; // On a shorter axis, the clock runs more slowly.
 const WIRE_X = 56;
@@ -224,7 +225,8 @@ function outages({ group: content, top, header, bottom }, axis) {
 /** @param {State} state @param {number} y @param {Axis} axis */
 function ticks({ timeOfDay }, y, axis) {
   const shortest = (axis.font * 4.6) / axis.scale;
-  const step = TICK_SECONDS.find((each) => each >= shortest && (timeOfDay === undefined || each >= 60)) ?? shortest;
+  const wholeDays = DAY_SECONDS * Math.ceil(shortest / DAY_SECONDS);
+  const step = TICK_SECONDS.find((each) => each >= shortest && (timeOfDay === undefined || each >= 60)) ?? wholeDays;
   const offset = timeOfDay ?? 0;
   const write = labelRow(y + 19, axis, axis.left - 24);
   const x = axis.x(axis.now);
@@ -234,14 +236,18 @@ function ticks({ timeOfDay }, y, axis) {
   ];
   for (let count = Math.ceil((axis.begin + offset) / step); count * step - offset <= axis.end; count++) {
     const at = axis.x(count * step - offset);
-    const words = timeOfDay === undefined ? elapsed(count * step, axis.end) : sixtieths(((count * step) / 60) % 1440);
+    const words = timeOfDay === undefined ? elapsed(count * step, axis.end) : timeOrDay(count * step, step);
     shapes.push(path(`tick ${count}`, `M${at} ${y}v6`), write(at, words, "quiet", [0]));
   }
   return shapes;
 }
 
-/** @param {number} count */
-const sixtieths = (count) => `${Math.floor(count / 60)}:${String(Math.floor(count % 60)).padStart(2, "0")}`;
+/** `6:00`, or `+2d` if all ticks are at midnight. @param {number} seconds @param {number} step */
+function timeOrDay(seconds, step) {
+  if (step >= DAY_SECONDS) return `+${seconds / DAY_SECONDS}d`;
+  const minutes = (seconds % DAY_SECONDS) / 60;
+  return `${Math.floor(minutes / 60)}:${String(minutes % 60).padStart(2, "0")}`;
+}
 
 /** @param {number} seconds @param {number} end */
 function elapsed(seconds, end) {

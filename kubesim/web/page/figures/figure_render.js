@@ -7,6 +7,7 @@ import { flatten } from "./figure_shapes.js";
 
 const SVG_NAMESPACE = "http://www.w3.org/2000/svg";
 const FADE_MILLISECONDS = 200;
+const ORDINAL_OR_TAG = /[a-z][\d-]*?(-\d+|:[\w.-]+)$/; // Similar names differ in it, so a shortened text keeps it.
 
 /** @typedef {{element: SVGElement, children: Map<string, Drawn>, names?: string[], style?: string, text?: string, fit?: number, fades: boolean}} Drawn */
 
@@ -123,10 +124,13 @@ function setText(element, words, width) {
   if (width === undefined || !words) return true;
   if (!element.getComputedTextLength()) return false;
   const characters = [...words];
+  const ending = ORDINAL_OR_TAG.exec(words)?.[1] ?? "";
   let length = characters.length;
   while (length > 1 && element.getComputedTextLength() > width) {
     length = Math.min(length - 1, Math.floor((length * width) / element.getComputedTextLength()));
-    element.textContent = `${characters.slice(0, length).join("").trimEnd()}…`;
+    const kept = length >= 2 * ending.length ? ending : "";
+    const start = characters.slice(0, length - kept.length).join("");
+    element.textContent = `${start.trimEnd()}…${kept}`;
   }
   return true;
 }
