@@ -152,3 +152,46 @@ test("nodes with long names can be told apart", () => {
 test("answered connections are counted beside two kinds of failure", () => {
   assert.match(service(["6 answered", "1 refused", "3 timed out"]).words, /6 answered\|1 refused\|3 timed out/);
 });
+
+test("the scheduler tells nodes with the same domain apart", () => {
+  const row = { limit: 1, pods: [], small: [], smallShare: 0 };
+  const nodes = ["ip-10-0-1-5.ec2.internal", "ip-10-0-1-6.ec2.internal"].map((name) => ({ ...row, key: name, name }));
+  assert.match(draw("scheduler", { nodes, lines: [], plugins: [] }).words, /1-5\|.*1-6/);
+});
+
+test("a deletion that a relist finds has the resourceVersion of the Pod's last change", () => {
+  const changes = ["MODIFIED", "DELETED"].map((type) => ({ revision: 7, type, pod: POD }));
+  assert.match(draw("list-and-watch", { slots: [], changes }).words, /MODIFIED.*DELETED/);
+});
+
+/** @param {object[]} trails */
+function twoRequests(trails, changes = {}) {
+  const clients = [{ key: "shell" }];
+  const services = [{ key: "empty", hasNoEndpoints: true }, { key: "web" }];
+  const flows = trails.map((each) => ({ client: "shell", results: [], trail: { label: "", response: "", ...each } }));
+  return requestPath({ clients, services, flows, groups: [], room: { clients, services, groups: [] }, ...changes });
+}
+
+test("a failure keeps its reason beside one that a card explains", () => {
+  const wrongPort = { end: "service", service: "web", reason: "no port 81" };
+  assert.match(twoRequests([{ end: "service", service: "empty", reason: "none" }, wrongPort]).words, /no port 81/);
+});
+
+test("the failure of a lookup is not drawn on the line of a later one that has succeeded", () => {
+  const typo = { end: "dns", usesDns: true, reason: "unknown name", response: "NXDOMAIN" };
+  const dns = { name: "web", address: "10.96.0.5" };
+  const { words, parts } = twoRequests([typo, { end: "network", usesDns: true }], { dns });
+  assert.match(words, /NXDOMAIN.*web\?\|10.96.0.5/);
+  assert.ok(parts.includes("failure"));
+});
+
+test("a phone omits the Pods that a Service does not select first", () => {
+  const pods = [..."abcdef"].map((key) => ({ ip: `ip-${key}`, pod: { ...POD, key }, isUnselected: key !== "f" }));
+  const state = { home: { name: "a", pods }, hosts: [], rules: [], endpoints: [], results: [] };
+  assert.match(draw("service", state, { isNarrow: true }).words, /ip-f/);
+});
+
+test("the count of hidden Pods does not displace the reason for a refusal", () => {
+  const groups = [{ key: "a", workload: POD.key, tags: [], backends: [], hidden: 4, listens: "only localhost" }];
+  assert.match(requestPath({ groups }).words, /\|only localhost/);
+});

@@ -206,7 +206,7 @@ function history({ changes, cacheRevision, watch, client, isInformer }, { areas,
   return [
     title(x + padding, y + cells.y / 2, "The API server's recent changes", { size: font + (isNarrow ? 1 : 3) }),
     shown.map(({ revision, type, pod: view }, index) =>
-      group(`change ${revision}`, middle(index), y + cells.y, [
+      group(`change ${revision} ${type} ${view.key}`, middle(index), y + cells.y, [
         card("cell", 3 - step / 2, 0, step - 6, cells.height),
         title(0, cells.height * 0.17, lastDigits(revision), { size: font + 2, fit: step - 12, ...MIDDLE }),
         label(0, cells.height * 0.39, type, { size: isNarrow ? font : 16, ...MIDDLE }),

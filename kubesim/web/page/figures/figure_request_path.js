@@ -28,8 +28,9 @@ const DASHED = { dash: "5 6" };
 export const requestPathSlowdown = ({ flows }) =>
   flows.some((each) => each.trail && each.results.length > 5) ? 0.6 : 0;
 
-/** @param {State} state @param {Scene} scene */
-export function drawRequestPath(state, scene) {
+/** @param {State} recorded @param {Scene} scene */
+export function drawRequestPath(recorded, scene) {
+  const state = withOneLookup(recorded);
   const layout = layoutOf(state, scene.isNarrow);
   const { width, height, font } = layout;
   const { clients, services, groups, policies, dns, entry, omitted } = state;
@@ -56,6 +57,17 @@ export function drawRequestPath(state, scene) {
     omitted && label(width - 12, height - font * 0.6, omitted, { size: font, ...END }),
   ];
   return { width, height, shapes };
+}
+
+/**
+ * A client has one line to the DNS. If it shows a lookup that has succeeded, an earlier failure ends at the client.
+ * @param {State} state @returns {State}
+ */
+function withOneLookup(state) {
+  const [first, last] = state.flows;
+  const isReplaced = last?.trail?.usesDns && last.client === first.client && state.dns?.address;
+  if (!isReplaced || first.isSending || first.trail?.end !== "dns" || !first.trail.reason) return state;
+  return { ...state, flows: [{ ...first, trail: { ...first.trail, end: "egress" } }, last] };
 }
 
 /** Where a client can send requests, while none of its requests is drawn. @param {string} key @param {State} state @param {Layout} layout */

@@ -118,7 +118,7 @@ export function groupCard({ key, workload, note, tags, backends, hidden, listens
   const top = isNarrow ? 25 : (height - (3.3 + layout.groupTags(key) * TAG_LINES) * line) / 2;
   const fit = width - left - 6;
   const isBare = backends[0]?.pod.key === workload;
-  const remark = [hidden && `+${hidden} more`, listens || (!hidden && note)].filter(Boolean).join(", ");
+  const remark = [listens || (!hidden && note), hidden && `+${hidden} more`].filter(Boolean).join(", ");
   return [
     group(`group ${key}`, x, y, [
       box("card", 0, 0, width, height, isBare ? {} : selectable(workload)),

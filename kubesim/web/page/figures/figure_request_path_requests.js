@@ -89,22 +89,28 @@ function failure(key, point, trail, state, layout) {
   const service = state.services.find((each) => each.key === trail.service);
   if (trail.end === "service" && state.hidesEndpoints)
     return circle(`${key} halo`, ...layout.moved(point, 16), 19, { stroke: "none", part: "failure" });
-  const isExplained = trail.end === "service" && (service?.isMissing || service?.hasNoEndpoints);
-  const isAtPort = state.groups.some(({ backends }) =>
-    backends.some((each) => each.pod.key === trail.pod && each.port && each.isClosed),
-  );
   const isAtEdge = trail.end === "pod" || (trail.end === "service" && !service?.hasNoEndpoints);
-  const isFirst = state.flows.find((each) => each.trail?.reason && each.trail.end === trail.end)?.trail === trail;
+  const first = state.flows.find((each) => each.trail?.end === trail.end && needsNote(each.trail, state));
   const [x, y] = isAtEdge ? layout.moved(point, layout.isNarrow && trail.end === "service" ? -3 : -14) : point;
   const isInGap = trail.end === "dns" && dnsDeadEnd(state, layout).length > 0;
   const gap = layout.isNarrow ? area(x - 60, y + 44, 120, 0) : area(x - 70, y + 22, 140, 0);
   const place = isInGap ? gap : reasonPlace([x, y], trail, layout);
   const scale = layout.isNarrow ? 0.9 : 1.25;
   return [
-    isFirst && !isExplained && !isAtPort && note(`${key} reason`, place, trail.reason ?? "", layout),
+    first?.trail === trail && note(`${key} reason`, place, trail.reason ?? "", layout),
     badge(`${key} cross ${x} ${y}`, x, y, "cross", scale),
     circle(`${key} halo`, x, y, 15 * scale, { stroke: "none", part: "failure" }),
   ];
+}
+
+/** Whether a request has failed for a reason that no card shows. @param {Trail} trail @param {State} state */
+function needsNote(trail, { services, groups }) {
+  const service = services.find((each) => each.key === trail.service);
+  const isExplained = trail.end === "service" && (service?.isMissing || service?.hasNoEndpoints);
+  const isAtPort = groups.some(({ backends }) =>
+    backends.some((each) => each.pod.key === trail.pod && each.port && each.isClosed),
+  );
+  return Boolean(trail.reason) && !isExplained && !isAtPort;
 }
 
 /** @param {Point} cross @param {Trail} trail @param {Layout} layout */

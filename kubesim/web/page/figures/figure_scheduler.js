@@ -4,6 +4,7 @@
 /** @import { Pod, Point, Scene, SentMessage } from "./figure_types.js" */
 /** @import { Route } from "./figure_symbols.js" */
 
+import { distinctName } from "./figure_nodes.js";
 import {
   box,
   card,
@@ -225,11 +226,12 @@ function nodeRow(node, state, height, layout) {
   const letters = node.small.filter(({ key }) => key !== state.subject?.pod.key).map((view) => view.letter);
   const small = letters.length > 3 ? `+ ${letters.length} Pods` : letters.length ? `+ ${letters.join(", ")}` : "";
   const notes = [node.labels, small].filter(Boolean);
-  const name = node.name.length > 11 ? `…${node.name.slice(-10)}` : node.name; // The ends of names differ.
+  const fit = isNarrow ? 130 : bar.x - 22;
+  const name = distinctName(node.name, state.nodes, fit, font);
   const nameOptions = {
     size: name.length > 8 ? font : heading,
     colour: node.heading ? "quiet" : "text",
-    fit: isNarrow ? 130 : bar.x - 22,
+    fit,
     key: "name",
   };
   const meaning = { part, object: node.key, name: `Node ${node.name}` };

@@ -123,11 +123,15 @@ function current(sent, { proxy: status }) {
   return sent.slice(route === "write" || route === "forward" ? -2 : -1);
 }
 
-/** Keeps the packet's target, and then Pods that exist. @param {State} state @param {number} rows @param {string} [chosen] */
+/** Keeps the packet's target, and then selected Pods that exist. @param {State} state @param {number} rows @param {string} [chosen] */
 function withFewerPods(state, rows, chosen) {
   const places = [state.home, ...state.hosts].flatMap(({ pods }) => pods);
   if (places.length <= rows) return state;
-  const rank = (/** @type {Backend} */ each) => (each.ip === chosen ? 0 : each.pod.state === "stopped" ? 2 : 1);
+  const rank = (/** @type {Backend} */ each) => {
+    if (each.ip === chosen) return 0;
+    if (each.isUnselected) return 3;
+    return each.pod.state === "stopped" ? 2 : 1;
+  };
   const all = places.filter((each) => each !== null).sort((one, other) => rank(one) - rank(other));
   const kept = all.slice(0, rows);
   const [home, ...hosts] = [state.home, ...state.hosts].map((host) => ({
