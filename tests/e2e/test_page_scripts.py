@@ -7,11 +7,13 @@ from collections.abc import Iterator
 
 import pytest
 
+from kubesim.containers.program import LineEditing
+from kubesim.containers.terminal import LineEditor
 from kubesim.serve.browser.site.bundle import write
 from kubesim.serve.browser.site.pages import index_page, page_files
-from kubesim.serve.dashboard.editor_library import editor_files
+from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
 from tests.e2e.browser import Browser
-from tests.e2e.visitor import EDITOR, Student, serving
+from tests.e2e.visitor import EDITOR, SCREEN, Student, serving
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
@@ -54,7 +56,8 @@ STORED = "Object.values(localStorage).join()"
 @pytest.fixture(scope="module")
 def root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     directory = tmp_path_factory.mktemp("pages")
-    write(directory, page_files() | editor_files() | STUBS | {"index.html": index_page(".")})
+    pages = {"index.html": index_page("."), "local.html": index_page(".", {"done": []})}
+    write(directory, page_files() | editor_files() | terminal_files() | STUBS | pages)
     with serving(directory) as (address, _):
         yield address
 
@@ -189,3 +192,58 @@ def test_the_commands_in_an_experiments_text_have_no_run_button(root: str, brows
     trials = json.dumps({"experiment": {"conclusion": conclusion}, "outcome": {"results": []}})
     browser.run(f"import('./experiment/status_view.js').then((it) => {{ window.view = new it.StatusView({trials}); }})")
     assert browser.run("view.update(); view.element.querySelector('pre').innerHTML") == "<code>kubectl get pods</code>"
+
+
+def test_the_back_button_shows_the_new_position_on_the_home_page(root: str, student: Student) -> None:
+    student.browser.open(root)
+    student.sees("Start the course")
+    student.browser.open(f"{root}?practice=quorum&course=control-plane")
+    student.until(f"{STORED}.includes('practice/quorum')")
+    student.browser.run("history.back()")
+    student.sees("Continue the course")
+
+
+@pytest.mark.parametrize(("query", "leads_on"), [("", True), ("&embed", False)])
+def test_an_embedded_step_has_no_button_for_the_next(root: str, browser: Browser, query: str, leads_on: bool) -> None:
+    browser.open(f"{root}empty.html?practice=quorum{query}")
+    assert browser.run("import('./site/library.js').then((it) => it.look().canGo)") == leads_on
+
+
+def test_a_local_page_says_that_its_server_has_stopped(root: str, student: Student) -> None:
+    student.browser.open(f"{root}local.html?lesson=quota")
+    student.until("frames[0].document.documentElement.dataset.seconds")
+    student.browser.run("void (window.fetch = () => Promise.reject(new TypeError('Failed to fetch')))")
+    student.click("Try it yourself")
+    student.sees("Check that kubesim course open is still running.")
+
+
+def test_reading_the_cluster_does_not_store_it(root: str, browser: Browser) -> None:
+    browser.open(f"{root}empty.html")
+    browser.run("window.saves = 0; setTimeout = () => saves++; import('./site/worker.js')")
+    paths = ("do/why", "do/past", "do/events", "do/fault")
+    assert [browser.run(f"onmessage({{ data: {{ path: '{path}' }} }}); saves") for path in paths] == [0, 0, 0, 1]
+
+
+def test_vi_opens_each_file_in_normal_mode(workspace: Browser) -> None:
+    workspace.run(f"document.querySelector('[type=checkbox]').click(); {EDITOR}.focus()")
+    workspace.strike("i")
+    workspace.run("kubesim.hearers.edit({ path: 'web.yaml', text: 'web' })")
+    workspace.strike("x")
+    assert workspace.run(f"{EDITOR}.getValue()") == "eb"
+
+
+def test_a_command_that_wraps_can_be_edited_in_its_first_row(root: str, browser: Browser) -> None:
+    browser.open(f"{root}empty.html")
+    browser.run("""import("./workspace/terminal_xterm.js").then(async ({ loadXterm }) => {
+      window.view = await loadXterm({ addressOf: (name) => `/${name}`, ask() {} }, (keys) => { window.sent = keys; });
+      document.body.appendChild(view.element).style = "width: 400px; height: 300px; line-height: 20px";
+      view.fit();
+      view.focus();
+    })""")
+    editor = LineEditor(lambda text: browser.run(f"view.write({json.dumps(text)})"))
+    editor.begin(LineEditing(prompt="", history=["x" * 99, "y" * 200], complete=lambda _: []))
+    editor.type(b"\x1b[A\x1b[A\x01#")
+    browser.until(f"{SCREEN}.replace(/\\s/g, '') === '#' + 'x'.repeat(99)")
+    browser.press("Enter")
+    editor.type(browser.run("sent").encode() + b"z")
+    browser.until(f"{SCREEN}.replace(/\\s/g, '') === '#' + 'x'.repeat(99) + 'z'")

@@ -20,7 +20,7 @@ export function look() {
   for (const course of all.courses) course.done = stepsOf(course).filter((each) => each.done).length;
   const at = steps.findIndex((each) => each.id === link.step);
   const next = at < 0 ? steps.find((each) => !each.done) : steps[at + 1];
-  return { ...all, course: named(link.course)?.name ?? "", at: item ?? null, next: next ?? null, loaded: link.step, canGo: true, hasPages: true };
+  return { ...all, course: named(link.course)?.name ?? "", at: item ?? null, next: next ?? null, loaded: link.step, canGo: link.embed === null, hasPages: true };
 }
 
 // The course of the link, with its completed steps marked.

@@ -4,7 +4,7 @@
 import { $, make, unpackedText } from "../shared/dom.js";
 import { KEY, LOCAL, OWN_COURSE, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
 import { entitle, frame, offer, read, showOnePanel, tell } from "../workspace/panels.js";
-import { doneSteps, markDone, savePosition } from "./progress.js";
+import { doneSteps, lastPosition, markDone, savePosition } from "./progress.js";
 
 const isEmbedded = link.embed !== null;
 const isOneStop = link.embed === "stop";
@@ -16,8 +16,8 @@ const timeOr = (seconds) => (new URL(location).searchParams.has("t") ? link.seco
 let worker, isLive, isInCourse;
 
 // A new build deletes the files of the one that an open page has loaded. An import then fails with a TypeError.
-const RELOAD = "The network may be down, or the site may have been updated. Reload the page.";
-const describeFailure = (error) => (!LOCAL && error instanceof TypeError ? `${error.message}\n${RELOAD}` : error.message);
+const ADVICE = LOCAL ? "Check that kubesim course open is still running." : "The network may be down, or the site may have been updated. Reload the page.";
+const describeFailure = (error) => (error instanceof TypeError ? `${error.message}\n${ADVICE}` : error.message);
 
 // Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
 function startWorker(path) {
@@ -246,7 +246,7 @@ async function showRun() {
 
 async function showExperiment() {
   if (link.watch === null && link.try === null) return (await import("./experiment_page.js")).showExperimentPage();
-  return showRun().catch((error) => tell(`This run cannot be opened: ${error.message}`));
+  return showRun().catch((error) => tell(`This run cannot be opened: ${describeFailure(error)}`));
 }
 
 async function showLibrary() {
@@ -290,8 +290,9 @@ if (isEmbedded) {
   Object.assign($("home"), { href: whole, target: "_blank", title: "Open in a new tab" });
   $("library").hidden = true;
 }
-// The back/forward cache restores a list of steps with its old check marks.
-const doneCount = doneSteps().length;
-addEventListener("pageshow", ({ persisted }) => persisted && !link.step && !isLive && doneSteps().length !== doneCount && location.reload());
+// The back/forward cache restores a list of steps with its old check marks and main button.
+const progress = () => JSON.stringify([doneSteps(), lastPosition()]);
+const shownProgress = progress();
+addEventListener("pageshow", ({ persisted }) => persisted && !link.step && !link.shared && !isLive && progress() !== shownProgress && location.reload());
 tell("");
 await begin().catch((error) => tell(`This page cannot be loaded: ${describeFailure(error)}`));

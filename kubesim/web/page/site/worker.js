@@ -6,7 +6,7 @@ import { storage } from "./storage.js";
 const KEEP_SECONDS = 5, KEEP_AFTER_INPUT_SECONDS = 0.15;
 const REST_SECONDS_MIN = 0.02; // Timers that are nearer to each other share a turn.
 const UNREADABLE = 'This browser cannot read its storage, so this is a new cluster, and it is not saved. Reload to try again, or use "Download" to save your work.';
-const INPUT = /^(keys|run|write|edited|do\/(?!(exercise|lesson|yaml)$).*)$/;
+const INPUT = /^(keys|run|write|edited|do\/(?!(actions|events|exercise|last-attempt|lesson|past|why|yaml)$).*)$/;
 
 const say = (...messages) => postMessage(messages);
 const clusters = storage(self.name);

@@ -92,6 +92,7 @@ export class CodeEditor {
   }
 
   set text(text) {
+    if (this.#view?.state.vim) this.#view.constructor.Vim.handleKey(this.#view, "<Esc>");
     this.area.value = text;
     this.area.setSelectionRange(0, 0);
     this.#view?.setValue(text);

@@ -11,6 +11,8 @@ const OPTIONS = {
   theme: { background: "#14171c", foreground: "#e8eaed" },
   minimumContrastRatio: 4.5,
 };
+const REVERSE_WRAPAROUND = "\x1b[?45h"; // The shell moves left with backspaces, also across the rows of a long command.
+const END_OF_LINE = "\x05";
 const READER_LABEL = "Enable screen reader mode for the terminal. Press Shift-Tab to leave it.";
 
 /** @param {Connection} connection @param {(keys: string) => void} send @returns {Promise<Screen>} */
@@ -28,7 +30,10 @@ export async function loadXterm({ addressOf, ask }, send) {
   terminal.attachCustomKeyEventHandler(
     (/** @type {KeyboardEvent} */ event) => !isForBrowser(event, terminal.hasSelection()),
   );
-  terminal.onData(send);
+  terminal.write(REVERSE_WRAPAROUND);
+  terminal.onData((/** @type {string} */ keys) =>
+    send(wouldOverwriteCommand(keys, terminal.buffer.active) ? END_OF_LINE + keys : keys),
+  );
   terminal.onResize(() => ask("resize", { columns: terminal.cols }));
   ignoreControlSequences(terminal.parser);
 
@@ -52,6 +57,12 @@ export async function loadXterm({ addressOf, ask }, send) {
       fitAddon.fit();
     },
   };
+}
+
+/** After Enter or Ctrl-C, the output begins in the row below the cursor. @param {string} keys @param {any} buffer */
+function wouldOverwriteCommand(keys, buffer) {
+  const nextRow = buffer.getLine(buffer.baseY + buffer.cursorY + 1);
+  return ["\r", "\x03"].includes(keys) && Boolean(nextRow?.translateToString().trim());
 }
 
 /** The options for the element's font. xterm.js multiplies `lineHeight` by the font's height. @param {HTMLElement} element */
