@@ -108,7 +108,7 @@ services:
     ports:
       - {target: 80, published: 8001, host_ip: 10.0.0.3, app_protocol: http, mode: host, name: web}
       - {target: 53, protocol: udp}
-    post_start: [&hook {command: a, image: b, user: a, privileged: true, working_dir: /a, environment: {A: b}}]
+    post_start: [&hook {command: a, image: b, user: a, privileged: true, working_dir: /b, environment: {A: c}}]
     pre_start: [*hook]
     pre_stop: [*hook]
     privileged: true

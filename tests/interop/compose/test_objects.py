@@ -386,7 +386,7 @@ def test_a_port_on_the_loopback_address_stays_closed_to_other_networks(converted
     assert "NetworkPolicy/web-published" not in converted(web(ports=["127.0.0.1:80:80"]), other)[0]
 
 
-@pytest.mark.parametrize("variable", ["DB=Server=db;Password=x", "MYSQL_PWD=x"])
+@pytest.mark.parametrize("variable", ["DB=Server=db;Password=x", "MYSQL_PWD=x", "DSN=me:x@tcp(db:3306)/a"])
 def test_other_forms_of_passwords_go_into_a_secret(converted, variable):
     assert "Secret/web" in converted(web(environment=[variable]))[0]
 
@@ -469,3 +469,66 @@ def test_a_variable_with_a_colon_gets_a_valid_secret_key(converted):
 def test_a_database_file_that_becomes_read_only_is_reported(converted, tmp_path):
     (tmp_path / "a.db").write_bytes(b"\xff")
     assert "a.db becomes a read-only ConfigMap" in str(converted(web(volumes=["./a.db:/a.db"]))[1])
+
+
+@pytest.mark.parametrize(
+    "volumes",
+    [[".:/app", "/app/dist"], ["/app/dist", ".:/app"], [".:/app/", "/app/dist"], ["/app/node_modules/"]],
+)
+def test_an_anonymous_volume_does_not_hide_the_code_of_a_built_image(converted, volumes):
+    assert "volumes" not in pod(converted(web(build=".", volumes=volumes))[0])
+
+
+def test_a_tmpfs_below_the_code_is_mounted(converted):
+    assert "volumes" in pod(converted(web(build=".", volumes=[".:/app", {"type": "tmpfs", "target": "/app/tmp"}]))[0])
+
+
+def test_a_pre_start_hook_inherits_the_settings_of_its_service(converted):
+    hook = {"command": "migrate", "environment": ["B=3", "TOKEN=x"]}
+    objects, _ = converted(web(build=".", user="7", working_dir="/a", environment=["A=1", "B=2"], pre_start=[hook]))
+    [init] = pod(objects)["initContainers"]
+    assert {each["name"]: each.get("value") for each in init["env"]} == {"A": "1", "B": "3", "TOKEN": None}
+    for name in ("imagePullPolicy", "workingDir", "securityContext"):
+        assert init[name] == container(objects)[name]
+
+
+@pytest.mark.parametrize(
+    ("volume", "automount"), [("/var/run:/var/run:ro", False), ("./a:/run/secrets", False), ("/run:/run", None)]
+)
+def test_no_token_is_mounted_below_a_read_only_volume(converted, tmp_path, volume, automount):
+    (tmp_path / "a").mkdir()
+    (tmp_path / "a/db").write_text("x")
+    assert pod(converted(web(volumes=[volume]))[0]).get("automountServiceAccountToken") is automount
+
+
+@pytest.mark.parametrize(("replicas", "strategy"), [(1, "Recreate"), (2, "RollingUpdate")])
+def test_stop_first_lets_the_only_pod_release_its_volume(converted, replicas, strategy):
+    objects, _ = converted(web(volumes=["./a:/a"], deploy={"replicas": replicas, "update_config": {"delay": "1s"}}))
+    assert objects["Deployment/web"]["spec"]["strategy"]["type"] == strategy
+
+
+def test_a_constraint_ignores_the_case_of_a_role_or_a_hostname(converted):
+    objects, _ = converted(web(deploy={"placement": {"constraints": ["node.role==Manager", "node.hostname==PC"]}}))
+    assert list(pod(objects)["nodeSelector"].values()) == ["", "pc"]
+
+
+def test_host_aliases_are_valid_dns_names(converted):
+    objects, notes = converted(web(extra_hosts=["NAS.local:10.0.0.1", "my_db:10.0.0.1"]))
+    assert pod(objects)["hostAliases"] == [{"ip": "10.0.0.1", "hostnames": ["nas.local"]}]
+    assert 'the host "my_db" is lost' in notes["web"][0]
+
+
+@pytest.mark.parametrize("command", ["curl -f -XPOST", "wget --user=a --password=b"])
+def test_a_health_check_keeps_its_method_and_login(converted, command):
+    assert "exec" in container(converted(web(healthcheck={"test": f"{command} localhost"}))[0])["readinessProbe"]
+
+
+def test_a_directory_of_secrets_in_a_config_map_is_reported(converted, tmp_path):
+    (tmp_path / "secrets").mkdir()
+    (tmp_path / "secrets/db.txt").write_text("x")
+    assert "contains db.txt" in str(converted(web(volumes=["./secrets:/a:ro"]))[1])
+
+
+def test_a_pre_start_hook_may_run_as_another_user(converted):
+    objects, _ = converted(web(user="7", pre_start=[{"command": "chown 7 /a", "user": "root"}]))
+    assert pod(objects)["initContainers"][0]["securityContext"] == {"runAsUser": 0}

@@ -135,7 +135,7 @@ def workload(context: Context, name: str, objects: list[Object]) -> Object:
     spec = {
         **({} if replicas in (None, 1) else {"replicas": replicas}),
         "selector": selector,
-        **non_empty({"strategy": strategy_of(service, has_claim=has_claim)}),
+        **non_empty({"strategy": strategy_of(service, has_claim=has_claim, replicas=replicas or 1)}),
         "template": template,
     }
     return manifest("apps/v1", "Deployment", own, spec=spec)

@@ -23,7 +23,7 @@ CONTAINER_KEYS = (
     "volumes.type", "volumes.source", "volumes.target", "volumes.read_only", "volumes.volume.subpath",
     "volumes.tmpfs.size",
     "configs.source", "configs.target", "configs.mode", "secrets.source", "secrets.target", "secrets.mode",
-    "pre_start.command", "pre_start.image", "pre_start.working_dir", "pre_start.environment",
+    "pre_start.command", "pre_start.image", "pre_start.working_dir", "pre_start.environment", "pre_start.user",
     "build.context", "build.dockerfile", "build.dockerfile_inline", "build.target", "build.args", "build.tags",
     "build.additional_contexts", "build.cache_from", "build.cache_to", "build.entitlements", "build.labels",
     "build.network", "build.no_cache", "build.no_cache_filter", "build.platforms", "build.provenance", "build.pull",

@@ -35,11 +35,13 @@ def _amounts(cpus: float | None, memory: int | None) -> Object:
     }
 
 
-def strategy_of(service: Service, *, has_claim: bool) -> Object:
+def strategy_of(service: Service, *, has_claim: bool, replicas: int) -> Object:
     """The Deployment strategy. The default for a service with a PersistentVolumeClaim is Recreate."""
     update = service.deploy.update_config
     if update is None:
         return {"type": "Recreate"} if has_claim else {}
+    if has_claim and replicas == 1 and update.order == "stop-first":
+        return {"type": "Recreate"}  # A rolling update starts the new Pod while the old one is still terminating.
     at_once = update.parallelism or "100%"
     more, fewer = (at_once, 0) if update.order == "start-first" else (0, at_once)
     return {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": more, "maxUnavailable": fewer}}
@@ -91,9 +93,9 @@ def placement_of(context: Context, name: str) -> dict[str, Any]:
 def _label(field: str, value: str) -> tuple[str, str, bool] | None:
     """The node label for a constraint, its value, and whether `==` requires the label to be present."""
     if field == "node.hostname":
-        return HOSTNAME, value, True
+        return HOSTNAME, value.lower(), True
     if field == "node.role":
-        return CONTROL_PLANE, "", value == "manager"
+        return CONTROL_PLANE, "", value.lower() == "manager"
     if field in ("node.platform.os", "node.platform.arch"):
         return f"kubernetes.io/{field.rpartition('.')[2]}", ARCHITECTURES.get(value, value), True
     return (field.removeprefix("node.labels."), value, True) if field.startswith("node.labels.") else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import posixpath
 import re
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ import msgspec
 from kubesim.api.files import read_file
 from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.stored import Object
+from kubesim.api.validation.metadata import dns_subdomain
 from kubesim.interop.compose.errors import ComposeError
 from kubesim.interop.compose.interpolation import read_env_file, read_raw_env_file
 from kubesim.interop.compose.objects.context import (
@@ -41,6 +43,7 @@ WAITING_IMAGE = "busybox:1.37"
 WAIT_FOR_PORT = "until nc -z -w 2 {name} {port}; do sleep 1; done"
 WAIT_FOR_NAME = "until nslookup {name}.$(cat {folder}/namespace).svc.cluster.local; do sleep 1; done"
 ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
+ACCOUNT_PARENTS = ("/run", "/run/secrets", "/var/run", "/var/run/secrets")  # /var/run links to /run.
 SYSTEM_USERS = {"root": 0, "nobody": 65534}
 
 
@@ -49,7 +52,7 @@ def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
     service = context.services[name]
     init_containers: dict[str, Object] = {}
     mounts = _prepare(context, name, init_containers, {}, objects)
-    return non_empty(
+    spec = non_empty(
         {
             "initContainers": list(init_containers.values()),
             "containers": [_container(context, name, mounts, objects)],
@@ -84,6 +87,16 @@ def pod_spec(context: Context, name: str, objects: list[Object]) -> Object:
             else round(service.stop_grace_period),
         }
     )
+    reads_account = any(ACCOUNT_FOLDER in word for each in init_containers.values() for word in each.get("command", ()))
+    if _blocks_token_mount(mounts) and not reads_account:
+        spec["automountServiceAccountToken"] = False
+    return spec
+
+
+def _blocks_token_mount(mounts: Mounts) -> bool:
+    """A container does not start if the directory for its ServiceAccount token would be in a read-only volume."""
+    parents = (each for each in mounts.mounts if each["mountPath"] in ACCOUNT_PARENTS)
+    return any(each.get("readOnly") or "configMap" in mounts.volumes[each["name"]] for each in parents)
 
 
 def _container(context: Context, name: str, mounts: Mounts, objects: list[Object], *, is_init: bool = False) -> Object:
@@ -103,12 +116,13 @@ def _container(context: Context, name: str, mounts: Mounts, objects: list[Object
                 {"containerPort": port, **({"protocol": protocol} if protocol != "TCP" else {})}
                 for port, protocol in ports
             ],
-            **environment_of(context, name, objects),
+            "envFrom": _files(context, name, objects),
+            "env": _variables(context, name, service.environment, objects),
             "resources": resources_of(service),
             "readinessProbe": None if is_init else readiness_probe(service),
             "lifecycle": {} if is_init else _hooks(context, name),
             "volumeMounts": mounts.mounts,
-            "securityContext": _security(context, name),
+            "securityContext": _security(context, name, service.user),
             "stdin": service.stdin_open,
             "tty": service.tty,
         }
@@ -132,7 +146,7 @@ def _prepare(
     mounts = mounts_of(context, name, volumes, objects)
     for number, hook in enumerate(service.pre_start, 1):
         unused = next(each for each in numbered(f"pre-start-{number}") if each not in init_containers)
-        init_containers[unused] = {"name": unused, **_hook_container(context, name, hook, mounts)}
+        init_containers[unused] = _hook_container(context, name, hook, mounts, objects) | {"name": unused}
     return mounts
 
 
@@ -145,16 +159,19 @@ def _waiting(context: Context, name: str) -> Object:
     return {"name": dns_name(f"wait-for-{own}"), "image": WAITING_IMAGE, "command": ["sh", "-c", line]}
 
 
-def _hook_container(context: Context, name: str, hook: Hook, mounts: Mounts) -> Object:
-    """The container for a `pre_start` command, with the volumes of its service."""
-    environment = [{"name": key, "value": value or ""} for key, value in hook.environment.items()]
+def _hook_container(context: Context, name: str, hook: Hook, mounts: Mounts, objects: list[Object]) -> Object:
+    """The container for a `pre_start` command, which inherits the settings and volumes of its service."""
+    service = context.services[name]
+    environment = service.environment | hook.environment
     return non_empty(
         {
+            **_container(context, name, mounts, objects, is_init=True),
             "image": hook.image or context.image(name),
-            "command": [literal(word, hook.environment) for word in hook.command],
-            "workingDir": hook.working_dir,
-            "env": environment,
-            "volumeMounts": mounts.mounts,
+            "command": [literal(word, environment) for word in hook.command],
+            "args": None,
+            "workingDir": hook.working_dir or service.working_dir,
+            "env": _variables(context, name, environment, objects),
+            "securityContext": _security(context, name, hook.user or service.user),
         }
     )
 
@@ -172,9 +189,9 @@ def _hooks(context: Context, name: str) -> Object:
     return found
 
 
-def _security(context: Context, name: str) -> Object:
+def _security(context: Context, name: str, run_as: str) -> Object:
     service = context.services[name]
-    user, _, group = service.user.partition(":")
+    user, _, group = run_as.partition(":")
     numbers = {text: int(text) if text.isdigit() else SYSTEM_USERS.get(text) for text in (user, group) if text}
     for text, number in numbers.items():
         if number is None:
@@ -205,8 +222,10 @@ def _host_aliases(context: Context, name: str) -> list[Object]:
         for address in addresses:
             if address == "host-gateway":
                 context.say(name, f'the host "{host}" is lost: Pods have no hostname for your machine')
+            elif dns_subdomain(host.lower()):
+                context.say(name, f'the host "{host}" is lost: it is not a valid DNS name')
             else:
-                found.setdefault(address.strip("[]"), []).append(host)
+                found.setdefault(address.strip("[]"), []).append(host.lower())
     return [{"ip": address, "hostnames": hosts} for address, hosts in found.items()]
 
 
@@ -215,28 +234,22 @@ def _host_aliases(context: Context, name: str) -> list[Object]:
 SECRET_NAME = re.compile(
     r"PASSW|PASSPHRASE|SECRET|TOKEN|CREDENTIAL|(API|PRIVATE|ACCESS|ENCRYPTION)_?KEY|_(PASS|PWD)$", re.I
 )
-LOGIN = re.compile(r"://[^/@:\s]*:[^/@\s]+@|\b(password|pwd)=", re.I)
+LOGIN = re.compile(r"://[^/@:\s]*:[^/@\s]+@|:[^:@\s]+@tcp\(|\b(password|pwd)=", re.I)
 ENV_SUFFIX = re.compile(r"\.?env\b")
 ADDRESS_NAME = re.compile(r"HOST|URL|URI|ADDR|SERVER|ENDPOINT|BROKER|NODES?$", re.I)
 BEFORE_HOST = r"(?<!/)//|@|@tcp\(|(?i:host|server)=|(?:^|,)(?=[\w.-]+:\d+(?:[,/]|$))"
 AFTER_HOST = r"(?=[:/,?;)\s]|$)(?!:[^/@,\s]*@)"  # In `NAME:password@`, NAME is a user.
 
 
-def environment_of(context: Context, name: str, objects: list[Object]) -> dict[str, Any]:
-    """The `envFrom` and `env` fields of a container. The objects that they refer to are added to `objects`."""
-    return {"envFrom": _files(context, name, objects), "env": _variables(context, name, objects)}
-
-
-def _variables(context: Context, name: str, objects: list[Object]) -> list[Object]:
-    given = {
-        key: context.found.variables.get(key) if value is None else value
-        for key, value in context.services[name].environment.items()
-    }
+def _variables(context: Context, name: str, written: Mapping[str, str | None], objects: list[Object]) -> list[Object]:
+    """The `env` field of a container. The Secret that it refers to is added to `objects`."""
+    given = {key: context.found.variables.get(key) if value is None else value for key, value in written.items()}
     values = {key: _with_new_names(context, name, key, value) for key, value in given.items() if value is not None}
     secrets = {key: NOT_IN_KEY.sub(".", key) for key, value in values.items() if _is_secret(key, value)}
-    secret = context.unique_name("secrets", context.names[name], ("environment", name))
+    data = {secrets[key]: values[key] for key in secrets}
+    secret = context.unique_name("secrets", context.names[name], ("environment", name, data))
     if secrets:
-        add_once(objects, manifest("v1", "Secret", secret, stringData={secrets[key]: values[key] for key in secrets}))
+        add_once(objects, manifest("v1", "Secret", secret, stringData=data))
     return [
         {"name": key, "valueFrom": {"secretKeyRef": {"name": secret, "key": secrets[key]}}}
         if key in secrets
@@ -308,6 +321,7 @@ REQUEST = re.compile(
     r"""(?P<path>[/?](?:[-\w/.~%?=:,+@]|&(?=\w+=))*)?["']?(?:\s+-[-\w=/.]+)*(?:\s*\|\|\s*exit\s+1)?\s*"""
 )
 HTTP_PORT = 80
+METHOD_OR_LOGIN = re.compile(r"\s(-X(?!GET)|--(method|post-|user=|http-user=))")
 FAILS_ON_STATUS = re.compile(r"^wget|\s(-[A-Za-z]*f|--fail)")  # Without -f, curl also succeeds with a 401 or a 404.
 
 
@@ -332,7 +346,8 @@ def _action(check: Healthcheck, service: Service) -> Object:
     how, *words = check.test
     line = words[0] if how == "CMD-SHELL" and words else " ".join(words)
     found = REQUEST.fullmatch(line)
-    if found and FAILS_ON_STATUS.search(line) and (port := int(found["port"] or HTTP_PORT)) <= PORT_MAX:
+    is_like_probe = FAILS_ON_STATUS.search(line) and not METHOD_OR_LOGIN.search(line)
+    if found and is_like_probe and (port := int(found["port"] or HTTP_PORT)) <= PORT_MAX:
         path = (found["path"] or "").removeprefix("/")
         return {"httpGet": {"path": f"/{path}", "port": port}}
     command = ["sh", "-c", line] if how == "CMD-SHELL" else words if how == "CMD" else check.test
@@ -373,14 +388,15 @@ def mounts_of(context: Context, name: str, volumes: dict[str, Object], objects: 
     """The mounts of a service. Adds their volumes to the Pod's `volumes`, and their PVCs and files to `objects`."""
     service = context.services[name]
     found = Mounts(volumes, [])
-    skipped = set[str]()
+    binds = (each for each in service.volumes if each.type == "bind")
+    code = tuple(f"{each.target}/" for each in binds if _is_code(context, name, Path(each.source)))
     for mount in service.volumes:
-        if any(mount.target.startswith(f"{folder}/") for folder in skipped) and not mount.source:
+        if mount.type == "volume" and not mount.source and mount.target.startswith(code):
             continue  # It only kept a bind mount from hiding a directory of the image.
         if service.build and mount.type == "volume" and posixpath.basename(mount.target) in DEPENDENCY_DIRECTORIES:
             context.say(name, f"{mount.target}: the volume is not mounted, because it would hide the image's files")
-        elif not _mount(context, name, mount, found, objects):
-            skipped.add(mount.target)
+        else:
+            _mount(context, name, mount, found, objects)
     for text in service.tmpfs:
         target = text.partition(":")[0]
         found.add(_volume_name(target), {"emptyDir": {"medium": "Memory"}}, target)
@@ -392,8 +408,8 @@ def mounts_of(context: Context, name: str, volumes: dict[str, Object], objects: 
     return found
 
 
-def _mount(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
-    """Mounts one volume; False if there is nothing to mount."""
+def _mount(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> None:
+    """Mounts one volume, or reports why it is not mounted."""
     options = {"readOnly": mount.read_only, "subPath": mount.volume.subpath}
     if mount.type == "volume" and mount.source:
         claim = _claim_of_volume(context, service, mount.source, objects)
@@ -405,11 +421,9 @@ def _mount(context: Context, service: str, mount: Mount, found: Mounts, objects:
     elif mount.type == "image":
         found.add(dns_name(mount.source), {"image": {"reference": mount.source}}, mount.target)
     elif mount.type == "bind":
-        return _bind(context, service, mount, found, objects)
+        _bind(context, service, mount, found, objects)
     else:
         context.say(service, f"{mount.target}: a volume of type {mount.type} has no Kubernetes equivalent")
-        return False
-    return True
 
 
 def _memory(size: int | None) -> Object:
@@ -441,23 +455,23 @@ def _claim(context: Context, name: str, objects: list[Object]) -> None:
     context.say("", f"each volume requests {CLAIM_SIZE}: Compose files do not specify a size")
 
 
-def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> bool:
+def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: list[Object]) -> None:
     """Converts a bind mount from the user's machine."""
     path = Path(mount.source)
     if _is_code(context, service, path):
         context.say(service, f"{mount.target}: {path.name}/ is not mounted; the code is expected to be in the image")
-        return False
+        return
     is_own = path.resolve().is_relative_to(context.found.folder.resolve())
     is_system = mount.source == "/" or any(map(path.is_relative_to, MACHINE_FOLDERS))
     if not is_own and (path.suffix or is_system):
         kept = {"readOnly": mount.read_only}
         found.add(_volume_name(mount.target), {"hostPath": {"path": mount.source}}, mount.target, **kept)
         context.say(service, f"{mount.target}: {mount.source} is a path on the node, not on your machine")
-        return True
+        return
     problem = "" if is_own else "it is outside the project"
     try:
         if is_own and _mount_project_files(context, service, mount, found, objects):
-            return True
+            return
     except UnsuitableFilesError as error:
         problem = str(error)
     claim, first = _claim_of_folder(context, service, mount)
@@ -466,7 +480,6 @@ def _bind(context: Context, service: str, mount: Mount, found: Mounts, objects: 
     if problem and service == first:
         advice = "Build code into the image, and copy data into the running container with `kubectl cp`"
         context.say(service, f"{mount.target}: an empty volume replaces {path.name}, because {problem}. {advice}")
-    return True
 
 
 def _is_code(context: Context, service: str, path: Path) -> bool:
@@ -499,7 +512,7 @@ def _mount_project_files(context: Context, service: str, mount: Mount, found: Mo
     if (path.is_dir() or files.binary_data) and not mount.read_only:
         shown = f"{path.name}/" if path.is_dir() else path.name
         context.say(service, f"{mount.target}: {shown} becomes a read-only ConfigMap; use a named volume for data")
-    if private := [item["path"] for item in files.items if PRIVATE_FILE.search(item["path"])]:
+    if private := [item["path"] for item in files.items if PRIVATE_FILE.search(f"{path.name}/{item['path']}")]:
         context.say(service, f'the ConfigMap "{name}" contains {", ".join(private)}; move credentials into `secrets`')
     if needs_server_side_apply(config_map):
         context.say("", f'the ConfigMap "{name}" is so large that it needs `kubectl apply --server-side`')
