@@ -11,7 +11,7 @@ from kubesim.availability.demands import JOB_KINDS, MALFORMED, autoscaled_pods, 
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
 from kubesim.interop.importing.world import pod_specs
 from kubesim.kubectl.manifests import ManifestError
-from kubesim.kubelet.hooks import SLEEP
+from kubesim.kubelet.hooks import total_sleep_seconds
 
 OBJECTS_MAX = 2000
 PODS_MAX = 300
@@ -64,8 +64,8 @@ def _durations(obj: Object, spec: Object) -> Iterator[tuple[str, object, int]]:
     yield "terminationGracePeriodSeconds", grace, GRACE_SECONDS_MAX
     yield "minReadySeconds", obj["spec"].get("minReadySeconds"), WAIT_SECONDS_MAX
     for container in (*(spec.get("initContainers") or ()), *spec["containers"]):
-        command = " ".join(field(container, "lifecycle.preStop.exec.command") or ())
-        sleep = field(container, "lifecycle.preStop.sleep.seconds") or sum(map(float, SLEEP.findall(command)))
+        command = field(container, "lifecycle.preStop.exec.command") or ()
+        sleep = field(container, "lifecycle.preStop.sleep.seconds") or total_sleep_seconds(command)
         yield "the sleep of preStop", min(sleep, grace or 0), WAIT_SECONDS_MAX
         for name in (each for each in PROBES if container.get(each)):
             probe = container[name]

@@ -35,7 +35,7 @@ from kubesim.availability.workloads import (
     target_of,
 )
 from kubesim.cluster import SimCluster
-from kubesim.kubelet.hooks import SLEEP
+from kubesim.kubelet.hooks import total_sleep_seconds
 from kubesim.sim import subject_name
 
 CORDON = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
@@ -136,7 +136,8 @@ class WorkloadRisks:
         name = self._object["spec"].get("serviceName")
         if not name or self._cluster.get(SERVICES, f"{self._workload.namespace}/{name}") is not None:
             return
-        if self._pod.mentions(f"{self._workload.name}-0.{name}"):
+        # The second form follows a variable, as in `$(POD_NAME).peers`.
+        if self._pod.mentions(f"{self._workload.name}-0.{name}") or self._pod.mentions(f".{name}"):
             summary = f"The Pods of {self._subject} have no DNS names, because Service {name} is not in the manifests"
             fix = Fix(self._subject, "spec.serviceName", "Use the name of a headless Service that selects these Pods.")
             yield Risk(WarningKind.MISSING_TARGET, self._subject, summary, fix)
@@ -196,8 +197,7 @@ class WorkloadRisks:
 
 
 def _sleep_seconds(hook: Object) -> int:
-    command = " ".join(field(hook, "exec.command") or ())
-    return int(field(hook, "sleep.seconds") or sum(map(float, SLEEP.findall(command))))
+    return int(field(hook, "sleep.seconds") or total_sleep_seconds(field(hook, "exec.command") or ()))
 
 
 def unused_budget(cluster: SimCluster, budget: Stored, workloads: Iterable[Workload]) -> Iterator[Risk]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+from collections.abc import Sequence
 
 from kubesim import KUBERNETES_MINOR
 from kubesim.api.go_text import go_quote
@@ -26,7 +27,8 @@ from kubesim.runtime.cri import Container, ExecError, HttpRequest
 from kubesim.sim import Network
 
 HEADERS = {"user-agent": f"kube-lifecycle/1.{KUBERNETES_MINOR}"}
-SLEEP = re.compile(r"\bsleep\s+(\d+(?:\.\d+)?)")
+SLEEP = re.compile(r"\bsleep\s+(\d+(?:\.\d+)?)([mhd]?)")
+UNIT_SECONDS = {"": 1, "m": 60, "h": 3600, "d": 86400}
 
 
 class HookRunner:
@@ -44,8 +46,7 @@ class HookRunner:
         """Runs a hook. Returns its error message, or "" on success."""
         if container.is_assumed_healthy and handler.sleep is None:
             # The hook succeeds, but a `sleep` in its command still takes its time.
-            command = " ".join(handler.exec.command) if handler.exec is not None else ""
-            await asyncio.sleep(sum(map(float, SLEEP.findall(command))))
+            await asyncio.sleep(total_sleep_seconds(handler.exec.command if handler.exec is not None else ()))
             return ""
         if handler.exec is not None:
             why = await self._run_exec_handler(pod, spec, container, handler.exec)
@@ -112,6 +113,11 @@ class HookRunner:
             headers.pop("authorization", None)
             outcome = await send(tls=False)
         return "" if outcome == ANSWERED else connection_refused(action, action.host, port)
+
+
+def total_sleep_seconds(command: Sequence[str]) -> float:
+    """The total time of the calls of `sleep` in a command."""
+    return sum(float(number) * UNIT_SECONDS[unit] for number, unit in SLEEP.findall(" ".join(command)))
 
 
 def connection_refused(action: HTTPGetAction, address: str, port: int) -> str:

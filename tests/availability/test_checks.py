@@ -123,8 +123,8 @@ def quota(**hard: str) -> Object:
     return manifest("v1", "ResourceQuota", "limits", spec={"hard": hard})
 
 
-def stateful_set(service_name: str) -> Object:
-    obj = deployment(WEB | {"args": [f"--peer=web-0.{service_name}"]})
+def stateful_set(service_name: str, pod: str = "web-0") -> Object:
+    obj = deployment(WEB | {"args": [f"--peer={pod}.{service_name}"]})
     return obj | {"kind": "StatefulSet", "spec": obj["spec"] | {"serviceName": service_name}}
 
 
@@ -263,6 +263,11 @@ CASES: dict[str, tuple[list[Object], str]] = {
     "NoExecute tolerated": ([deployment(tolerations=[{"operator": "Exists", "effect": "NoExecute"}])], ""),
     "a track in the selector": ([versioned("version", "v1")], ""),
     "peers without DNS names": ([stateful_set("peers")], "missing-target serviceName"),
+    "a DNS name from a variable": ([stateful_set("peers", "$(POD_NAME)")], "missing-target serviceName"),
+    "a sleep in minutes": (
+        [deployment(WEB | {"lifecycle": {"preStop": {"exec": {"command": ["sleep", "1m"]}}}}), service(8080)],
+        "short-grace-period terminationGracePeriodSeconds",
+    ),
 }
 
 
