@@ -15,6 +15,7 @@ from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of,
 from kubesim.lessons.scenario.experiment.settings import settings_in
 from kubesim.lessons.scenario.parameters import CASE
 from kubesim.sim import SimulationError
+from kubesim.system.processes import quote_path
 
 
 def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, timeline: Timeline) -> None:
@@ -79,5 +80,10 @@ def example_command(argument: str, loaded: Loaded) -> str:
     choices = settings[name].choices
     index = choices.index(loaded.choices[name]) if loaded.choices[name] in choices else 0
     changed[name] = choices[(index + 1) % len(choices)]
-    options = [word for key, value in changed.items() for word in ("--set", f"{key}={value}")]
-    return shlex.join(["kubesim", "run", argument, *options])
+    texts = [text for text in loaded.overrides if _name_in(text) not in settings]
+    texts += [f"{key}={value}" for key, value in changed.items()]
+    return " ".join(["kubesim run", quote_path(argument), *(f"--set {shlex.quote(text)}" for text in texts)])
+
+
+def _name_in(override: str) -> str:
+    return override.partition("=")[0].removeprefix("spec.").removeprefix("parameters.")

@@ -6,6 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from kubesim.cli.experiment_results import example_command
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.outcomes import run_experiment
 from kubesim.lessons.scenario.experiment.settings import combinations
@@ -111,3 +112,16 @@ def test_a_plot_shows_a_time_that_no_run_has_reached(call, tmp_path):
     write_experiment(tmp_path, measurements=[{"title": "X", "timeUntilFirst": "deleted node", "atMost": 1}])
     assert call("sweep", "scenario.yaml", "--jobs=1", "--vary=replicas=0", "--plot=plot.svg").code == 0
     assert "1 x over 36 s" in ElementTree.parse("plot.svg").getroot().itertext()
+
+
+def test_the_suggested_command_keeps_changed_fields(tmp_path):
+    write_experiment(tmp_path)
+    loaded = load_scenario(tmp_path / "scenario.yaml", ["cluster.nodes=5", "parameters.replicas=0"])
+    assert example_command("a", loaded) == "kubesim run a --set cluster.nodes=5 --set replicas=2"
+
+
+def test_the_suggested_command_has_no_single_quotes_on_windows(tmp_path, monkeypatch):
+    write_experiment(tmp_path)
+    loaded = load_scenario(tmp_path / "scenario.yaml")
+    monkeypatch.setattr("kubesim.system.processes.IS_WINDOWS", True)
+    assert example_command(r".\mine", loaded) == r"kubesim run .\mine --set replicas=0"
