@@ -21,6 +21,7 @@ from kubesim.labs.errors import LabError
 from kubesim.system import IS_WINDOWS, processes
 from kubesim.system.files import with_slashes
 from kubesim.testing.errors import MistakeError
+from kubesim.testing.hosting.commands import ASSIGNMENT
 from kubesim.testing.hosting.executables import is_python, parse_command
 
 CONFIG_FILE = "kubesim-lab.yaml"
@@ -201,4 +202,4 @@ def split_command(command: str, directory: Path) -> list[str]:
 
 def is_script(word: str) -> bool:
     """Whether a word of a command is a Python file."""
-    return word.endswith(".py") and not word.startswith("-")
+    return word.endswith(".py") and not word.startswith("-") and not ASSIGNMENT.fullmatch(word)

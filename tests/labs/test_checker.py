@@ -338,3 +338,7 @@ def test_a_thread_that_cannot_start_is_a_crash(lab_directory: Path, write_progra
         """
     )
     assert failure_of(lab_directory, student).message.startswith("Your program crashed with RuntimeError")
+
+
+def test_a_variable_that_names_a_python_file_is_no_script(tmp_path: Path) -> None:
+    assert split_command("PLUGIN=a.py python b.py", tmp_path) == ["PLUGIN=a.py", "python", str(tmp_path / "b.py")]
