@@ -153,3 +153,19 @@ def test_one_entry_of_expect_can_require_and_forbid_text(tmp_path: Path) -> None
     (tmp_path / "task.yaml").write_text("script: [{prompt: Why}]\nexpect: [{contains: a, notContains: b}]")
     checks = task(str(tmp_path)).steps[0].checks
     assert [(check.answer, check.is_wanted) for check in checks] == [("a", True), ("b", False)]
+
+
+@pytest.mark.parametrize(
+    ("encoding", "solution"), [("utf-8", "a"), ("utf-8-sig", "a"), ("utf-8", "```sh\n# Question 1 needs a Pod\na\n```")]
+)
+def test_a_solution_is_read_in_full(tmp_path: Path, encoding: str, solution: str) -> None:
+    folder = shutil.copytree(FOREIGN / "small-exam", tmp_path / "exam")
+    (folder / "answers.md").write_text(f"## Question 1\n{solution}\n## Question 2\nb", encoding=encoding)
+    assert [step.solution for step in task(str(folder)).steps] == [solution, "b"]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+def test_an_exam_may_have_one_question_and_a_byte_order_mark(tmp_path: Path, encoding: str) -> None:
+    question = {"id": 1, "question": "?", "verification": [{"verificationScriptFile": "a.sh"}]}
+    (tmp_path / "assessment.json").write_text(json.dumps({"questions": [question]}), encoding=encoding)
+    assert task(str(tmp_path)).title == "An exam with 1 question"

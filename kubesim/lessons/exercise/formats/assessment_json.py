@@ -19,9 +19,10 @@ from kubesim.api.consent import is_inside
 from kubesim.lessons.exercise.formats.fields import Fields, json_file, name_of, plain_name
 from kubesim.lessons.exercise.task import Check, Step, Task
 from kubesim.lessons.scenario import ScenarioError
+from kubesim.plurals import pluralize
 
 FILE = "assessment.json"
-ANSWER_HEADING = re.compile(r"^#+ *Question +(\w+)[^\n]*\n", re.MULTILINE | re.IGNORECASE)
+ANSWER_HEADING = re.compile(r"^(#+ *Question +(\w+)[^\n]*\n)", re.MULTILINE | re.IGNORECASE)
 WORKERS_MAX = 100
 # Questions refer to the nodes of CK-X's cluster by name.
 SERVER = "k3d-cluster-server-0"
@@ -40,7 +41,7 @@ def read(path: Path) -> Task:
     solutions = answers(path.with_name("answers.md"))
     steps = tuple(question(path, each, solutions) for each in questions)
     name = plain_name(settings.text("lab")) or name_of(path)
-    return Task(name, f"An exam with {len(steps)} questions", path, steps, nodes=nodes)
+    return Task(name, f"An exam with {pluralize(len(steps), 'question')}", path, steps, nodes=nodes)
 
 
 def question(path: Path, fields: Fields, solutions: dict[str, str]) -> Step:
@@ -82,5 +83,9 @@ def answers(path: Path) -> dict[str, str]:
         return {}
     if not is_inside(path, path.parent):
         raise ScenarioError(f"{path} is a link to a file outside of {path.parent}; replace it with a copy")
-    _, *parts = ANSWER_HEADING.split(path.read_text(encoding="utf-8", errors="replace"))
-    return {number: text.strip() for number, text in zip(parts[::2], parts[1::2], strict=True)}
+    _, *parts = ANSWER_HEADING.split(path.read_text(encoding="utf-8-sig", errors="replace"))
+    found: dict[str, str] = {}
+    for heading, number, text in zip(parts[::3], parts[1::3], parts[2::3], strict=True):
+        # A repeated number is a subheading, or a comment in a script.
+        found[number] = found[number] + heading + text if number in found else text
+    return {number: text.strip() for number, text in found.items()}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import re
 from collections.abc import Mapping
 from pathlib import Path
@@ -67,7 +68,7 @@ class Fields:
 
     def markdown(self, name: str) -> str:
         """The content of the text file that a field names; empty without one."""
-        return "".join(path.read_text(encoding="utf-8", errors="replace") for path in self.files(name))
+        return "".join(path.read_text(encoding="utf-8-sig", errors="replace") for path in self.files(name))
 
     def wrong(self, name: str, what: str) -> ScenarioError:
         """Builds the error for an invalid field."""
@@ -99,7 +100,7 @@ def kind_of(value: object) -> str:
 def json_file(path: Path) -> Fields:
     """The mapping of a JSON file."""
     try:
-        return Fields(path, json_codec.loads(read_file(path)))
+        return Fields(path, json_codec.loads(read_file(path).removeprefix(codecs.BOM_UTF8)))
     except json_codec.JSONDecodeError as error:
         raise ScenarioError(f"{path}, line {error.lineno}: invalid JSON: {error.msg}") from None
     except OSError as error:
