@@ -238,3 +238,17 @@ def test_a_static_pod_has_a_memory_curve(record, tmp_path):
     stop = {"after": "5s", "figure": "chart", "show": ["pod/web-node-1"]}
     (only,), _ = stops_of(record("get pods", stop, cluster=cluster, until="6s"))
     assert "(Pod A: 10Mi)" in only.description
+
+
+@pytest.mark.parametrize(
+    ("commands", "targets"),
+    [
+        (["create pdb a --selector=run=a --min-available=1"], []),
+        (["run b --image=nginx", "run c --image=nginx"], ["pod/*"]),
+    ],
+)
+def test_the_request_rate_is_drawn_above_the_main_plot(record, commands, targets):
+    traffic = [{"name": "users", "from": "node-1", "to": "missing", "at": "1s", "rate": 1}]
+    stop = {"after": "8s", "figure": "chart", "show": [*targets, "requests"]}
+    (only,), _ = stops_of(record(["run a --image=nginx", *commands], stop, traffic=traffic, until="9s"))
+    assert [each.title for each in final_state(only).plots[:2]] == ["Requests per second from users", "Pod a"]

@@ -146,7 +146,9 @@ class ChartFigure(Figure):
             chart = self._replicas.chart(keys[0], focus)
         if "requests" in focus.shown and self._rates:
             rate = max(self._rates.values(), key=lambda each: each.failed_at)
-            return replace(chart, plots=[rate.plot(self.cluster.now), *chart.plots[1 - PLOTS_MAX :]])
+            # The main plot is the first in a chart of memory, and the last in the others.
+            kept = chart.plots[: PLOTS_MAX - 1] if topic == "memory" else chart.plots[1 - PLOTS_MAX :]
+            return replace(chart, plots=[rate.plot(self.cluster.now), *kept])
         return chart
 
     def _targets(self, focus: Focus) -> list[str]:
@@ -160,7 +162,10 @@ class ChartFigure(Figure):
             return Subject("nodes")
         if "replicas" in focus.shown:
             return Subject("replicas", [cluster.main_workload(map(self._replicas.target_of, keys))])
-        if "memory" not in focus.shown and (subject := next(self._candidates(targets, focus), None)):
+        candidates = self._candidates(targets, focus)
+        if "requests" in focus.shown and self._rates and not targets:  # Quotas and PDBs have no time axis.
+            candidates = (each for each in candidates if each.topic in self.panels)
+        if "memory" not in focus.shown and (subject := next(candidates, None)):
             return subject
         keys = list(map(self._replicas.target_of, keys))
         owners = list(dict.fromkeys(cluster.workload_of(key) for key in keys if kind_of(key) in MEMORY_KINDS))
