@@ -266,7 +266,7 @@ class Load:
             return
         self._samples += 1
         self._next_sample = self._now() + (SAMPLE_SECONDS if self._samples < SAMPLES_MAX else LATE_SAMPLE_SECONDS)
-        client = (self.traffic.source or "client").rpartition("/")[2]
+        client = (self.traffic.source or "client").removeprefix("pod/").removeprefix("default/")
         pod = f"Pod {reply.namespace}/{reply.pod}" if reply and reply.outcome == ANSWERED and reply.pod else ""
         more = {
             "traffic": self.traffic.name,

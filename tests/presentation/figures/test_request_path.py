@@ -35,6 +35,7 @@ STEPS = {
     "wrong port": in_shell("wget -T 1 -qO- site:81"),
     "lookup": in_shell("nslookup site"),
     "unknown name": in_shell("nslookup nope"),
+    "other namespace": in_shell("nslookup nope; sleep 1; wget -qO- nope.shop"),
     "secret": in_shell("wget -qO- site/$TOKEN"),
     "loop": in_shell("for i in $(seq 15); do wget -qO- site/loop; done"),
     "packet": {"packet": {"from": "node-1", "to": "site", "times": 3}},
@@ -325,3 +326,37 @@ def test_a_policy_with_many_peers_shows_the_one_that_allows_the_client():
         "NetworkPolicy default/p", spec={"podSelector": {}, "policyTypes": ["Ingress"], "ingress": [{"from": peers}]}
     )
     assert script.state().policies[0].allows == [Tag("app=web", matches=True), Tag("+2 more")]
+
+
+@pytest.mark.parametrize(("namespace", "has_trail"), [("default", False), ("other", True)])
+def test_a_service_with_the_same_name_in_another_namespace_is_not_on_the_path(namespace, has_trail):
+    script = with_named_ports(uses_dns=True)
+    script.write(f"Service {namespace}/web")
+    assert bool(script.state().flows[0].trail) is has_trail
+
+
+@pytest.mark.parametrize("host", ["db", "db-0.db", "db-0.db.default.svc.cluster.local"])
+def test_the_lookup_of_a_pod_shows_its_headless_service(host):
+    script = Script(RequestPathFigure)
+    for name in ("db", "newer"):
+        script.write(f"Service default/{name}", spec={"clusterIP": "None"})
+    script.record(PROGRAM_REQUEST, hops={"node": "n", "host": host, "hop": "dns"})
+    assert [each.name for each in script.state().services] == ["db"]
+
+
+def test_lookups_of_different_names_have_separate_results(stops):
+    flows = final_state(stops["other namespace"]).flows
+    assert [(each.title, len(each.results)) for each in flows] == [("shell → nope", 2), ("shell → nope.shop", 1)]
+
+
+def test_clients_with_the_same_name_in_two_namespaces_have_separate_results(tmp_path):
+    namespaces = ("default", "shop")
+    commands = ["create namespace shop", *(f"run c -n {each} --image=nginx:1.27" for each in namespaces)]
+    scenario = scenario_of({"idle": STEPS["idle"]}, commands)
+    scenario["spec"]["traffic"] = [
+        {"name": each, "from": f"pod/{each}/c", "to": "site", "at": "20s", "rate": 1} for each in namespaces
+    ]
+    path = tmp_path / "scenario.yaml"
+    path.write_text(json.dumps(scenario))
+    flows = final_state(stops_of(rows_of(path, seed=1))[0][-1]).flows
+    assert sorted(each.client for each in flows) == ["Pod default/c", "Pod shop/c"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from itertools import takewhile
+from itertools import pairwise, takewhile
 from typing import Any, NamedTuple
 
 import msgspec
@@ -21,7 +21,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.client_requests import Result
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of, kind_of
-from kubesim.presentation.picture.entries import is_of_system, short
+from kubesim.presentation.picture.entries import is_of_system
 from kubesim.sim import Record
 
 OUTSIDE = "outside"
@@ -119,9 +119,10 @@ class RequestLog:
         client = self._client_of(path)
         port = "" if path.port in USUAL_PORTS else f":{path.port}"
         to = f"{path.host}{port}{path.path.removesuffix('/')}"
-        key = (client, to if path.port else f"lookup of {path.host.partition('.')[0]}")
-        known = self._histories.get(key)
-        if known and not path.port and known.seconds == self._cluster.now and _continues_search(known.latest, path):
+        key = (client, to if path.port else f"lookup of {path.host}")
+        if not path.port and (search := self._find_search(client, path)):
+            key = search
+            known = self._histories[key]
             if not known.latest.path.has_failed:
                 return
             known.requests.pop()
@@ -132,6 +133,13 @@ class RequestLog:
         has_responded = path.pod and not path.reason
         responder = f"Pod {path.pod}" if has_responded else ""
         self._add(key, client, to, self._request(path, client, status if path.has_failed else "", responder))
+
+    def _find_search(self, client: str, query: RequestPath) -> tuple[str, str] | None:
+        """Returns the key of the lookup that a query continues."""
+        for key, history in reversed(self._histories.items()):
+            if key[0] == client and history.seconds == self._cluster.now and _continues_search(history.latest, query):
+                return key
+        return None
 
     def _add(self, key: tuple[str, str], client: str, to: str, request: Request) -> None:
         now = self._cluster.now
@@ -158,10 +166,9 @@ class RequestLog:
     def _request(self, path: RequestPath, client: str, failure: str, responder: str) -> Request:
         cluster = self._cluster
         result = Result(cluster.letter_of(responder), cluster.colour_of(responder), failure)
-        name, namespace, *_ = (*path.host.split("."), namespace_of(client) or "default")
-        named = f"Service {namespace}/{name}"
         if not path.port:
-            return Request(path, result, named if cluster.get(named) else "", "", "")
+            named = _services_named(path.host, namespace_of(client) or "default")
+            return Request(path, result, next(filter(cluster.get, named), ""), "", "")
         service = f"Service {path.service}" if path.service else self._owner(path.address, "Service")
         pod = f"Pod {path.pod}" if path.pod else self._owner(path.target, "Pod")
         node = f"Node {path.entry}" if path.entry else self._owner(path.address, "Node")
@@ -225,9 +232,8 @@ class RequestLog:
             node_ports = [each.get("nodePort") for each in meta.field(change.object, "spec.ports") or ()]
             for history in self._histories.values():
                 path = history.latest.path
-                is_looked_up = path.uses_dns and (
-                    service == DNS_SERVICE or short(service) in path.host.split(".")[:2]  # `db` or `db-0.db`.
-                )
+                namespace = namespace_of(history.client) or change.new.namespace
+                is_looked_up = path.uses_dns and service in (DNS_SERVICE, *_services_named(path.host, namespace))
                 is_opened = history.latest.node and path.port in node_ports
                 if service == history.latest.service or is_looked_up or is_opened:
                     history.current_count = 0
@@ -238,9 +244,19 @@ def namespace_of(key: str) -> str:
     return key.partition(" ")[2].rpartition("/")[0]
 
 
+def _services_named(host: str, namespace: str) -> list[str]:
+    """The Services that a name can belong to, for a client in a namespace: `db`, `db.shop` or `db-0.db`."""
+    labels = [*host.rstrip(".").split("."), namespace][:3]
+    return [f"Service {scope}/{name}" for name, scope in pairwise(labels)]
+
+
 def _continues_search(previous: Request, path: RequestPath) -> bool:
-    """nslookup sends a query for each domain of the search path. They count as one lookup."""
-    return not previous.path.port and previous.path.host != path.host
+    """nslookup sends a query for each domain of the search path. They count as one lookup.
+
+    So do separate lookups at the same instant, if their names have the same first label.
+    """
+    is_related = bool(_common_labels(previous.path.host, path.host))
+    return is_related and not previous.path.port and previous.path.host != path.host
 
 
 def _common_labels(name: str, other: str) -> str:
