@@ -42,6 +42,7 @@ ROUTINE = (
 EXPLAINS_BACK_OFF = ("namespace.discovery-failed", "namespace.deletion-failed")
 FAILED_SYNC = ("workqueue.back-off", "workqueue.dropped", ".request-failed", ".create-failed", ".delete-failed")
 UNTIL_NODE_IS_READY = ("node.heartbeat.unreachable", "node.no-execute.")
+NO_MATCH = ("pvc.class-not-found", "pvc.no-class", "pvc.no-provisioner")
 SAME_SYNC_NS = 1_000_000_000
 DEADLINE_SLACK_NS = 1_000_000_000
 
@@ -188,7 +189,18 @@ def _why_outdated(past: History, record: DecisionRecord, stored: Stored | None) 
         seen = past.get(stored.object["kind"], stored.key, record.revision) if record.revision else None
         if seen is not None and seen.object["metadata"].get("generation") != stored.object["metadata"]["generation"]:
             return "the spec has changed since"
+    if stored is not None and record.rule.id in NO_MATCH and have_volumes_changed(past, record, stored):
+        return "the PersistentVolumes have changed since"
     return ""
+
+
+def have_volumes_changed(past: History, record: DecisionRecord, claim: Stored) -> bool:
+    """Whether a PV that was written after a decision in NO_MATCH changes the reasons that it lists."""
+    from kubesim.controllers.volume.binder_rules import describe_candidates  # Few answers are about a PVC.
+
+    volumes = past.living("PersistentVolume")
+    is_newer = past.source is not Source.SNAPSHOT and any(each.revision > record.after for each in volumes)
+    return is_newer and describe_candidates(claim, volumes) != record.values["candidates"]
 
 
 def is_unobserved(obj: Object) -> bool:

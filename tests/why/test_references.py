@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.cluster import SimCluster
 from kubesim.why import ClusterHistory
 from kubesim.why.references import describe_missing
@@ -132,6 +133,21 @@ CAUSES: dict[str, tuple[list[Any], str, list[str]]] = {
         [{"StorageClass/gp2": DEFAULT_CLASS}, {"PersistentVolume/disk": {}}, {"PersistentVolumeClaim/data": {}}],
         "pvc/data",
         ["got the default StorageClass, gp2", "disk has no class"],
+    ),
+    "default StorageClass and a Released volume": (
+        [
+            {"StorageClass/gp2": DEFAULT_CLASS},
+            {"PersistentVolume/archive": {"claimRef": {"namespace": "default", "name": "deleted", "uid": "1"}}},
+            {"PersistentVolume/disk": {}},
+            {"PersistentVolumeClaim/data": {}},
+        ],
+        "pvc/data",
+        ["disk has no class"],
+    ),
+    "StorageClass in an annotation": (
+        [{"PersistentVolumeClaim/data": {"metadata": {"annotations": {STORAGE_CLASS_ANNOTATION: "ssd"}}}}],
+        "pvc/data",
+        ["no StorageClass ssd", "in metadata.annotations."],
     ),
     "local volume": (
         [
@@ -374,3 +390,22 @@ async def test_the_pvc_of_an_ephemeral_volume_belongs_to_its_pod(cluster: SimClu
     steps = [{"StorageClass/local": LOCAL_CLASS}, {"Pod/a": pod("none")}, {"Pod/b": pod("local", nodeName="node-1")}]
     assert "its nodeName is already set" in (await answer_after(cluster, steps, "pvc/b-data"))["reasons"][0]
     assert ask(cluster, "")["problems"][0]["objects"] == ["pod/a", "persistentvolumeclaim/a-data"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_pv_that_is_newer_than_the_last_resync_outdates_the_decision_about_a_pvc(cluster: SimCluster) -> None:
+    for step in ({"PersistentVolumeClaim/data": {}}, 3, {"PersistentVolume/disk": {"storageClassName": "a"}}, 2):
+        await run_step(cluster, step, [])
+    summary = str(ask(cluster, "pvc/data")["summary"])
+    assert "The PersistentVolumes have changed since" in summary
+    assert "there are no PersistentVolumes" not in summary
+    await cluster.run_for(15)
+    assert "(disk: storageClassName does not match" in ask(cluster, "pvc/data")["reasons"][0]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_pvc_that_waits_for_its_pod_is_compared_with_the_current_pvs(cluster: SimCluster) -> None:
+    claim = {"PersistentVolumeClaim/data": {"storageClassName": "local"}}
+    for step in ({"StorageClass/local": LOCAL_CLASS}, claim, web(**CLAIM), 18, {"PersistentVolume/disk": {}}, 2):
+        await run_step(cluster, step, [])
+    assert "(disk: storageClassName does not match" in ask(cluster, "pvc/data")["reasons"][0]

@@ -17,7 +17,7 @@ NOT_AVAILABLE = "is not Available yet"
 
 def describe_candidates(claim: Stored, volumes: Iterable[Stored]) -> str:
     """Returns why the existing PVs do not match a PVC. Those without a PVC come first."""
-    candidates = sorted(volumes, key=lambda volume: volume.view(PersistentVolume).status.phase == "Bound")
+    candidates = sorted(volumes, key=lambda each: (each.view(PersistentVolume).status.phase == "Bound", each.name))
     reasons = [f"{volume.name}: {rejection_reason(volume, claim)}" for volume in candidates[:CANDIDATES_MAX]]
     if len(candidates) > CANDIDATES_MAX:
         reasons.append(f"and {len(candidates) - CANDIDATES_MAX} more")
