@@ -13,7 +13,7 @@ from typing import Any
 
 import msgspec
 
-from kubesim.api.attempts import NO_PROCESS
+from kubesim.api.attempts import NO_ADDRESS, NO_PROCESS
 from kubesim.api.certificates import curl_name_problem, loaded, names_of, openssl_problem
 from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError, TransportError
@@ -97,7 +97,7 @@ async def trace_packet(
         _, found = await look_up(cluster, sender, wanted.host, hidden=hidden, paths=paths)
         hops = (*hops, *found.hops)
         if not found.addresses:
-            verdict = f'the name "{wanted.host}" does not resolve ({found.reason})'
+            verdict = f'the name "{wanted.host}" does not resolve ({found.reason or NO_ADDRESS})'
             return PacketTrace(source, target, "unresolved", verdict, hops)
         address = found.addresses[0]
     request = wanted.http_call()

@@ -96,7 +96,8 @@ def _is_problem(kind: str, entry: Object) -> bool:
     if kind == "Pod" and type_ == "ContainersReady":
         return False  # Ready has the same message.
     is_true = entry.get("status") == "True"
-    is_negative = type_ in PROBLEM_CONDITIONS or kind == "Namespace" or (kind == "Node" and type_ != "Ready")
+    is_node_problem = kind == "Node" and not str(type_).endswith(("Ready", "EtcdIsVoter"))  # As on EKS and k3s.
+    is_negative = type_ in PROBLEM_CONDITIONS or kind == "Namespace" or is_node_problem
     return is_true == is_negative
 
 

@@ -124,7 +124,8 @@ def _autoscaler_state(_: History, autoscaler: Object) -> str:
     target = spec["scaleTargetRef"]
     replicas = pluralize(status.get("desiredReplicas") or status.get("currentReplicas", 0), "replica")
     allowed = f"{spec.get('minReplicas', 1)} to {spec['maxReplicas']} are allowed"
-    if not status.get("desiredReplicas") and not status.get("currentReplicas"):
+    has_replicas = status.get("desiredReplicas") or status.get("currentReplicas")
+    if not has_replicas or condition(autoscaler, "AbleToScale").get("reason") == "FailedGetScale":
         return f"is not scaling {target['kind']} {target['name']}"
     return f"keeps {target['kind']} {target['name']} at {replicas} ({allowed})"
 

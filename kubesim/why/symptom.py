@@ -185,7 +185,8 @@ def _describe_outcome(sender: str, text: str, target: Target, replies: list[Repl
     if reply.outcome != ANSWERED:
         return f"{request} gets no HTTP response, although {peer} accepts the connection."
     if reply.code >= 400:
-        return f"{request} reaches the API server, which responds with HTTP {reply.code}. It was sent without a token."
+        cause = "It was sent without a token" if target.tls else "That port serves only HTTPS"
+        return f"{request} reaches the API server, which responds with HTTP {reply.code}. {cause}."
     location = f", a redirect to {reply.headers['location']}" if "location" in reply.headers else ""
     return f"{request} succeeds: {peer} responds with HTTP {reply.code}{location}."
 

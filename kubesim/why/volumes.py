@@ -17,6 +17,7 @@ from kubesim.why.references.reference import POD_SPECS, pod_fields
 from kubesim.why.statement import Statement, age
 
 PODS_MAX = 200  # How many Pods of the namespace are searched for an earlier user of the volume.
+SYSTEM_PATHS = ("/dev/", "/etc/localtime", "/etc/timezone", "/usr/share/zoneinfo")
 
 
 def lost_files(past: History, stored: Stored) -> list[Statement]:
@@ -113,14 +114,14 @@ def _writable_volumes(pod: Object) -> list[Object]:
 
 
 def _host_path(past: History, pod: Stored, volume: Object) -> str:
-    """The host path of a volume or of its PersistentVolume; "" if it has none, or is a socket or a device."""
+    """The host path of a volume or of its PersistentVolume; "" if it has none, or is a socket or a system file."""
     source = volume
     if name := claim_name(pod.object, volume):
         claim = past.get("PersistentVolumeClaim", f"{pod.namespace}/{name}")
         bound = past.get("PersistentVolume", field(claim.object, "spec.volumeName") or "") if claim else None
         source = bound.object["spec"] if bound else {}
     path = str(field(source, "hostPath.path") or "")
-    return "" if path.endswith(".sock") or path.startswith("/dev/") else path
+    return "" if path.endswith(".sock") or path.startswith(SYSTEM_PATHS) else path
 
 
 def _is_shared(past: History, path: str) -> bool:

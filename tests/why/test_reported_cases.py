@@ -12,11 +12,14 @@ import yaml
 from kubesim.addons import Addons
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import PODS
+from kubesim.api.stored import Stored
 from kubesim.cluster import SimCluster
 from kubesim.why import ClusterHistory
 from kubesim.why.packet import TraceError, trace_packet
+from kubesim.why.past import RecordingHistory
+from kubesim.why.recent import manual_scaling
 from kubesim.why.references import find_unresolved
-from kubesim.why.reports import lacks_pods
+from kubesim.why.reports import lacks_pods, reports
 from kubesim.why.symptom import try_symptom
 from tests.explained import ask, rules_of, said, stated
 from tests.why.test_questions import run_step
@@ -377,3 +380,35 @@ async def test_localhost_is_tried_from_an_initializing_workload_but_not_from_out
         assert "succeeds" in (await try_symptom(cluster, "rs/web", url, "default")).outcome
         with pytest.raises(TraceError, match="port-forward"):
             await try_symptom(cluster, "outside", url, "default")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_an_hpa_manages_no_target_that_is_scaled_to_zero_or_deleted(cluster: SimCluster) -> None:
+    await run_steps(cluster, WEB, "autoscale deploy web --max=3", "scale deploy web --replicas=0", 20)
+    await run_steps(cluster, "scale deploy web --replicas=1", 20)
+    past = ClusterHistory(cluster)
+    assert not any(manual_scaling(past, past.living("Deployment")[0]))
+    await run_steps(cluster, "delete deploy web", 20)
+    assert "is not scaling" in ask(cluster, "hpa/web")["now"]
+
+
+@pytest.mark.cluster(nodes=2)
+async def test_a_host_path_for_the_time_zone_is_not_missing_data(cluster: SimCluster) -> None:
+    pod = {"volumes": [{"name": "zone", "hostPath": {"path": "/etc/localtime"}}]}
+    container = {"volumeMounts": [{"name": "zone", "mountPath": "/etc/localtime"}]}
+    await run_steps(cluster, {"StatefulSet/db": {"replicas": 2, "pod": pod, "container": container}}, 20)
+    assert "hostPath" not in said(cluster, "pod/db-0")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_request_to_a_namespace_or_without_tls_has_the_right_cause(cluster: SimCluster) -> None:
+    await run_steps(cluster, {"addon": "dns"}, {"Pod/client": {}}, 20)
+    assert (await trace_packet(cluster, "client", "default/web")).verdict.endswith("(no address)")
+    assert "only HTTPS" in (await try_symptom(cluster, "client", "http://kubernetes:443", "default")).outcome
+
+
+@pytest.mark.parametrize(("type_", "count"), [("EtcdIsVoter", 0), ("KernelReady", 0), ("DiskPressure", 1)])
+def test_a_healthy_node_condition_is_not_quoted_as_a_problem(type_: str, count: int) -> None:
+    status = {"conditions": [{"type": type_, "status": "True", "message": "details"}]}
+    node = Stored(1, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node-1"}, "status": status})
+    assert len(reports(RecordingHistory([]), node)) == count
