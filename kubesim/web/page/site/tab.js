@@ -142,7 +142,7 @@ function followStops(player) {
     player.contentWindow.dispatchEvent(new KeyboardEvent("keydown", { key, ctrlKey, metaKey, altKey }));
   });
   const completeAtLastStop = () => link.kind === "lesson" && "isLast" in dataset && markDone(link.step);
-  completeAtLastStop();
+  if (dataset.stop === "1") completeAtLastStop(); // The stop never changes if the lesson has only one.
   new MutationObserver(() => {
     if (!$("bar").classList.contains("has-recording")) return; // The cluster is loading.
     history.replaceState(null, "", addressAt(dataset.stop));
