@@ -24,6 +24,8 @@ from kubesim.interop.importing.objects import KINDS, MADE_ANEW, STAGES, SYSTEM_N
 
 MADE_BY_CONTROLLERS = {("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default")}
 SNAPSHOT_KINDS = (KINDS | {"Node", "Event", "EndpointSlice"}) - {"Secret", "ConfigMap"}
+# Webhooks on EKS and GKE add these readiness gates to Pods.
+LOAD_BALANCER_GATES = ("target-health.elbv2.k8s.aws/", "cloud.google.com/load-balancer-neg-ready")
 Key = tuple[str, str, str]
 
 
@@ -59,8 +61,9 @@ def assemble(objects: Sequence[Object]) -> World:
     made = [adapt_to_simulation(manifest_of(obj)) for obj in taken if obj["kind"] != "Secret"]
     made += missing_replica_sets(taken)
     made += missing_service_accounts(made)
-    made += missing_priority_classes(taken, made)
-    made += missing_runtime_classes(made)
+    unfinished = [obj for _, obj in sorted(by_key.items()) if field(obj, "status.phase") not in TERMINAL_PHASES]
+    made += missing_priority_classes(unfinished, made)
+    made += missing_runtime_classes(unfinished, made)
     made += secret_placeholders(made)
     made += missing_namespaces(made)
     # Pods that have a node come first, so that a pending Pod cannot take their resources.
@@ -91,7 +94,10 @@ def qualified_kind(obj: Object) -> str:
 
 
 def adapt_to_simulation(obj: Object) -> Object:
-    """The simulated cluster has only IPv4, and no real CSI driver that would attach a volume."""
+    """The simulated cluster has only IPv4, no cloud load balancer, and no real CSI driver to attach a volume."""
+    if obj["kind"] == "Pod" and (gates := obj["spec"].get("readinessGates")):
+        kept = [gate for gate in gates if not str(field(gate, "conditionType")).startswith(LOAD_BALANCER_GATES)]
+        return {**obj, "spec": {**obj["spec"], "readinessGates": kept}}
     if obj["kind"] == "Service":
         return {**obj, "spec": without(obj["spec"], ("ipFamilies", "ipFamilyPolicy"))}
     if obj["kind"] == "CSIDriver":
@@ -163,7 +169,7 @@ def is_imported(obj: Object, by_key: dict[Key, Object], left_out: Counter[str]) 
         return name not in SYSTEM_NAMESPACES
     if kind == "ConfigMap" and namespace in SYSTEM_NAMESPACES - {"default"}:
         return any(uses_config_map(other, name) for other in by_key.values() if key_of(other)[1] == namespace)
-    if metadata.get("deletionTimestamp"):
+    if metadata.get("deletionTimestamp") and field(obj, "status.phase") != "Bound":  # A volume may still be in use.
         left_out[f"{kind} (it was being deleted)"] += 1
         return False
     owner = controller_of(obj)
@@ -268,9 +274,9 @@ def missing_priority_classes(taken: Sequence[Object], made: Sequence[Object]) ->
     ]
 
 
-def missing_runtime_classes(made: Sequence[Object]) -> list[Object]:
+def missing_runtime_classes(taken: Sequence[Object], made: Sequence[Object]) -> list[Object]:
     """RuntimeClasses that Pods use but the input lacks, rebuilt from the Pods' overhead."""
-    specs = [obj["spec"] for obj in made if obj["kind"] == "Pod"]
+    specs = [spec for obj in taken if obj["kind"] == "Pod" for spec in pod_specs(obj)]
     overheads = {spec["runtimeClassName"]: spec.get("overhead") for spec in specs if spec.get("runtimeClassName")}
     there = {obj["metadata"]["name"] for obj in made if obj["kind"] == "RuntimeClass"}
     return [

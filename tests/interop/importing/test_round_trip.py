@@ -470,3 +470,25 @@ def test_a_volume_does_not_wait_for_a_real_csi_driver() -> None:
 
 def test_the_pod_capacity_of_a_node_is_a_quantity() -> None:
     assert assemble([{**exported("Node", "a"), "status": {"capacity": {"pods": "1k"}}}]).nodes[0]["pods"] == 1000
+
+
+def test_a_pod_does_not_wait_for_a_cloud_load_balancer() -> None:
+    names = ("target-health.elbv2.k8s.aws/k8s-web", "cloud.google.com/load-balancer-neg-ready", "example.com/warm")
+    gates = [{"conditionType": name} for name in names]
+    [pod] = assemble([exported("Node", "a"), exported("Pod", "p", readinessGates=gates)]).stages["30-pods.yaml"]
+    assert pod["spec"]["readinessGates"] == gates[2:]
+
+
+@pytest.mark.parametrize("kind", ["PersistentVolume", "PersistentVolumeClaim"])
+@pytest.mark.parametrize("phase", ["Bound", "Pending"])
+def test_a_terminating_volume_is_imported_while_it_is_bound(kind: str, phase: str) -> None:
+    volume = {**exported(kind, "data"), "status": {"phase": phase}}
+    volume["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+    assert bool(assemble([exported("Node", "a"), volume]).stages) == (phase == "Bound")
+
+
+def test_missing_classes_are_rebuilt_from_the_pods_of_jobs() -> None:
+    pod = exported("Pod", "p", runtimeClassName="nvidia", priorityClassName="batch", priority=5)
+    pod["metadata"]["ownerReferences"] = [{"kind": "Job", "name": "train", "uid": "1", "controller": True}]
+    classes = assemble([exported("Node", "a"), pod]).stages["10-cluster.yaml"]
+    assert [each["metadata"]["name"] for each in classes] == ["batch", "nvidia"]
