@@ -90,10 +90,12 @@ def up(
 def convert_files(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[str, ...]) -> Conversion:
     """Converts the given files, or the Compose file in the current directory, to objects."""
     from kubesim.interop.compose import ComposeError, convert, default_files, load_project
+    from kubesim.interop.compose.project import default_environment
 
     try:
+        environment = os.environ if files or env_files else default_environment(Path(), os.environ)
         return convert(
-            load_project(files or default_files(Path(), os.environ, env_files), os.environ, env_files, chosen)
+            load_project(files or default_files(Path(), os.environ, env_files), environment, env_files, chosen)
         )
     except ComposeError as error:
         raise click.ClickException(visible(str(error))) from None

@@ -173,6 +173,12 @@ def default_files(folder: Path, environment: Variables | None = None, env_files:
     raise ComposeError(f"{folder}: there is no {DEFAULT_FILES[0]} and no {DEFAULT_FILES[2]} here")
 
 
+def default_environment(folder: Path, environment: Variables) -> Variables:
+    """The environment, with the variables of the directory's `.env` if COMPOSE_FILE selects the Compose files."""
+    variables = _variables(_dot_env(folder), environment)
+    return variables if variables.get("COMPOSE_FILE") else environment
+
+
 def load_project(
     files: Sequence[Path], environment: Mapping[str, str], env_files: Sequence[Path] = (), profiles: Sequence[str] = ()
 ) -> ComposeProject:

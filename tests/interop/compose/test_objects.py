@@ -532,3 +532,18 @@ def test_a_directory_of_secrets_in_a_config_map_is_reported(converted, tmp_path)
 def test_a_pre_start_hook_may_run_as_another_user(converted):
     objects, _ = converted(web(user="7", pre_start=[{"command": "chown 7 /a", "user": "root"}]))
     assert pod(objects)["initContainers"][0]["securityContext"] == {"runAsUser": 0}
+
+
+@pytest.mark.parametrize(
+    ("command", "kind"),
+    [
+        ("/usr/local/bin/redis-server", "Deployment"),
+        ('sh -c "redis-server --requirepass $$PASSWORD"', "Deployment"),
+        ('/bin/bash -ec "mkdir /a && exec redis-server"', "Deployment"),
+        ('sh -c "sleep 5; redis-cli -h redis-server ping"', "Job"),
+        ('sh -c ""', "Job"),
+    ],
+)
+def test_a_server_that_a_shell_starts_is_not_a_job(converted, command, kind):
+    objects, _ = converted(f"services: {{a: {{image: redis, restart: on-failure, command: '{command}'}}}}")
+    assert f"{kind}/a" in objects

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kubesim.cli.compose import convert_files
 from kubesim.interop.compose import ComposeError, default_files, load_project
 
 
@@ -196,3 +197,12 @@ def test_the_profile_option_overrides_the_variable(load):
     text = "services: {a: {image: a, profiles: [a]}, b: {image: a, profiles: [b]}}"
     assert list(load(text, COMPOSE_PROFILES="a, b").services) == ["a", "b"]
     assert list(load(text, profiles=["b"], COMPOSE_PROFILES="a").services) == ["b"]
+
+
+def test_the_env_file_that_names_the_compose_file_also_sets_variables(tmp_path, monkeypatch):
+    (tmp_path / ".env").write_text("COMPOSE_FILE=docker/compose.yaml\nWEB_TAG=2\n")
+    (tmp_path / "docker").mkdir()
+    (tmp_path / "docker/.env").write_text("WEB_IMAGE=shop\nWEB_TAG=1\n")
+    (tmp_path / "docker/compose.yaml").write_text("services: {web: {image: '$WEB_IMAGE:$WEB_TAG'}}")
+    monkeypatch.chdir(tmp_path)
+    assert "image: shop:2" in convert_files((), (), ()).text()

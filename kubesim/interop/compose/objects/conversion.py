@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from itertools import combinations
 from pathlib import Path
+from posixpath import basename
 from typing import Any
 
 import msgspec
@@ -165,7 +166,17 @@ def _runs_once(context: Context, name: str) -> bool:
     known = known_image(context.image(name))
     if known is None or known.one_shot:
         return True
-    return not service.command[0].startswith("-") and service.command[0] not in known.server
+    if service.command[0].startswith("-") or service.command[0] in known.server:
+        return False
+    return (_program(service.command),) != known.server  # `consul kv put` is not `consul agent`.
+
+
+def _program(command: list[str]) -> str:
+    """The name of the program that a command runs; for `sh -c`, the last one in the script."""
+    if basename(command[0]) in ("sh", "bash") and len(command) > 2:
+        last = re.split(r"&&|[;\n]", command[-1].strip())[-1]
+        return basename(last.strip().removeprefix("exec ").partition(" ")[0])
+    return basename(command[0])
 
 
 def _restart(service: Service) -> tuple[str, int | None]:
