@@ -360,3 +360,12 @@ def test_clients_with_the_same_name_in_two_namespaces_have_separate_results(tmp_
     path.write_text(json.dumps(scenario))
     flows = final_state(stops_of(rows_of(path, seed=1))[0][-1]).flows
     assert sorted(each.client for each in flows) == ["Pod default/c", "Pod shop/c"]
+
+
+@pytest.mark.parametrize(("path_type", "is_reachable"), [("Prefix", False), ("Exact", True)])
+def test_a_rule_for_all_paths_overrides_the_default_backend(path_type, is_reachable):
+    script = with_named_ports(ingress="default/web")
+    web, fallback = ({"service": {"name": name, "port": {"number": 80}}} for name in ("web", "fallback"))
+    rule = {"host": "a.example", "http": {"paths": [{"path": "/", "pathType": path_type, "backend": web}]}}
+    script.write("Ingress default/web", spec={"rules": [rule], "defaultBackend": fallback})
+    assert [bool(each.service) for each in script.state().entry.entrances] == [True, is_reachable]

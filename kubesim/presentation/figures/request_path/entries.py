@@ -70,11 +70,14 @@ def entry_of(cluster: ClusterState, subject: Subject) -> Entry | None:
 
 def _ingress(cluster: ClusterState, subject: Subject) -> Entry:
     rules: dict[str, Entrance] = {}
+    first_keys: dict[tuple[str, bool, bool], str] = {}  # Of rules that match the same requests, the first applies.
     for route in routes(cluster, list(cluster.all("Ingress"))):
         ingress = f"Ingress {route.ingress}"
         key = rule_key(route.rule, backend_of(route))
         if any(each.rule.effect is Effect.REFUSES for each in cluster.decisions(ingress)):
             rules.setdefault(key, Entrance(key, ingress, "ignored: class", route.rule))
+        elif first_keys.setdefault((route.rule, route.exact, route.is_string_prefix), key) != key:
+            rules.setdefault(key, Entrance(key, ingress, "overridden", route.rule))
         else:
             rules[key] = Entrance(key, ingress, route.host or short(ingress), route.path or "/", backend_of(route))
     taken = [rule_key(each.path.rule, each.service) for each in subject.requests if each.path.ingress]
