@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from kubesim.cluster import SimCluster
 
 NAMES = ("blog", "shop", "docs", "wiki", "mail", "chat", "news", "maps")
+SUFFIXES = (".yaml", ".yml", ".json")
+KUSTOMIZE_FILES = ("kustomization", "kustomizeconfig")
 
 
 class CustomKind(Resource, frozen=True, eq=False):
@@ -108,8 +110,13 @@ def custom_kinds(sources: Sequence[CustomKind | Object | str | Path] | CustomKin
 
 def kinds_in(path: Path) -> list[CustomKind]:
     """The kinds of all CustomResourceDefinitions in a file or directory."""
-    objects = [each.object for each in read_manifests(path)]
-    return [from_definition(each) for each in objects if each["kind"] == "CustomResourceDefinition"]
+    return [from_definition(each) for each in objects_in(path) if each["kind"] == "CustomResourceDefinition"]
+
+
+def objects_in(path: Path) -> list[Object]:
+    """The objects in a file or a directory."""
+    files = [file for file in sorted(path.glob("*")) if file.suffix in SUFFIXES and file.stem not in KUSTOMIZE_FILES]
+    return [each.object for file in files or [path] for each in read_manifests(file)]
 
 
 def from_definition(definition: Object) -> CustomKind:

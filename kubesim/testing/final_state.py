@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.differences import Pair, find_differences, format_path
-from kubesim.api.resources import RESOURCES, Resource
+from kubesim.api.resources import PODS, RESOURCES, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.testing.varying import FinalState, VaryingValues, may_be_random, sort_key
@@ -185,13 +185,21 @@ def left_behind(
     found = []
     for (resource, key), first in made.items():
         stored = cluster.get(resource, key)
-        if stored is None or stored.uid != first.uid:
+        if stored is None or stored.uid != first.uid or is_terminating_on_stopped_node(cluster, resource, stored):
             continue
         owner = next((root for root in gone if is_made_for(stored.object, root)), None)
         if owner is not None:
             text = f"{resource.kind} {key}, created for {owner.object['kind']} {owner.name}"
             found.append(LeftoverObject(resource, text, "deletionTimestamp" in stored.object["metadata"]))
     return found
+
+
+def is_terminating_on_stopped_node(cluster: SimCluster, resource: Resource, stored: Stored) -> bool:
+    """Whether a deleted Pod remains only because its node is powered off."""
+    metadata = stored.object["metadata"]
+    if resource != PODS or "deletionTimestamp" not in metadata or metadata.get("finalizers"):
+        return False
+    return cluster.sim.network.is_down(stored.object["spec"].get("nodeName", ""))
 
 
 def is_made_for(obj: Object, root: Stored) -> bool:

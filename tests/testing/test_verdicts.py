@@ -264,6 +264,7 @@ def test_a_blind_update_is_a_lost_update_unless_the_operator_created_the_object(
 def test_kinds_come_from_a_file_with_several_definitions(kinds):
     Path("crds").mkdir()
     Path("crds/all.yaml").write_text(yaml.safe_dump_all([DEFINITION, config_map("other"), SHOPS]))
+    Path("crds/kustomization.yaml").write_text("resources: [all.yaml]")
     shop = crd("crds/all.yaml", kind="Shop")
 
     async def uses_both(cluster):
@@ -511,6 +512,25 @@ def test_the_labels_of_the_tests_objects_are_compared():
 
     with pytest.raises(AssertionError, match=r"labels\.team is missing"):
         simulate(operator=labels, explore=faults.refused_writes(), runs=3, kinds=[DEFINITION], nodes=0)(one_site)()
+
+
+def test_the_labels_of_the_tests_namespaces_are_in_the_final_state():
+    async def creates_namespace(cluster):
+        await cluster.kubectl.run("create namespace team")
+        await cluster.kubectl.run("label namespace team tier=gold")
+
+    [namespace] = run_of(does_nothing, test=creates_namespace, kinds=()).ending["Namespace team"]
+    assert namespace["metadata"]["labels"]["tier"] == "gold"
+
+
+def test_a_terminating_pod_on_a_crashed_node_is_not_left_behind():
+    async def crashes_node(cluster):
+        await cluster.kubectl.run("create deployment web --image=nginx")
+        await cluster.kubectl.run("run bare --image=nginx")
+        await cluster.run_for(10)
+        cluster.faults.crash("node-1")
+
+    simulate(nodes=1)(crashes_node)()
 
 
 def test_a_limited_exploration_has_the_same_questions():

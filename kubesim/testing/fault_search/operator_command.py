@@ -16,7 +16,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.sim import Chance
 from kubesim.testing import faults
-from kubesim.testing.custom_kind import CustomKind, custom_kinds, install_crd
+from kubesim.testing.custom_kind import CustomKind, custom_kinds, install_crd, objects_in
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault_search.life_cycle import STEP_SECONDS
 from kubesim.testing.fault_search.play import Make, OperatorTest
@@ -27,7 +27,6 @@ from kubesim.testing.hosting.executables import (
     webhooks_of,
 )
 from kubesim.testing.hosting.programs import Program, program
-from kubesim.testing.hosting.webhook_manifests import objects_in
 
 # The advice in messages names the arguments of `simulate`. These are the command's options for the same purpose.
 OPTION_NAMES = {

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import msgspec
 
 from kubesim.api.errors import ApiError, InvalidError
-from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, REPLICA_SETS, SERVICES, STATEFUL_SETS, Resource
+from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, NAMESPACES, REPLICA_SETS, SERVICES, STATEFUL_SETS, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import ClientCertificate
 from kubesim.client.client import Client
@@ -43,7 +43,14 @@ from kubesim.testing.errors import (
 from kubesim.testing.fault import Fault, InjectionPoints
 from kubesim.testing.fault_search.life_cycle import LIFE, default_life_cycle
 from kubesim.testing.fault_search.operator_process import OperatorProcess, has_owner
-from kubesim.testing.final_state import LeftoverObject, compare, existing_state_of, final_state_of, left_behind
+from kubesim.testing.final_state import (
+    LeftoverObject,
+    compare,
+    existing_state_of,
+    final_state_of,
+    is_terminating_on_stopped_node,
+    left_behind,
+)
 from kubesim.testing.hosting.container import Container
 from kubesim.testing.hosting.executables import BUILT_IN_PROCESSES, Executable
 from kubesim.testing.hosting.interpreters import check_imports
@@ -322,7 +329,9 @@ class Runner:
 
     def _final_state(self, cluster: SimCluster, process: OperatorProcess) -> FinalState:
         """If the test creates nothing, the operator's work is in the objects that the cluster started with."""
-        state = final_state_of(cluster, process.made, [resource for resource, _ in process.steps.roots])
+        kinds = [resource for resource, _ in process.steps.roots]
+        kinds += [resource for resource, _ in process.steps.made if resource == NAMESPACES]
+        state = final_state_of(cluster, process.made, kinds)
         if process.steps.roots:
             return state
         self._changed = tuple(process.changed) if self._baseline is None else self._baseline.run.changed
@@ -381,7 +390,9 @@ class Runner:
         roots = process.steps.roots
         keeps = self._subject.keeps
         for resource, key in roots:
-            if (stored := cluster.get(resource, key)) is not None and stored.uid == roots[resource, key].uid:
+            if (stored := cluster.get(resource, key)) is None or stored.uid != roots[resource, key].uid:
+                continue
+            if not is_terminating_on_stopped_node(cluster, resource, stored):
                 return stuck_deletion_error(resource, stored)
         kept = {resource.qualified for resource in keeps or ()}
         made = {place: stored for place, stored in process.made.items() if place[0].qualified not in kept}

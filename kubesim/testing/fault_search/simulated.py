@@ -21,7 +21,7 @@ from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
 from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
-from kubesim.testing.custom_kind import CustomKind, custom_kinds
+from kubesim.testing.custom_kind import CustomKind, custom_kinds, objects_in
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.fault_search.failure_file import FailureFile, not_reproduced, requested_replay, requested_until
 from kubesim.testing.fault_search.play import OperatorTest
@@ -30,7 +30,6 @@ from kubesim.testing.fault_search.search import FINDINGS, Arguments, Failure, Se
 from kubesim.testing.faults import Exploration, everything
 from kubesim.testing.hosting.executables import executable, is_python, webhooks_of
 from kubesim.testing.hosting.programs import program
-from kubesim.testing.hosting.webhook_manifests import objects_in
 from kubesim.testing.story import as_text
 from kubesim.testing.sweep_runs import swept
 

@@ -8,15 +8,12 @@ from typing import NamedTuple
 
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
 from kubesim.api.stored import Object
-from kubesim.kubectl.manifests import read_manifests
-from kubesim.testing.custom_kind import CustomKind, from_definition
+from kubesim.testing.custom_kind import CustomKind, from_definition, objects_in
 from kubesim.testing.errors import MistakeError
 
 DEFAULT_PORT = 9443  # Of controller-runtime.
 PORT = "{webhook-port}"
 CERTIFICATES = "{webhook-certs}"
-SUFFIXES = (".yaml", ".yml", ".json")
-KUSTOMIZE_FILES = ("kustomization", "kustomizeconfig")
 
 
 class OperatorWebhooks(NamedTuple):
@@ -55,12 +52,6 @@ def read_webhooks(
 def has_own_port(words: Sequence[str], variables: Mapping[str, str]) -> bool:
     """Whether a command takes its webhook port from kubesim, so that several copies of it can run at once."""
     return any(PORT in word for word in (*words, *variables.values()))
-
-
-def objects_in(path: Path) -> list[Object]:
-    """The objects in a file or a directory."""
-    files = [file for file in sorted(path.glob("*")) if file.suffix in SUFFIXES and file.stem not in KUSTOMIZE_FILES]
-    return [each.object for file in files or [path] for each in read_manifests(file)]
 
 
 def conversion_of(definition: Object) -> Object | None:
