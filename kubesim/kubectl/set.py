@@ -77,7 +77,7 @@ def _pod_spec_path(info: Info) -> str:
 def _containers(info: Info, pattern: str) -> list[Object]:
     """The containers whose names match."""
     spec = field(info.object, _pod_spec_path(info))
-    containers = [each for name in LISTS for each in spec.get(name, ())]
+    containers = [each for name in LISTS for each in spec.get(name) or ()]
     selected = matching_names(pattern, [each["name"] for each in containers])
     return [each for each in containers if each["name"] in selected]
 
@@ -272,7 +272,7 @@ def _changed_env(
 ) -> list[Object]:
     changed = []
     remaining = dict(added)
-    for variable in container.get("env", ()):  # A name may repeat, and refer to its earlier value.
+    for variable in container.get("env") or ():  # A name may repeat, and refer to its earlier value.
         name = variable["name"]
         value = variable.get("value", "")
         if added.get(name, variable).get("value", "") != value and not session.command.switch("overwrite"):

@@ -57,9 +57,7 @@ async def nodes(session: Session) -> None:
         raise KubectlError("metrics not available yet")
     whole = "capacity" if command.switch("show-capacity") else "allocatable"
     known = (await session.client.list(NODES, "", selectors(session))).items
-    room = {
-        node.name: node.object["status"].get(whole, {}) for node in known if command.arguments in ((), (node.name,))
-    }
+    room = {node.name: node.object["status"].get(whole, {}) for node in known if _names(session) in ([], [node.name])}
     rows = [["NAME", CPU, "CPU(%)", MEMORY, "MEMORY(%)"]]
     for each in measured:
         used = usage_of([each])
@@ -104,7 +102,7 @@ async def _verify_empty_metrics(session: Session) -> None:
 
 async def _measured(session: Session, path: str, selector_word: str) -> list[Object]:
     command = session.command
-    names = session.command.arguments
+    names = _names(session)
     chosen = {"labelSelector": command.flag("selector"), "fieldSelector": command.flag("field-selector")}
     if names[1:]:
         raise command.misused(f"{command.verb.path[-1]} [NAME | -l label]")
@@ -117,6 +115,11 @@ async def _measured(session: Session, path: str, selector_word: str) -> list[Obj
     page = await session.page(f"/apis/{METRICS}/v1beta1/{'/'.join((path, *names))}?{urlencode(chosen)}")
     session.objects += _sorted(session, [page] if names else page["items"])
     return session.objects
+
+
+def _names(session: Session) -> list[str]:
+    """An empty name, such as an unset "$POD", is the same as no name."""
+    return [name for name in session.command.arguments if name]
 
 
 def _sorted(session: Session, measured: list[Object]) -> list[Object]:

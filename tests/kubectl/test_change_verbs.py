@@ -269,6 +269,8 @@ UNUSUAL_FORMS = {
     "echo -n x | k create cm piped --from-file=k=/dev/stdin -o yaml": "k: x",
     "k create -f /dev/stdin --dry-run=client < held": "held created",
     "k set env deploy/web --from=cm/piped; k create cm other --from-literal=k=y": "env updated",
+    "echo 'kind: Pod\napiVersion: v1\nmetadata: {name: a}\nspec: {initContainers: ~, containers: [{name: a, env: ~}]}'"
+    " | k set env --local -f - --list": "# Pod a, container a",
     "k set env deploy/web --from=cm/other --overwrite=false": "env updated",
     "k patch -f empty -p {}": "no objects passed",
     "k replace -f empty --force": "no objects passed",

@@ -169,6 +169,7 @@ async def test_top_names_a_pod_that_still_has_no_metrics_after_two_minutes() -> 
         await cluster.kubectl("run a --image=busybox --restart=Never -- true")
         await cluster.run_for(100)
         assert (await cluster.kubectl("top pods", check=False)).stderr == "error: metrics not available yet\n"
+        assert "metrics-server" in await cluster.kubectl("top pods '' -A")
         await cluster.run_for(30)
         with pytest.raises(KubectlError, match="Metrics not available for pod default/a, age: 2m10"):
             await cluster.kubectl("top pods")
