@@ -115,7 +115,8 @@ class Client:
             for sandbox in self._sandboxes():
                 if sandbox.id == pod_sandbox_id:
                     await self._stop_sandbox(sandbox)
-                    self._runtime.remove_pod_sandbox(sandbox)
+                    if sandbox in self._sandboxes():  # Another thread may have removed it.
+                        self._runtime.remove_pod_sandbox(sandbox)
 
         self._change(f"RemovePodSandbox {self._name_of(pod_sandbox_id)}", remove)
 
@@ -142,7 +143,11 @@ class Client:
 
         async def create() -> str:
             sandbox = self._ready_sandbox(pod_sandbox_id)
-            return (await self._runtime.create_container(sandbox, spec, attempt)).id
+            try:
+                return (await self._runtime.create_container(sandbox, spec, attempt)).id
+            except KeyError:
+                self._sandbox(pod_sandbox_id)  # Raises NotFound if another thread has removed it.
+                raise
 
         return self._change(f"CreateContainer {self._name_of(pod_sandbox_id)}/{name}", create)
 
@@ -182,7 +187,8 @@ class Client:
             for container in self._containers():
                 if container.id == container_id:
                     await self._stop(container, 0)
-                    self._runtime.remove_container(container)
+                    if container in self._containers():  # Another thread may have removed it.
+                        self._runtime.remove_container(container)
 
         self._change(f"RemoveContainer {self._name_of(container_id)}", remove)
 

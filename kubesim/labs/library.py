@@ -99,7 +99,7 @@ def import_definition(path: Path) -> Lab:
             del sys.modules[name]
             raise error_in_lab(path.parent, error) from error
     definition = getattr(sys.modules[name], "LAB", None)
-    if not isinstance(definition, Lab) or not definition.stages:
+    if not isinstance(definition, Lab) or not definition.stages or isinstance(definition.stages, Stage):
         raise LabError(f"{path} must define `LAB = Lab(stages=[...])` with at least one stage")
     if not all(isinstance(stage, Stage) for stage in definition.stages):
         raise LabError(f"{path}: each item of `stages` must be `Stage(SCRIPT)`")

@@ -201,6 +201,7 @@ def test_a_stage_that_is_named_twice_counts_once(lab_directory: Path, write_prog
     ("code", "message"),
     [
         ("LAB.stages.append(first)", r"Stage\(SCRIPT\)"),
+        ("LAB = Lab(stages=Stage(first))", "must define"),
         ("LAB.stages[0] = Stage(first, programs=['typo'])", "no program to start"),
         ("async def rule(run, write): pass\nLAB.rules.append(rule)", "not `async def`"),
     ],

@@ -68,6 +68,18 @@ for name, parent in (("a", second), ("b", other), ("c", second)):
 assert [each.name for each in runtime.list_containers()] == ["a", "c", "b"]
 with pytest.raises(TypeError, match="invalid value for the ID"):
     runtime.list_containers(runtime.pod_sandbox_status(other))
+
+for removes_sandbox in (False, True):
+    container = runtime.create_container(other, name="main", image="busybox", command=["sleep", "99"])
+    runtime.start_container(container)
+    remove, target = (runtime.remove_pod_sandbox, other) if removes_sandbox else (runtime.remove_container, container)
+    thread = threading.Thread(target=remove, args=[target])
+    thread.start()
+    remove(target)
+    thread.join()
+threading.Timer(0.01, runtime.remove_pod_sandbox, [second]).start()
+with pytest.raises(cri.CriError, match="no sandbox with the ID"):
+    runtime.create_container(second, name="late", image="busybox")
 create("done")
 """
 
