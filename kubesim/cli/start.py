@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 # Options of `minikube start` that `kubesim start` accepts: a node's size, addons, driver and Kubernetes version.
 
 Command = Callable[..., Any]
-AMOUNT = re.compile(r"(\d+)([kmg]?)i?b?", re.IGNORECASE)
+AMOUNT = re.compile(r"(\d+(?:\.\d+)?)([kmg]?)i?b?", re.IGNORECASE)
 MEBIBYTES = {"k": 1 / 1024, "": 1, "m": 1, "g": 1024}
 MEBIBYTES_MIN = 512
 WITHOUT_EFFECT = {  # Keyed by reason; a name with "=" takes a value.
@@ -63,7 +63,7 @@ class MemoryType(click.ParamType[str]):
         found = AMOUNT.fullmatch(str(value))
         if found is None:
             self.fail(f'"{value}" is not a memory size; use 4096 (MB), 4g or 4Gi', param, ctx)
-        mebibytes = int(int(found[1]) * MEBIBYTES[found[2].lower()])
+        mebibytes = int(float(found[1]) * MEBIBYTES[found[2].lower()])
         if mebibytes < MEBIBYTES_MIN:
             self.fail(f"{value} is too small for a node; the minimum is {MEBIBYTES_MIN}m", param, ctx)
         return f"{mebibytes}Mi"
@@ -309,7 +309,8 @@ def start(
     if changes["scenario"] or changes["scenario_overrides"]:
         changes |= scenario_settings(profile, changes)
     elif scenario := profile.settings().scenario:
-        checked_scenario(scenario, profile.settings().scenario_overrides)  # Its files may have changed.
+        advice = f"\nThe cluster needs this scenario to start. `kubesim delete -p {profile.name}` removes the cluster."
+        checked_scenario(scenario, profile.settings().scenario_overrides, advice)  # Its files may have changed.
     if changes["audit_log"]:
         changes["audit_log"] = str(writable(Path(changes["audit_log"]).absolute()))
     settings = chosen_settings(profile, changes, minikube_node_of(profile))
@@ -354,7 +355,7 @@ def scenario_settings(profile: Profile, changes: dict[str, Any]) -> dict[str, An
     return {"scenario": str(loaded.path.absolute()), "scenario_overrides": overrides, "names": names, "addons": addons}
 
 
-def checked_scenario(name: str, overrides: tuple[str, ...]) -> Loaded:
+def checked_scenario(name: str, overrides: tuple[str, ...], advice: str = "") -> Loaded:
     """Loads the scenario with the user's consent. The background process has no terminal, so it cannot ask."""
     from kubesim.cli.trust import load_with_consent
     from kubesim.lessons.scenario import ScenarioError
@@ -362,7 +363,7 @@ def checked_scenario(name: str, overrides: tuple[str, ...]) -> Loaded:
     try:
         return load_with_consent(name, overrides)
     except ScenarioError as error:
-        raise ServiceError(str(error)) from None
+        raise ServiceError(f"{error}{advice}") from None
 
 
 def writable(path: Path) -> Path:
@@ -553,9 +554,8 @@ def report(profile: Profile, settings: Settings, path: Path, ready: dict[str, An
     write_kubeconfig(profile, ready["port"], path)
     for found in ready["found"]:
         click.echo(found, err=True)
-    count = ready["nodes"]
-    advise_numpy(count)
-    nodes = pluralize(count, "node")
+    advise_numpy(ready["nodes"])
+    nodes = pluralize(ready["nodes"], "node")
     click.echo(f'"{profile.name}" is up: Kubernetes {KUBERNETES_VERSION}, {nodes}, https://{HOST}:{ready["port"]}')
     click.echo(f'kubectl uses context "{profile.name}" in {path}')
     print_minikube_notes(profile)

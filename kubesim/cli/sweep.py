@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kubesim.cli.main import FAILED
-from kubesim.cli.output_files import check_report_path
+from kubesim.cli.output_files import UNSUPPORTED_SUFFIXES, check_report_path
 from kubesim.cli.visible import visible
 from kubesim.extras import install_advice
 from kubesim.plurals import pluralize
@@ -107,6 +107,8 @@ def sweep(
 
     if plot is not None:
         check_report_path(plot)
+        if plot.suffix.lower() in UNSUPPORTED_SUFFIXES:
+            raise click.UsageError(f"{plot}: the plot is an SVG image; specify another file, such as {plot.stem}.svg")
     path = results or Path(".kubesim", re.sub(r"[^\w.-]+", "-", target) + ".sweep.jsonl")
     runs, is_experiment = plan_runs(target, seeds, first, vary, untrusted=untrusted)
     planned = {each.key: each for each in runs}

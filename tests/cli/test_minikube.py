@@ -100,7 +100,8 @@ def test_minikube_command_names_are_aliases(call: Call, home: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "quantity"), [("4096", "4096Mi"), ("8g", "8192Mi"), ("2GB", "2048Mi"), ("1Gi", "1024Mi")]
+    ("text", "quantity"),
+    [("4096", "4096Mi"), ("8g", "8192Mi"), ("2GB", "2048Mi"), ("1Gi", "1024Mi"), ("2.5g", "2560Mi")],
 )
 def test_memory_is_written_as_for_minikube(text: str, quantity: str) -> None:
     """As in minikube, a bare number means megabytes."""

@@ -62,6 +62,12 @@ def test_start_refuses_an_unknown_scenario(call: Call, tmp_path: Path) -> None:
     assert (code, "no-such-thing" in err) == (2, True)
 
 
+def test_a_restart_explains_why_it_needs_a_scenario_that_was_moved(call: Call, tmp_path: Path) -> None:
+    Profile(tmp_path).save(Settings(scenario=str(tmp_path / "moved.yaml")))
+    code, _, err = call("start", "--data-dir", str(tmp_path))
+    assert (code, "no such file" in err, "`kubesim delete -p kubesim`" in err) == (2, True, True)
+
+
 def test_an_audit_log_that_cannot_be_written_is_refused_and_leaves_no_profile(call: Call, tmp_path: Path) -> None:
     code, _, err = call("start", "--data-dir", str(tmp_path), "--audit-log", "/no/dir/log")
     assert (code, "the audit log /no/dir/log cannot be written" in err) == (2, True)

@@ -78,6 +78,7 @@ def test_the_file_extension_selects_the_report_format(call: Any, tmp_path: Path)
         "compare *.jsonl saved --report run.jsonl",
         "compare scenario . --recorded --report scenario.yaml",
         "sweep . --plot scenario.yaml",
+        "sweep . --seeds 1 --jobs 1 --plot times.png",
         "test app pod.yaml --junit pod.yaml",
     ],
 )
