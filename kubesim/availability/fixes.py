@@ -98,6 +98,9 @@ def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], 
     if any(f"annotation {BEHAVIOUR_ANNOTATION}:" in each.text for each in blocking):
         name = pod_field(workload, "").removesuffix("spec.") + "metadata.annotations"
         return Fix(workload.subject, name, f"Correct the annotation {BEHAVIOUR_ANNOTATION}.")
+    if "scheduler.host-port" in rules and pod_template(obj)["spec"].get("hostNetwork"):
+        advice = "It makes each container port a host port. Remove it, or run fewer replicas."
+        return Fix(workload.subject, pod_field(workload, "hostNetwork"), advice)
     for rule in (each for each in rules if each in POD_FIELDS):
         name, advice = POD_FIELDS[rule]
         return Fix(workload.subject, pod_field(workload, name), advice)
@@ -107,7 +110,7 @@ def for_blockers(workload: Workload, obj: Object, reasons: Sequence[Statement], 
             return _from_rule(workload, decision, _field_of(decision, statement.text, obj), remedy)
     if workload.kind == "Pod":
         return Fix(workload.subject, "kind", "No controller replaces this Pod when it is evicted. Use a Deployment.")
-    advice = next((each.remedy for each in reversed(reasons) if each.remedy), "Resolve the cause.")
+    advice = next((each.remedy for each in (*blocking, *reversed(reasons)) if each.remedy), "Resolve the cause.")
     return Fix(workload.subject, "spec.jobTemplate" if workload.kind == "CronJob" else "spec.template", advice)
 
 

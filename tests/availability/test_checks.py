@@ -291,14 +291,22 @@ NOT_ROOT = {"name": "wait", "image": "busybox", "securityContext": {"runAsNonRoo
         (deployment(WEB | {"startupProbe": {"httpGet": {"port": "x"}}}), "spec.containers[].startupProbe", "port"),
         (deployment(initContainers=[NOT_ROOT]), "spec.initContainers[].securityContext", "runAsUser"),
         (starting_in("soon", WEB), "metadata.annotations", "kubesim.dev/behavior"),
+        (deployment(replicas=2, hostNetwork=True), "spec.hostNetwork", "host port"),
     ],
-    ids=["short startup probe", "unknown probe port", "init container as root", "invalid annotation"],
+    ids=["short startup probe", "unknown probe port", "init container as root", "invalid annotation", "host network"],
 )
 def test_the_fix_for_a_failed_start_names_the_field_at_fault(workload, field, advice, tmp_path) -> None:
     environment = Environment([workload], ClusterShape(nodes=1), tmp_path)
     [finding] = Search(environment, [workload], SearchOptions(), lambda _: None).run().findings
     assert finding.fix.field == f"spec.template.{field}"
     assert advice in finding.fix.advice
+
+
+def test_the_advice_for_a_request_above_the_default_limit_mentions_the_limit_range(tmp_path: Path) -> None:
+    limits = manifest("v1", "LimitRange", "cpu", spec={"limits": [{"type": "Container", "default": {"cpu": "500m"}}]})
+    objects = [limits, deployment(WEB | {"resources": {"requests": {"cpu": "1"}}})]
+    [finding] = Search(Environment(objects, ClusterShape(nodes=1), tmp_path), objects, SearchOptions()).run().findings
+    assert "LimitRange" in finding.fix.advice
 
 
 @pytest.mark.parametrize(
