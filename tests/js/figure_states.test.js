@@ -195,3 +195,14 @@ test("the count of hidden Pods does not displace the reason for a refusal", () =
   const groups = [{ key: "a", workload: POD.key, tags: [], backends: [], hidden: 4, listens: "only localhost" }];
   assert.match(requestPath({ groups }).words, /\|only localhost/);
 });
+
+test("repeated preStop hooks do not displace the name of the probe that has caused the restarts", () => {
+  const hooks = [9, 22, 35, 48].map((began) => ({ kind: "hook", began, ended: began + 4, label: "preStop hook" }));
+  const checks = [
+    { result: "passed", at: 1, period: 1, label: "startup probe" },
+    { result: "failed", at: 3, period: 3, label: "liveness probe" },
+  ];
+  const lanes = [{ key: "a", object: POD.key, rows: ["actions", "probes"], hooks, checks }];
+  const { words } = draw("kubelet", { groups: [{ key: "a", title: "", lanes }], begin: 0, end: 80 }, { now: 60 });
+  assert.match(words, /preStop hook.*liveness probe/);
+});

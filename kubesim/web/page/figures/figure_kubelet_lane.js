@@ -181,9 +181,10 @@ function actions(place, axis, write, isStart) {
   return [shapes.reverse(), !isStart && shown.length && outline("signal", place, [x - 8, x + 8], [top, y + half])];
 }
 
-/** @param {LanePlace} place @param {Axis} axis @param {Write} write */
+/** Only the latest hook of each name is labelled. @param {LanePlace} place @param {Axis} axis @param {Write} write */
 function hooks(place, axis, write) {
-  return visibleSpans(place.lane.hooks, axis).map((span, index) => {
+  return visibleSpans(place.lane.hooks, axis).map((span, index, all) => {
+    const isLatest = all.findLast(({ label }) => label === span.label) === span;
     const [left, right] = extentOf(span, axis);
     const part = ["plan", `plan ${place.lane.object}`];
     const style = span.kind === "plan" ? { alpha: 0.1, dash: DASH, part } : {};
@@ -194,7 +195,7 @@ function hooks(place, axis, write) {
         radius: 3,
         ...style,
       }),
-      write(left - 4, span.label, "unknown", [1]) ?? write(right, span.label, "unknown", [-1]),
+      isLatest && (write(left - 4, span.label, "unknown", [1]) ?? write(right, span.label, "unknown", [-1])),
     ];
   });
 }
