@@ -225,7 +225,7 @@ def deletion_flags(change: Change) -> str:
 
 
 def with_removals(manifest: Object, old: Object) -> Object:
-    """Sets removed labels and template annotations to null. Otherwise, `apply` removes only those that it has set."""
+    """Sets a removed label, template annotation or ServiceAccount to null: `apply` removes only what it has set."""
     if manifest["apiVersion"] not in BUILT_IN_VERSIONS:
         return manifest
     before = short_manifest_of(old)
@@ -233,6 +233,10 @@ def with_removals(manifest: Object, old: Object) -> Object:
         *parents, name = path.split(".")
         if entries := field(before, path):
             manifest = with_fields(manifest, {name: dict.fromkeys(entries) | (field(manifest, path) or {})}, *parents)
+    account = "spec.template.spec.serviceAccountName"
+    if field(before, account) and not field(manifest, account):  # The API server would restore it from its old alias.
+        pod_spec = manifest["spec"]["template"]["spec"] | {"serviceAccount": None}
+        manifest = with_fields(manifest, {"spec": pod_spec}, "spec", "template")
     return manifest
 
 

@@ -301,3 +301,12 @@ async def test_changes_to_a_node_from_before_the_retained_history_are_saved(clus
     await cluster.run_for(1)
     cluster.etcd.store.compact(cluster.etcd.store.revision)
     assert (await saved_spec(cluster))["steps"] == [{"at": "0s", "kubectl": commands}]
+
+
+async def test_a_saved_rollback_removes_the_service_account(cluster: SimCluster) -> None:
+    for command in ("create deploy web --image=nginx", "set serviceaccount deploy/web a", "rollout undo deploy/web"):
+        await cluster.kubectl.run(command)
+        await cluster.run_for(1)
+    files = await saved_scenario(cluster, "lesson", {}, {})
+    assert "serviceAccount: null" not in files["steps/02-web.yaml"]
+    assert "serviceAccount: null" in files["steps/03-web.yaml"]
