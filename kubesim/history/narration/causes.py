@@ -60,7 +60,7 @@ EVICTING = FactPattern("Node", What.NODE_TAINTED, effect="NoExecute")
 # Pairs of an effect and a change to another object that explains it, however long ago it happened.
 EXPLAINS = (
     (ENDPOINTS, FactPattern("Pod", What.POD_READY, What.POD_UNREADY, *POD_LOSSES)),
-    (ENDPOINTS, FactPattern("Pod", What.PHASE_CHANGED, is_ready=True)),
+    (ENDPOINTS, FactPattern("Pod", What.PHASE_CHANGED, What.POD_RESTARTED, is_ready=True)),
     (ENDPOINTS, FactPattern("Service", What.CREATED, What.FIELD_CHANGED, What.STATUS_CHANGED)),
     (DISRUPTED, EVICTING),
     (FactPattern("Pod", What.DELETED), EVICTING),

@@ -190,6 +190,8 @@ class Narrator:
         self._emit_now(line)
         if line.verb in BREAKS:
             self._stopped.add(line.target)
+        elif line.verb == "restart" and line.target == "control-plane":  # The host starts all its components.
+            self._stopped.difference_update(NEEDED_FOR_DEADLINES)
         elif line.verb in RECOVERIES:
             self._stopped.discard(line.target)
 

@@ -99,3 +99,10 @@ def test_timers_and_faults_are_described_as_causes() -> None:
     assert reason(RecentChanges(), SLICE, "timer kubelet/readiness-probe default/web-1") == "after a readiness probe"
     assert reason(RecentChanges(), SLICE, "timer some/other") == "after the timer some/other has expired"
     assert reason(RecentChanges(), SLICE, "fault crash node-2") == "trigger: fault crash node-2"
+
+
+def test_a_restart_that_makes_a_pod_ready_explains_its_endpoint() -> None:
+    memory = memory_of(Fact(What.POD_READY, kind="Pod", name="a"))
+    restart = Fact(What.POD_RESTARTED, values(count=1, is_ready=True), kind="Pod", name="a")
+    memory.remember(meant(2, 60 * SECOND, [restart], (1,)))
+    assert reason(memory, SLICE, 2, seconds=60) == "a has restarted 1 time and is ready"

@@ -14,8 +14,8 @@ from kubesim.history.narration.meaning import facts_of_change, fallback_fact
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.narration.words import describe_reasons, text_of
 from kubesim.history.recording import Change
-from kubesim.history.recording.moments import Write, resource_made_up
-from kubesim.sim import Origin
+from kubesim.history.recording.moments import FAULT, Heartbeat, Write, resource_made_up
+from kubesim.sim import Origin, Record
 
 READY = [{"type": "Ready", "status": "True"}]
 NOT_READY = [{"type": "Ready", "status": "False"}]
@@ -281,3 +281,11 @@ def test_a_pod_that_the_kubelet_terminates_does_not_fail_because_of_its_exit_cod
     entry = {"name": "a", "state": {"terminated": {"exitCode": 0}}}
     status = {"phase": "Failed", "reason": "DeadlineExceeded", "message": "Too late.", "containerStatuses": [entry]}
     assert whys(change("Pod", {}, {"status": status})) == [("has terminated: Failed (DeadlineExceeded)", "Too late")]
+
+
+@pytest.mark.parametrize(("host", "is_announced"), [("control-plane", True), ("node-2", False)])
+def test_deadlines_are_announced_again_after_the_control_plane_restarts(host: str, is_announced: bool) -> None:
+    stop = Record(0, FAULT, {"verb": "stop", "name": "apiserver"})
+    restart = Record(0, FAULT, {"verb": "restart", "name": host})
+    lines = narrate_moments([stop, restart, Heartbeat(0, "node-1"), Heartbeat(20 * 10**9, "node-2")])
+    assert ("Ready=Unknown" in lines[-1].text) == is_announced
