@@ -164,6 +164,7 @@ def never(happens: Holds, what: str = "") -> None:
 @must_be_awaited
 async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
     """Waits until `holds` is true. Fails the test if that takes more than `within` virtual seconds."""
+    check_within(within)
     cluster = present()
     text = what or source_of(holds)
     try:
@@ -197,6 +198,7 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
 
 def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -> None:
     """Fails the test unless `effect` is true within `within` virtual seconds whenever `cause` becomes true."""
+    check_within(within)
     cluster = present()
     text = what or f"{source_of(cause)} leads to {source_of(effect)}"
     due: asyncio.TimerHandle | None = None
@@ -239,6 +241,12 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
     scope = current_scope()
     scope.due_effects.append(decided)
     scope.cleanups.append(stop_waiting)
+
+
+def check_within(within: object) -> None:
+    """Rejects a string: the conversion to nanoseconds would repeat it a billion times and exhaust the memory."""
+    if isinstance(within, str):
+        raise MistakeError(f"`within` must be a number of seconds, not {within!r}; pass a description as `what=`")
 
 
 def present() -> SimCluster:

@@ -216,3 +216,10 @@ async def test_one_write_for_each_change_of_another_client_is_no_hot_loop(cluste
     cluster.add("index", lambda client: SimpleNamespace(run=lambda: index(client)))
     await cluster.run_for(1)
     assert len(cluster.get(CONFIG_MAPS, "default/index").object["data"]) == 45
+
+
+async def test_a_deadline_that_is_a_string_is_rejected():
+    with pytest.raises(AssertionError, match="must be a number of seconds, not 'the node fails'"):
+        await eventually(is_lost, "the node fails")
+    with pytest.raises(AssertionError, match="must be a number of seconds, not '5m'"):
+        leads_to(is_lost, is_lost, within="5m")
