@@ -15,15 +15,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.presentation.figures.client_cache import CONTROLLER_MANAGER, ClientCache
-from kubesim.presentation.figures.cluster_state import (
-    WORKLOAD_KINDS,
-    ClusterState,
-    PodView,
-    View,
-    is_active,
-    key_of,
-    kind_of,
-)
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, is_active, key_of, kind_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.write_labels import label_of
@@ -113,7 +105,7 @@ class ControlLoopFigure(Figure):
         source = moment.source
         if isinstance(source, Write):
             route = ROUTES.get(source.origin.by)
-            is_shown = source.change.kind in WORKLOAD_KINDS and route == "user"
+            is_shown = source.change.kind in ("Deployment", "ReplicaSet") and route == "user"
             is_shown |= bool(route) and owner_of(source.change.object) == (self._replica_set(focus) or None)
             label = label_of(source, self.cluster) if is_shown else ""
             return (Message(route, "request", label, source.change.kind),) if route and label else ()

@@ -50,3 +50,10 @@ def test_pods_without_a_place_are_counted():
     state = final_state(stops["The states match"])
     assert (len(state.stored.pods), state.stored.hidden) == (PODS_MAX, 30 - PODS_MAX)
     assert (state.cached, state.reconcile) == (state.stored, Reconcile(30, 30, ""))
+
+
+def test_a_request_for_another_kind_of_workload_does_not_go_to_the_replica_set(stops):
+    commands = ["create deployment web --image=nginx:1.27", "create job once --image=busybox"]
+    [stop] = stops((commands, {"figure": "control-loop"}))
+    assert "create Deployment" in labels_of(stop)
+    assert "create Job" not in labels_of(stop)

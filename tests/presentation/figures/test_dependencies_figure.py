@@ -269,3 +269,36 @@ async def test_no_retry_or_restart_is_promised_that_would_not_help(cluster, figu
     await cluster.run_for(1)
     assert "From variable HOST to ConfigMap site: idle." in describe(figures)
     assert "From variable old to ConfigMap site: stale." in describe(figures)
+
+
+async def test_a_missing_key_is_broken_in_a_second_object_and_in_a_sub_path(cluster, figures):
+    env = [{"name": key, "valueFrom": {"configMapKeyRef": {"name": key, "key": key}}} for key in ("host", "port")]
+    mounts = [{"name": "v", "mountPath": "/conf", "subPath": "./a"}]
+    sources = [{"configMap": {"name": name}} for name in ("host", "port")]
+    await cluster.kubectl.run("create configmap host --from-literal=a=b")
+    await cluster.kubectl.run("create configmap port")
+    await cluster.kubectl.run(
+        run_pod("projected", [{"name": "v", "projected": {"sources": sources}}], volumeMounts=mounts)
+    )
+    await cluster.run_for(5)
+    assert "broken" not in describe(figures)
+    await cluster.kubectl.run(run_pod("file", [{"name": "v", **sources[1]}], volumeMounts=mounts))
+    await cluster.kubectl.run(run_pod("variables", env=env))
+    await cluster.run_for(3)
+    assert "From variable port to ConfigMap port: broken (no key port)." in describe(figures)
+    assert "From subPath /conf to ConfigMap port: broken (no key a)." in describe(figures)
+
+
+async def test_a_pull_needs_an_image_that_exists_and_a_node_with_power(cluster, figures):
+    spec = json.dumps({"spec": {"nodeName": "node-2", "imagePullSecrets": [{"name": "login"}]}})
+    cluster.registries.delete("shop:2")
+    await cluster.kubectl.run(f"run shop --image=shop:2 --overrides='{spec}'")
+    await cluster.run_for(5)
+    await cluster.kubectl.run("create secret docker-registry login --docker-username=a --docker-password=b")
+    await cluster.kubectl.run(run_pod("web"))
+    await cluster.run_for(0.5)
+    assert "to image shop:2: broken (not found)." in describe(figures)
+    assert "pulling" in describe(figures)
+    cluster.sim.faults.crash("node-1")
+    await cluster.run_for(1)
+    assert "pulling" not in describe(figures)

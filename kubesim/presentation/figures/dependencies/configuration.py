@@ -125,7 +125,7 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
     keys = use.keys or tuple({**old, **new})
     changed = [name for name in keys if old.get(name) != new.get(name)]
     if not changed and not any(name in old for name in keys):
-        return replace(item, presence="missing"), "idle", "optional" if use.is_optional else ""
+        return replace(item, presence="missing"), *_absent_copy(pod, use)
     name = (changed or keys)[0]
     if is_exact:
         item = replace(item, name=_shown_value(use, old, name), title=title)
@@ -136,6 +136,17 @@ def _copy(diagram: Diagram, pod: PodHistory, use: Reference) -> tuple[Item, Link
     if next_sync is None:
         return item, "stale", "until restart"
     return replace(item, timer=next_sync, next_name=_shown_value(use, new, name)), "stale", "sync"
+
+
+def _absent_copy(pod: PodHistory, use: Reference) -> tuple[LinkState, str]:
+    """The kubelet mounts an empty directory for a `subPath` that the volume does not have."""
+    if use.is_optional:
+        return "idle", "optional"
+    volumes = pod.object["spec"].get("volumes") or ()
+    is_projected = any(each["name"] == use.volume and "projected" in each for each in volumes)
+    if use.use == SUB_PATH and use.keys and not is_projected:
+        return "broken", f"no key {use.keys[0]}"
+    return "idle", ""
 
 
 def _shown_value(use: Reference, data: Data, name: str) -> str:
@@ -165,8 +176,9 @@ def _obstacle(diagram: Diagram, use: Reference, wait: DecisionRecord | None) -> 
         return ("broken", "cannot be read") if wait else ("idle", "")
     if presence == "missing":
         return "broken", "not found"
-    if wait is None:
-        return "idle", ""
+    error = wait.values.get("error", "") if wait else ""
     data = diagram.objects.data_at(use.target, diagram.cluster.now) or {}
-    absent = [name for name in use.keys if name not in data and (use.use != SUB_PATH or name in wait.values["error"])]
-    return ("broken", f"no key {absent[0]}") if absent else WAITING
+    absent = [name for name in use.keys if name not in data and (use.use != SUB_PATH or name in error)]
+    if absent:
+        return "broken", f"no key {absent[0]}"
+    return WAITING if wait else ("idle", "")

@@ -84,13 +84,16 @@ class Images:
         copy = f"{node} {image}"
         state, reason = self._pull(pod, container)
         wait = pod.waits.get(("kubelet.container", container["name"]))
-        if state == "broken" and wait and wait.values.get("secrets") and _has_secrets(diagram, pod):
+        known = self._images.get(image, {})
+        has_new_secret = wait and wait.values.get("secrets") and _has_secrets(diagram, pod)
+        if state == "broken" and has_new_secret and known.get("exists", True):
             state, reason = WAITING
+        elif state == "pulling" and diagram.is_off(node):
+            state, reason = "idle", ""
         if wait and "image" in wait.values and state != "works":
             is_stored = bool(wait.values.get("is_present"))
         else:
             is_stored = state == "works" or _is_listed(diagram.cluster.get(node) or {}, image)
-        known = self._images.get(image, {})
         presence: Presence = "present" if is_stored else "missing"
         is_locked = is_stored and known.get("is_private", False)
         has_lock = is_locked and not diagram.focus.is_asking

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from posixpath import normpath
 from typing import NamedTuple
 
 from kubesim.api import pod_references
@@ -64,12 +65,13 @@ def _uses(pod: Object, found: pod_references.Reference, target: str) -> Iterator
         yield reference._replace(use=VARIABLE, label=found.variable, container=found.container, keys=found.keys)
         return
     name = found.volume
-    paths = {each["path"]: each["key"] for each in found.source.get("items") or ()}
+    paths = {normpath(each["path"]): each["key"] for each in found.source.get("items") or ()}
     for container in containers_of(pod):
         for mount in (each for each in container.get("volumeMounts") or () if each["name"] == name):
             mounted = reference._replace(label=mount["mountPath"], container=container["name"], volume=name)
-            if path := mount.get("subPath"):
+            if (path := normpath(mount.get("subPath") or ".")) != ".":
                 keys = tuple(key for file, key in paths.items() if file == path or file.startswith(f"{path}/"))
                 yield mounted._replace(use=SUB_PATH, keys=keys or (path,))
             else:
-                yield mounted._replace(use=SUB_PATH if mount.get("subPathExpr") else FILE, keys=tuple(paths.values()))
+                is_sub_path = mount.get("subPath") or mount.get("subPathExpr")
+                yield mounted._replace(use=SUB_PATH if is_sub_path else FILE, keys=tuple(paths.values()))
