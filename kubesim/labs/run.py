@@ -350,7 +350,8 @@ def crash_violation(error: BaseException, submission: Submission) -> RuleViolati
     if isinstance(error, PanicError):
         return RuleViolationError(CRASH, f"Your program crashed with {error.message}", error.location)
     if isinstance(error, ExitError):
-        return RuleViolationError(CRASH, f"Your program exited with {error.status}.")
+        status = f'the message "{error.status}"' if isinstance(error.status, str) else error.status
+        return RuleViolationError(CRASH, f"Your program exited with {status}.")
     message = f"Your program crashed with {describe_error(error)}"
     return RuleViolationError(CRASH, message, submission.location_of_error(error))
 

@@ -15,8 +15,9 @@ from kubesim.labs import load_lab, watchdog
 from kubesim.labs.checker import check_lab
 from kubesim.labs.errors import LabError
 from kubesim.labs.results import Failure, LabResult, ScoreRow
-from kubesim.labs.run import describe_error
+from kubesim.labs.run import crash_violation, describe_error
 from kubesim.labs.submission import Config, Submission, read_config, split_command
+from kubesim.testing.errors import ExitError
 
 WriteProgram = Callable[[str], Path]
 
@@ -277,6 +278,12 @@ def test_a_module_of_a_neighboring_solution_is_the_students_code(tmp_path: Path)
     (tmp_path / "kubelet").mkdir()
     (tmp_path / "kubelet" / "kubesim-lab.yaml").write_text("commands: {my-kubelet: python -m main}")
     assert Submission(tmp_path / "finale", load_lab("finale").definition).owns(str(tmp_path / "kubelet" / "main.py"))
+
+
+def test_an_exit_message_is_quoted(lab_directory: Path, tmp_path: Path) -> None:
+    submission = Submission(tmp_path, load_lab(str(lab_directory)).definition)
+    messages = [crash_violation(ExitError(status), submission).message for status in (2, "no nodes")]
+    assert messages == ["Your program exited with 2.", 'Your program exited with the message "no nodes".']
 
 
 def test_a_long_error_without_spaces_keeps_its_beginning() -> None:
