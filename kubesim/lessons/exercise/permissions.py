@@ -65,6 +65,8 @@ def effective(grant: Grant) -> Iterator[PolicyRule]:
         if atom.urls:
             yield from () if grant.namespace else (atom,)
             continue
+        if atom.groups[0] == "extensions":  # Many Roles still list this group, which was removed in v1.22.
+            continue
         known = [each for each in RESOURCES if each.plural == atom.resources[0].partition("/")[0]]
         if not known or atom.groups[0] not in (ALL, *(each.group for each in RESOURCES)):
             yield atom

@@ -381,8 +381,8 @@ def present_status(check: ParsedCheck, world: World) -> str:
     for path in check.where.missed(stored.object, world):
         value = value_at(stored.object, path)
         if path.startswith("status."):
-            is_count = value is MISSING and (
-                type(check.where.wanted[path]) is int or path.endswith("Replicas")
-            )  # Objects omit counts of 0.
-            return f"{path.removeprefix('status.')}: {0 if is_count else show(value)}"
+            is_number = type(check.where.wanted[path]) is int or path.endswith("Replicas")
+            if value is MISSING and is_number and path.count(".") == 1:
+                value = 0  # A status omits its counts of 0. A nested number, such as an exit code, does not exist yet.
+            return f"{path.removeprefix('status.')}: {show(value)}"
     return ""

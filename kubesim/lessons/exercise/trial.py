@@ -76,7 +76,8 @@ class Attempt:
             await self.cluster.run_for(COMMAND_SECONDS if number else 0)
             ended = await run_within(self.shell, script, self._script_seconds)
             if ended.code:
-                problems.append(f'"{script.strip().splitlines()[0]}" failed: {ended.stderr.strip()}')
+                reason = ended.stderr.strip() or f"exit code {ended.code}"
+                problems.append(f'"{script.strip().splitlines()[0]}" failed: {reason}')
         return problems
 
     async def missed(self) -> list[Result]:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.lessons.exercise import Task, find_exercise, read_task
+from kubesim.lessons.exercise.formats import index_json
 from kubesim.lessons.scenario import ScenarioError
 
 FOREIGN = Path(__file__).parent / "foreign"
@@ -169,3 +170,10 @@ def test_an_exam_may_have_one_question_and_a_byte_order_mark(tmp_path: Path, enc
     question = {"id": 1, "question": "?", "verification": [{"verificationScriptFile": "a.sh"}]}
     (tmp_path / "assessment.json").write_text(json.dumps({"questions": [question]}), encoding=encoding)
     assert task(str(tmp_path)).title == "An exam with 1 question"
+
+
+def test_a_line_break_separates_words_and_an_answer_has_no_buttons(tmp_path: Path) -> None:
+    (tmp_path / "index.json").write_text('{"details": {"steps": [{"text": "a.md", "answer": "a.md"}]}}')
+    (tmp_path / "a.md").write_text("Name: web<br>Image: nginx<br>\n`ls`{{exec}}")
+    [step] = index_json.read(tmp_path / "index.json").steps
+    assert step.text == step.solution == "Name: web\nImage: nginx\n`ls`"

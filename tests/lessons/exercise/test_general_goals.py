@@ -226,6 +226,17 @@ async def test_permissions_names_who_has_gained_or_lacks_a_permission(tmp_path: 
         for script, message in rows.items():
             for result in await after(attempt, f"{clean}; {clean} -n kube-system; {script}"):
                 assert (result.holds, message in result.seen) == (not message, True), script
+        patch = '{"rules": [{"apiGroups": ["", "extensions", "apps"], "resources": ["pods"], "verbs": ["get"]}]}'
+        at_most, _ = await after(attempt, f"{clean}; kubectl patch role a -p '{patch}' && {bind} --role=a")
+        assert at_most.holds
+
+
+async def test_messages_report_only_actual_exit_codes(tmp_path: Path) -> None:
+    goal = "now: {get: pod/db, where: {'status.containerStatuses[0].state.terminated.exitCode': 0}}"
+    async with attempt_at(exercise_with(tmp_path, goal), None, {}) as attempt:
+        [result] = await attempt.progress.results()
+        assert result.seen.endswith("exitCode: nothing")
+        assert await attempt.type(["test -f a"]) == ['"test -f a" failed: exit code 1']
 
 
 @pytest.mark.parametrize(

@@ -29,6 +29,7 @@ DETAILS = re.compile(r"<details[^<>]*>\s*<summary[^<>]*>(.*?)</summary>(.*?)</de
 SOLUTION = re.compile(r"solution|answer", re.IGNORECASE)
 CLICKS = re.compile(r"\{\{[^{}]*\}\}")  # In Killercoda, `{{exec}}` turns a command into a button.
 TAGS = re.compile(r"</?(br|b|i|em|strong|p|div|span|center|small|img|a|h\d|hr|details|summary)\b[^<>]*>", re.IGNORECASE)
+INLINE_BREAK = re.compile(r"<br\s*/?>(?!\s)", re.IGNORECASE)
 CODE = re.compile(r"(```.*?```|`[^`\n]+`)", re.DOTALL)
 ROOTS_HOME = re.compile(r"(~|/root)(/|$)")
 EXECUTABLE = re.compile(r"[+=][rw]*x|[1357][0-7]{2}$")
@@ -66,7 +67,8 @@ def step(fields: Fields, number: int) -> Step:
     markdown = fields.markdown("text")
     hidden = [(plain(summary), plain(content)) for summary, content in DETAILS.findall(markdown)]
     title = fields.text("title") or f"Step {number}"
-    solutions = [fields.markdown("answer"), *(content for summary, content in hidden if SOLUTION.search(summary))]
+    answer = plain(fields.markdown("answer"))
+    solutions = [answer, *(content for summary, content in hidden if SOLUTION.search(summary))]
     return Step(
         title=title,
         text=plain(DETAILS.sub("", markdown)),
@@ -110,5 +112,5 @@ def python_glob(pattern: str) -> str:
 def plain(markdown: str) -> str:
     """Markdown without HTML and Killercoda's extensions. Code is unchanged."""
     parts = CODE.split(markdown)
-    parts[::2] = [TAGS.sub("", CLICKS.sub("", prose)) for prose in parts[::2]]
+    parts[::2] = [TAGS.sub("", CLICKS.sub("", INLINE_BREAK.sub("\n", prose))) for prose in parts[::2]]
     return "".join(parts).strip()
