@@ -201,7 +201,7 @@ def _start_error(past: History, failure: Failure, error: str) -> list[Statement]
     word, why = match.groups()
     key = "command" if failure.spec.get("command") else "args"
     is_missing = "not found" in why or "no such file" in why
-    if is_missing and " " in word.strip():
+    if is_missing and " " in word.strip() and not word.startswith("-"):
         word, *others = failure.spec.get(key) or [word]  # With its line breaks, and without the values of variables.
         items = [*word.split(), *others]
         if re.search(r"""[;|&<>$'"*=\n]""", word):

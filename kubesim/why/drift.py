@@ -56,14 +56,14 @@ def _start_revision(past: History, pod: Stored, container: str) -> int:
     return min(each.change.revision for each in run) if started else 0
 
 
-def _has_changed(past: History, kind: str, key: str, revision: int, entry: str | None = None) -> bool:
+def _has_changed(past: History, kind: str, key: str, revision: int, entries: tuple[str, ...]) -> bool:
     before = past.get(kind, key, revision)
     now = past.get(kind, key)
     if now is None or (before is None and revision <= past.initial_revision):
         return False
     old = {} if before is None else _entries(before)  # An optional one can be created later.
     new = _entries(now)
-    return old != new if entry is None else old.get(entry) != new.get(entry)
+    return any(old.get(each) != new.get(each) for each in entries) if entries else old != new
 
 
 def _entries(stored: Stored) -> Object:
@@ -73,7 +73,7 @@ def _entries(stored: Stored) -> Object:
 def _old_environment(past: History, pod: Stored, container: Object, kind: str, revision: int) -> Iterator[Statement]:
     for reference in pod_references(pod.object["spec"]):
         is_read = reference.kind == kind and reference.container == container["name"]
-        if is_read and _has_changed(past, kind, f"{pod.namespace}/{reference.name}", revision, *reference.keys):
+        if is_read and _has_changed(past, kind, f"{pod.namespace}/{reference.name}", revision, reference.keys):
             yield Statement(
                 f"{kind} {reference.name} has changed since container {container['name']} of Pod {pod.name} "
                 "started. Environment variables are set only at the start, and the change restarts nothing.",
@@ -84,8 +84,11 @@ def _old_environment(past: History, pod: Stored, container: Object, kind: str, r
 def _changed_volumes(past: History, pod: Stored, container: Object, kind: str, revision: int) -> Iterator[Statement]:
     references = [each for each in pod_references(pod.object["spec"]) if each.kind == kind]
     for mount in container.get("volumeMounts") or ():
-        names = [each.name for each in references if each.volume == mount["name"]]
-        for name in (each for each in names if _has_changed(past, kind, f"{pod.namespace}/{each}", revision)):
+        sub_path = (mount["subPath"],) if mount.get("subPath") else ()  # Without `items`, it is a key.
+        sources = [(each.name, each.keys or sub_path) for each in references if each.volume == mount["name"]]
+        for name, keys in sources:
+            if not _has_changed(past, kind, f"{pod.namespace}/{name}", revision, keys):
+                continue
             effect = "The kubelet updates the files after a delay, but does not restart the container."
             if mount.get("subPath") or mount.get("subPathExpr"):
                 effect = "That mount uses subPath, so the running container never receives updates."

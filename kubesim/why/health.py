@@ -171,7 +171,9 @@ class Health:
         since = condition(pod, "Ready").get("lastTransitionTime") or pod["metadata"].get("creationTimestamp")
         starts = [field(each, "state.running.startedAt") for each in status.get("containerStatuses") or ()]
         was_ready = bool(starts) and all(each and self._age(each) > self._age(since) + self._moment for each in starts)
-        return self._age(since) > GRACE_SECONDS + (0 if was_ready else _startup_seconds(pod))
+        initialized = condition(pod, "Initialized").get("lastTransitionTime")
+        waited = min(self._age(since), self._age(initialized))
+        return waited > GRACE_SECONDS + (0 if was_ready else _startup_seconds(pod))
 
     def _is_failing(self, container: Object) -> bool:
         """Whether a container has failed, or has restarted repeatedly and not yet run much longer than before."""

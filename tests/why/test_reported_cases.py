@@ -412,3 +412,50 @@ def test_a_healthy_node_condition_is_not_quoted_as_a_problem(type_: str, count: 
     status = {"conditions": [{"type": type_, "status": "True", "message": "details"}]}
     node = Stored(1, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node-1"}, "status": status})
     assert len(reports(RecordingHistory([]), node)) == count
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_failed_lookup_distinguishes_a_pod_a_service_and_a_namespace(cluster: SimCluster) -> None:
+    service = {"clusterIP": "None", "selector": {"app": "db"}, "metadata": {"namespace": "db"}}
+    workload = {"serviceName": "db", "metadata": {"namespace": "db"}}
+    await run_steps(
+        cluster, {"addon": "dns"}, "create ns db", {"Service/db": service}, {"StatefulSet/db": workload}, 15
+    )
+    cases = [
+        ("db", "wget redis.db.svc.cluster.local", "no Service redis"),
+        ("db", "wget db-1.db", "no Pod db-1"),
+        ("db", "nslookup db-0.db", "did not use the search path"),
+        ("default", "nslookup db-0.db.db", "The full name is db-0.db.db.svc.cluster.local."),
+    ]
+    for index, (namespace, command, expected) in enumerate(cases):
+        await run_steps(cluster, f"run c{index} -n {namespace} --image=busybox -- sh -c '{command}; sleep 999'", 5)
+        assert expected in ask(cluster, f"pod/c{index}", namespace)["reasons"][0]
+        assert "redis" not in str(ask(cluster, "sts/db", "db"))
+    pod = {"metadata": {"namespace": "db"}, "pod": {"hostname": "one", "subdomain": "peers"}}
+    await run_steps(cluster, {"Service/peers": service}, {"Pod/one": pod}, 5)
+    await run_steps(cluster, "run client --image=busybox -- wget one.peers", 5)
+    assert "one.peers.db.svc" in said(cluster, "pod/client")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_pod_has_time_for_its_probes_after_a_slow_init_container(cluster: SimCluster) -> None:
+    pod = {"initContainers": [{"name": "migrate", "image": "busybox", "command": ["sleep", "40"]}]}
+    container = {"readinessProbe": {"tcpSocket": {"port": 80}, "initialDelaySeconds": 20}}
+    await run_steps(cluster, {"Pod/web": {"pod": pod, "container": container}}, 57)
+    assert ask(cluster, "")["progressing"] == ["pod/web"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_options_in_one_item_of_command_belong_in_args(cluster: SimCluster) -> None:
+    await run_steps(cluster, {"Pod/db": {"container": {"image": "redis", "command": ["--appendonly yes"]}}}, 10)
+    assert "in `args`" in ask(cluster, "pod/db")["remedies"][0]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_only_the_mount_of_a_changed_key_is_out_of_date(cluster: SimCluster) -> None:
+    pod = {"volumes": [{"name": "files", "configMap": {"name": "files"}}]}
+    container = {"volumeMounts": [{"name": "files", "mountPath": f"/{key}", "subPath": key} for key in "ab"]}
+    await run_steps(cluster, "create cm files --from-literal=a=1 --from-literal=b=1")
+    await run_steps(cluster, {"Pod/web": {"pod": pod, "container": container}}, 10)
+    await run_steps(cluster, """patch cm files -p '{"data":{"b":"2"}}'""", 1)
+    assert [key for key in "ab" if f"mounts at /{key}," in said(cluster, "pod/web")] == ["b"]

@@ -52,23 +52,37 @@ def unknown_name(past: History, attempt: Attempt) -> Cause:
     if attempt.status not in ("NXDOMAIN", NO_ADDRESS):
         return Cause(f"The cluster's DNS server returned {attempt.status}.")
     service = service_of_name(past, attempt)
-    if service is not None and attempt.is_absolute and len(labels) <= 2 and not attempt.host.endswith(DOMAIN):
-        return Cause(
-            "The client did not use the search path of /etc/resolv.conf; dig does not, and neither does busybox's "
-            f"nslookup for a name with a dot. The full name is {service.name}.{service.namespace}.svc.{DOMAIN}."
-        )
+    lacks_domain = attempt.is_absolute and not attempt.host.endswith(DOMAIN)
+    if service is not None and lacks_domain and len(labels) <= 2:
+        return _unused_search_path(service.name, service.namespace)
     if incomplete := _incomplete_name(past, attempt, namespace, labels):
         return incomplete
     if len(labels) == 1:
         return _service_name(past, namespace, labels[0], is_short=True)
-    if len(labels) == 2 and past.get("Namespace", labels[1]):
+    if len(labels) == 2 and past.get("Namespace", labels[1]) and not _is_replica_name(past, attempt, namespace):
         is_searched = labels[1] == namespace and attempt.host.endswith(DOMAIN)
         return _service_name(past, labels[1], labels[0], is_short=is_searched)
     if len(labels) == 3 and past.get("Namespace", labels[2]):
         namespace = labels.pop()
     if len(labels) == 2 and (service := past.get("Service", f"{namespace}/{labels[1]}")):
-        return _pod_name(past, service, labels[0])
+        cause = _pod_name(past, service, labels[0])
+        return _unused_search_path(".".join(labels), namespace) if lacks_domain and not cause.text else cause
     return _other_name(past, attempt, namespace, labels)
+
+
+def _unused_search_path(name: str, namespace: str) -> Cause:
+    return Cause(
+        "The client did not use the search path of /etc/resolv.conf; dig does not, and neither does busybox's "
+        f"nslookup for a name with a dot. The full name is {name}.{namespace}.svc.{DOMAIN}."
+    )
+
+
+def _is_replica_name(past: History, attempt: Attempt, namespace: str) -> bool:
+    """Whether a name such as `db-0.db` means the Pod of a StatefulSet, although a namespace may also be named `db`."""
+    host, _, service = attempt.host.partition(".")
+    workload, _, ordinal = host.rpartition("-")
+    exists = past.get("StatefulSet", f"{namespace}/{workload}") and past.get("Service", f"{namespace}/{service}")
+    return bool(exists) and ordinal.isdigit() and service_of_name(past, attempt) is None
 
 
 def _incomplete_name(past: History, attempt: Attempt, namespace: str, labels: list[str]) -> Cause | None:
@@ -193,7 +207,8 @@ def _other_name(past: History, attempt: Attempt, namespace: str, labels: list[st
         return Cause(f"{named('Ingress', ingress.key)} has that host, but an Ingress creates no DNS record.")
     if len(labels) == 2 and past.get("Pod", f"{namespace}/{labels[0]}"):
         return Cause(describe_missing(past, "Service", namespace, labels[1]))
-    return Cause(_full_pod_name(past, labels[0], labels[2:]) or "No Service has that name.")
+    namespaces = labels[2:] or [each.namespace for each in _services_named(past, labels[1:])]
+    return Cause(_full_pod_name(past, labels[0], namespaces) or "No Service has that name.")
 
 
 def _full_pod_name(past: History, name: str, namespaces: list[str]) -> str:

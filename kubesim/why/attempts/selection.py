@@ -155,8 +155,12 @@ def _is_target(past: History, case: Case, stored: Stored) -> bool:
 
 def _is_looked_up(past: History, case: Case, stored: Stored) -> bool:
     """Whether a lookup has the name of an object, and is not for a Service in another namespace."""
-    if stored.name not in labels_of_name(case.attempt.host)[:2] or is_external(past, case.attempt.host):
+    labels = labels_of_name(case.attempt.host)
+    if stored.name not in labels[:2] or is_external(past, case.attempt.host):
         return False
+    is_namespace = labels[1:] == [stored.namespace] and labels[0] != stored.name
+    if is_namespace and past.get("Pod", f"{stored.namespace}/{labels[0]}") is None:
+        return False  # In `redis.shop`, `shop` is the namespace, and not the object of that name.
     service = service_of_name(past, case.attempt)
     return service is None or service.key == stored.key
 
