@@ -21,8 +21,10 @@ from kubesim.lessons.exercise.task import CONTEXT
 from kubesim.serve.courses.hints import with_profile_flag
 from kubesim.system.processes import quote_path
 
+FENCED_BLOCK = r"^ *```[^`\n]*\n(?s:.*?)^ *``` *$"
 # A fenced block, an indented block, or a table.
-VERBATIM = re.compile(r"(^ *```[^`\n]*\n(?s:.*?)^ *``` *$|(?<=\n\n)(?: {4}.*\n?)+|(?:^\|.*\|$\n?)+)", re.MULTILINE)
+VERBATIM = re.compile(rf"({FENCED_BLOCK}|(?<=\n\n)(?: {{4}}.*\n*)+|(?:^\|.*\|$\n?)+)", re.MULTILINE)
+PLACEHOLDER = re.compile(r"<(?![bh]r>)([\w-]+)>")
 FENCE = re.compile(r"^ *```.*$", re.MULTILINE)
 BEFORE_LIST_ITEM = re.compile(r"\n(?= *(?:[-*]|\d\d?\.) )")
 READS_FILES = re.compile(r" (-[fk]|--(filename|kustomize|[\w-]+-file|cert))[ =]")
@@ -70,7 +72,7 @@ class Texts(NamedTuple):
 
     def _print(self, text: str, first: str = "") -> None:
         if self.is_markdown:
-            print_markdown(first + text)
+            print_markdown(text, first)
         else:
             print_prose(text, first)
 
@@ -163,8 +165,7 @@ def print_prose(text: str, first: str = "") -> None:
         if number % 2:
             if first and not lines:
                 lines.append(first.rstrip())
-            code = textwrap.dedent(FENCE.sub("", part)).strip("\n")
-            lines += [click.style(visible(code), fg="cyan"), ""]
+            lines += [render_code(part), ""]
             continue
         for paragraph in filter(str.strip, part.split("\n\n")):
             for item in BEFORE_LIST_ITEM.split(textwrap.dedent(paragraph).strip()):
@@ -174,13 +175,33 @@ def print_prose(text: str, first: str = "") -> None:
     click.echo("\n".join(lines[:-1]))
 
 
-def print_markdown(text: str) -> None:
-    """Renders Markdown on the terminal."""
+def print_markdown(text: str, first: str = "") -> None:
+    """Prints Markdown. Code blocks bypass Rich, which would indent and wrap them, so that they could not be pasted."""
+    start, *rest = re.split(f"({FENCED_BLOCK})", text, flags=re.MULTILINE)
+    blocks = [render_markdown(first + start) if start.strip() else first.rstrip()]
+    for code, prose in zip(rest[::2], rest[1::2], strict=True):
+        blocks += [render_code(code), render_markdown(prose)]
+    click.echo("\n\n".join(filter(None, blocks)))
+
+
+def render_code(block: str) -> str:
+    """A code block without its fences and indentation."""
+    code = textwrap.dedent(FENCE.sub("", block)).strip("\n")
+    return click.style(visible(code), fg="cyan")
+
+
+def render_markdown(text: str) -> str:
+    """Renders Markdown for the terminal. It keeps placeholders such as <pod-name>, which Rich would omit as HTML."""
     from rich.markdown import Markdown
 
     from kubesim.cli.terminal import Terminal, prose_width
 
+    markdown = Markdown(visible(text), hyperlinks=False)
+    for token in (child for block in markdown.parsed for child in block.children or ()):
+        tag = PLACEHOLDER.fullmatch(token.content)
+        if token.type == "html_inline" and tag and f"</{tag[1]}>" not in text:
+            token.type = "text"
     console = Terminal(width=prose_width(Terminal()))
     with console.capture() as printed:
-        console.print(Markdown(visible(text), hyperlinks=False))
-    click.echo("\n".join(line.rstrip() for line in printed.get().splitlines()))
+        console.print(markdown)
+    return "\n".join(line.rstrip() for line in printed.get().splitlines()).strip("\n")

@@ -66,7 +66,8 @@ def explain_schedule(
         raise click.UsageError("--seed and --set require --scenario")
     if pod is not None and "/" in pod:  # NAMESPACE/NAME as in the list, or pod/NAME as in kubectl.
         prefix, _, pod = pod.partition("/")
-        if prefix in ("deploy", "deployment", "sts", "statefulset", "ds", "daemonset", "rs", "replicaset", "job"):
+        kind = prefix.partition(".")[0]  # kubectl prints deployment.apps/web.
+        if kind in ("deploy", "deployment", "sts", "statefulset", "ds", "daemonset", "rs", "replicaset", "job"):
             raise click.UsageError(f"{prefix}/{pod} is not a Pod; without an argument, this command lists the Pods")
         if prefix not in ("po", "pod", "pods"):
             namespace = prefix
@@ -74,7 +75,8 @@ def explain_schedule(
         answer = _of_cluster(home, profile_name, namespace or "default", pod, attempt)
     else:
         lines = read(trace_file) if trace_file is not None else record_scenario(str(scenario), seed, overrides)
-        answer = _of_lines(lines, str(trace_file or scenario), namespace or "default", pod, attempt)
+        where = str(trace_file or scenario)
+        answer = _of_lines(lines, where, namespace or "default", pod, attempt, is_recording=scenario is None)
     if pod is None and namespace is not None:
         answer = {"pods": [one for one in answer["pods"] if one["pod"].startswith(f"{namespace}/")]}
     if output == "json":
@@ -102,7 +104,9 @@ def _of_cluster(home: Path, profile_name: str, namespace: str, pod: str | None, 
     return ask(profile, "POST", "explain-schedule", body)
 
 
-def _of_lines(lines: list[Fields], where: str, namespace: str, pod: str | None, attempt: int | None) -> Fields:
+def _of_lines(
+    lines: list[Fields], where: str, namespace: str, pod: str | None, attempt: int | None, *, is_recording: bool
+) -> Fields:
     from kubesim.history.recording import AttemptsOfRecording
 
     attempts = AttemptsOfRecording(lines)
@@ -114,7 +118,7 @@ def _of_lines(lines: list[Fields], where: str, namespace: str, pod: str | None, 
         hint = f"; available: {_few([name.partition('/')[2] for name in known])}" if known else ""
         raise ServiceError(f'{where} has no Pod "{pod}" in the namespace "{namespace}"{hint}')
     story = attempts.story(key)
-    if not len(attempts) and not story.get("gates"):
+    if is_recording and not len(attempts) and not story.get("gates"):
         raise ServiceError(f"{where} contains no scheduling attempts; `kubesim run NAME --trace FILE` writes them")
     tried = [one["attempt"] for one in story["attempts"]]
     if attempt is not None and tried and attempt not in tried:

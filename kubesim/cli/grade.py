@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
+from kubesim.cli.built_in_names import note_ignored_directory
 from kubesim.cli.completion_items import exercise_names
 from kubesim.cli.grade_report import ignored_remarks, print_csv, print_grades
 from kubesim.cli.service_options import Number
@@ -217,6 +218,7 @@ def grade_exercises(
     """Grades the students or the agents in each exercise."""
     from kubesim.cli.gradescope import exercise_report, write_gradescope
     from kubesim.grading.jobs import agent_jobs, student_jobs
+    from kubesim.lessons.course import LIBRARY
 
     path = work.students or work.submission
     if (path is None) == (not work.agents) or (work.students and work.submission):
@@ -232,6 +234,9 @@ def grade_exercises(
             split_command(command)
         except ValueError as error:
             raise click.UsageError(f"--agent {command}: {error}") from None
+    for name, file in LIBRARY.courses().items():
+        if name in names:
+            note_ignored_directory(name, file)
     exercises = exercises_named(names)
     with TemporaryDirectory(prefix="kubesim-submissions-") as scratch:
         if path is None:

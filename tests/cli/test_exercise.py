@@ -149,3 +149,17 @@ def test_a_course_does_not_advise_waiting_after_a_temporary_fix(home: Path, monk
 def test_a_solution_that_cannot_finish_is_the_authors_error(call: Call, monkeypatch) -> None:
     monkeypatch.setattr("kubesim.cli.exercise.try_solutions", Mock(side_effect=SimulationError("livelock")))
     assert call("exercise", "test", "killed-at-work") == (2, "", "Error: livelock\n")
+
+
+def test_markdown_keeps_placeholders_and_its_code_can_be_pasted(capsys: pytest.CaptureFixture[str]) -> None:
+    code = f"cat <<EOF\na:\n  b: {'long ' * 40}line\nEOF"
+    block = f"```bash\n{code}\n```"
+    texts = Texts(f"Write <pod-name> to <code>a</code>.\n\n{block}\n\nDone.", (block,), (), "", is_markdown=True)
+    texts.print_question()
+    texts.print_hints(1)
+    assert capsys.readouterr().out == f"Write <pod-name> to a.\n\n{code}\n\nDone.\n1.\n\n{code}\n"
+
+
+def test_indented_code_keeps_its_indentation_after_an_empty_line(capsys: pytest.CaptureFixture[str]) -> None:
+    Texts("Apply:\n\n    a:\n      b: 1\n\n      c: 2\n\nDone.", (), (), "").print_question()
+    assert capsys.readouterr().out == "Apply:\n\na:\n  b: 1\n\n  c: 2\n\nDone.\n"

@@ -214,7 +214,10 @@ def test_a_pod_can_be_named_as_in_the_list_or_as_in_kubectl(call: Call, pod: str
 def test_the_only_pod_of_a_scenario_can_be_without_attempts(call: Call, files: Files) -> None:
     files.change("pod.yaml", "spec:", "spec:\n  schedulingGates: [{name: a}]")
     assert "scheduling gates" in call("explain-schedule", "hello", "--scenario", files.scenario).out
+    files.change("pod.yaml", "schedulingGates: [{name: a}]", "nodeName: node-1")
+    assert "is on node-1" in call("explain-schedule", "hello", "--scenario", files.scenario).out
 
 
 def test_the_kind_of_a_workload_is_not_taken_for_a_namespace(call: Call) -> None:
     assert "deployment/web is not a Pod" in call("explain-schedule", "deployment/web").err
+    assert "deployment.apps/web is not a Pod" in call("explain-schedule", "deployment.apps/web").err

@@ -95,3 +95,10 @@ def test_a_download_is_replayed_on_the_teachers_current_files(call: Call, course
     assert grade() == (2, [f"work.tab.json: {OTHER_FILES}"])
     course.change(f"{SHADOW}/exercise.yaml", "availableReplicas: 4", "availableReplicas: 5")
     assert grade() == (0, [f"work.tab.json: {OTHER_FILES}"])
+
+
+def test_a_directory_with_the_name_of_a_built_in_course_gets_a_note(call: Call, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.cli.grade.exercises_named", lambda _: [])
+    Path("mine").rename("first-class")
+    Path("class/ana").rmdir()
+    assert "For your directory, use ./first-class" in call("grade", "first-class", "--students", "class").err
