@@ -24,6 +24,7 @@ from kubesim.availability.routing import lost_backends
 from kubesim.availability.trial import Trial
 from kubesim.availability.upgrade_plan import UpgradePlan, missing_prerequisites
 from kubesim.availability.upgrade_risks import replica_resets
+from kubesim.history.decision_text import format_list
 from kubesim.history.scenario_writer import write_files
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.errors import FAILURES
@@ -157,10 +158,17 @@ class Upgrade:
             if (explanation := upgrade_fixes.for_outage(service, self._plan, group.workloads)) is not None:
                 finding = msgspec.structs.replace(finding, cause=explanation[:1], fix=explanation[1])
             if not all(each.is_over for each in own):  # No limit tolerates an outage that does not end.
-                summary = f"{service} has no endpoint that answers after the upgrade"
+                summary = describe_lasting_outage(service, own)
                 changes = {"kind": FindingKind.OUTAGE, "subject": service, "summary": summary, "seconds": None}
                 finding = msgspec.structs.replace(finding, **changes)
         return finding
+
+
+def describe_lasting_outage(service: str, outages: Sequence[Outage]) -> str:
+    """The summary for a Service that has not recovered. It names the failed ports if the others still answer."""
+    last = [each for each in outages if each.subject == service][-1]
+    where = f" on port {format_list(last.ports)}" if last.is_partial else ""
+    return f"{service} has no endpoint that answers{where} after the upgrade"
 
 
 def _still_selects(plan: UpgradePlan, key: str) -> bool:

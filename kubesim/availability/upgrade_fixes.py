@@ -22,7 +22,7 @@ NAMED_AFTER_REVISION = (
 )
 VALUE_LENGTH_MAX = 60
 RECREATE = "Keep the old value, or give the object a new name, so that the upgrade replaces it."
-# (Kind, the beginning of the rejected field) → the advice.
+# (Kind, the beginning of the rejected field) → the advice. The first match applies.
 REJECTED_FIELDS = {
     ("Job", "spec"): "A Job cannot be changed. Put the version in its name, or make it a Helm or Argo CD hook.",
     ("Deployment", "spec.strategy"): (
@@ -30,13 +30,13 @@ REJECTED_FIELDS = {
         "rollingUpdate explicitly, then change the type and remove it."
     ),
     ("StatefulSet", "spec.updateStrategy"): "The defaulted rollingUpdate stays. Set rollingUpdate: null.",
-    ("StatefulSet", "spec"): (
-        "Keep the old value, or delete the StatefulSet with `kubectl delete --cascade=orphan` before the upgrade. Keep "
-        "versions out of the labels of volumeClaimTemplates."
-    ),
     ("", "spec.selector"): (
         "Keep the old selector, or delete the workload before the upgrade. Labels that change, such as a version, "
         "belong only in the template."
+    ),
+    ("StatefulSet", "spec"): (
+        "Keep the old value, or delete the StatefulSet with `kubectl delete --cascade=orphan` before the upgrade. Keep "
+        "versions out of the labels of volumeClaimTemplates."
     ),
     ("PersistentVolumeClaim", "spec"): "Keep the old value, or create a second PVC and copy the data.",
 }

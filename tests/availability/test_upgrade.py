@@ -10,6 +10,8 @@ from click.testing import CliRunner
 from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
 from kubesim.availability.assumptions import Installation, plan_installation
+from kubesim.availability.monitor import Outage
+from kubesim.availability.upgrade import describe_lasting_outage
 from kubesim.availability.upgrade_fixes import for_rejection
 from kubesim.availability.upgrade_plan import missing_prerequisites, plan_upgrade
 from kubesim.cli.main import kubesim
@@ -346,6 +348,19 @@ def test_the_only_workload_can_be_rejected_when_it_changes_its_kind(tmp_path) ->
     pod = "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: a, image: a}]}}\n"
     finding = compare(tmp_path, SINGLE + quota, f"---\n{pod}{quota}", "--nodes=1", "--quorum=pod/web")["findings"][0]
     assert (finding["kind"], "keep the old name" in finding["fix"]["advice"]) == ("upgrade-rejected", True)
+
+
+def test_the_advice_for_a_changed_selector_also_applies_to_a_stateful_set() -> None:
+    old = WEB.replace("Deployment", "StatefulSet")
+    plan = plan_of(old, old.replace("app: web", "app: shop"))
+    _, fix = for_rejection("StatefulSet default/web", plan, ApiError("updates are forbidden"))
+    assert fix.advice.startswith("Keep the old selector")
+
+
+@pytest.mark.parametrize(("is_partial", "where"), [(True, " on port 90"), (False, "")])
+def test_a_lasting_outage_names_its_port_if_the_others_answer(is_partial: bool, where: str) -> None:
+    outage = Outage(SERVICE, 0, 1, is_over=False, ports=(90,), is_partial=is_partial)
+    assert describe_lasting_outage(SERVICE, [outage]).endswith(f"answers{where} after the upgrade")
 
 
 def test_flux_recreates_a_workload_only_if_an_immutable_field_changes() -> None:
