@@ -70,7 +70,7 @@ class Clock:
 
     def set_skew(self, seconds: float) -> None:
         """Sets this clock `seconds` ahead of the true time, or behind it if negative."""
-        self._skew_ns = round(seconds * NANOSECONDS_PER_SECOND)
+        self._skew_ns = round(seconds * 1e9)
 
     def timestamp(self) -> str:
         """Now as `metav1.Time`: 2024-01-13T09:00:05Z."""

@@ -154,7 +154,7 @@ class SimLoop(EventLoop):
     ) -> asyncio.TimerHandle:
         """Runs `callback` after `delay` seconds. Uses integers, so it stays exact in very long runs."""
         try:  # `nanoseconds`, inlined for speed.
-            delay_ns = round(delay * NANOSECONDS_PER_SECOND)
+            delay_ns = round(delay * 1e9)
         except OverflowError:
             delay_ns = nanoseconds(delay)
         if not delay_ns and delay > 0:
@@ -506,7 +506,9 @@ class SimLoop(EventLoop):
 def nanoseconds(seconds: float) -> int:
     """Converts seconds, which may be infinite, to the unit of the loop's clock."""
     try:
-        return round(seconds * NANOSECONDS_PER_SECOND)
+        return round(seconds * 1e9)  # An integer factor would repeat a string until the memory is full.
+    except TypeError:
+        raise TypeError(f"a duration must be a number of seconds, not {seconds!r}") from None
     except OverflowError:
         return FOREVER_NS if seconds > 0 else -FOREVER_NS
 

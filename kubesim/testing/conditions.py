@@ -244,7 +244,7 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
 
 
 def check_within(within: object) -> None:
-    """Rejects a string: the conversion to nanoseconds would repeat it a billion times and exhaust the memory."""
+    """Rejects a string, which is usually a description in the wrong position."""
     if isinstance(within, str):
         raise MistakeError(f"`within` must be a number of seconds, not {within!r}; pass a description as `what=`")
 

@@ -223,3 +223,8 @@ async def test_a_deadline_that_is_a_string_is_rejected():
         await eventually(is_lost, "the node fails")
     with pytest.raises(AssertionError, match="must be a number of seconds, not '5m'"):
         leads_to(is_lost, is_lost, within="5m")
+
+
+async def test_a_duration_that_is_a_string_is_rejected(cluster):
+    with pytest.raises(TypeError, match="must be a number of seconds, not '1'"):
+        await cluster.settle("1")
