@@ -66,6 +66,7 @@ const FIELD_CHANGES = {
   "a taint that shares its key": [[taint("A"), taint("B")], [taint("B")], ["x[k:A] is removed"]],
   "items that share a type": [[{ type: "R" }], [{ type: "R" }, { type: "R" }], ['x: [{"type":"R"},{"type":"R"}]']],
   "a list that contained null": [[null], [{ name: "a" }], ['x: [{"name":"a"}]']],
+  "a change at the end of a long list": [["a".repeat(60), "--v=1"], ["a".repeat(60), "--v=2"], ["x[1]: --v=2"]],
   "a shortened value": ["", "a".repeat(61), [`x: ${"a".repeat(60)}…`]],
 };
 for (const [name, [before, x, expected]] of Object.entries(FIELD_CHANGES)) {

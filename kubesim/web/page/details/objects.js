@@ -47,6 +47,9 @@ function shortValue(value) {
   return text.length > VALUE_MAX ? `${text.slice(0, VALUE_MAX)}…` : text;
 }
 
+// Whether two lists differ only in the part that `shortValue` omits.
+const haveSameStart = (list, other) => Array.isArray(list) && Array.isArray(other) && shortValue(list) === shortValue(other);
+
 // What a change has written, field by field: `status.phase: Running`, `status.conditions[Ready].status: True`.
 export function writtenFields({ old, object }) {
   if (!object) return ["deleted"];
@@ -59,6 +62,7 @@ export function writtenFields({ old, object }) {
     const fields = isObject(value) ? Object.keys({ ...value, ...(isObject(before) && before) }) : [];
     if (value === undefined) found.push(`${path} is removed`);
     else if (items && oldItems) for (const name of new Set([...items.keys(), ...oldItems.keys()])) walk(`${path}[${name}]`, items.get(name), oldItems.get(name));
+    else if (haveSameStart(value, before)) for (const index of Object.keys({ ...value, ...before })) walk(`${path}[${index}]`, value[index], before[index]);
     else if (fields.length) for (const name of fields) walk(path ? `${path}.${name}` : name, value[name], before?.[name]);
     else found.push(`${path}: ${shortValue(value)}`);
   };
