@@ -180,6 +180,7 @@ def test_a_file_counts_for_the_exercise_of_its_name_if_that_has_no_other(tmp_pat
         ({"routing.table.json": MANIFEST}, ["routing.table.json"], []),
         ({"a/b.yml": MANIFEST, "a.zip": zipped({"b.yml": b"kind: Pod"})}, ["b.yml"], ["a/b.yml"]),
         ({"b/c.yml": MANIFEST, "a.yml": WRONG_PORT.manifests()["start.yaml"].encode()}, ["a.yml, b/c.yml"], []),
+        ({"a.yml": b"kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4", "k8s/b.yml": MANIFEST}, ["b.yml"], ["a.yml"]),
         ({"commands.txt": SCRIPT}, ["commands.txt"], []),
         ({"a.yml": MANIFEST, "ns.yml": b"kind: Namespace", "old/b.yml": MANIFEST}, ["ns.yml, a.yml"], ["old/b.yml"]),
         ({"a.yml": MANIFEST, "start.yaml": WRONG_PORT.manifests()["start.yaml"].encode()}, ["start.yaml, a.yml"], []),
@@ -370,3 +371,15 @@ def test_an_archive_in_another_format_is_reported_as_such(tmp_path: Path) -> Non
     (tmp_path / "ana.tar.gz").touch()
     (ignored,) = read_submissions(tmp_path, [WRONG_PORT], tmp_path / "scratch").ignored
     assert ignored.reason == "only zip archives are read; extract it first"
+
+
+@pytest.mark.parametrize("name", ["pod-1.yaml", "pod-1-2.yaml", "pod-1 (1).yaml"])
+def test_a_script_finds_the_renamed_copy_of_a_numbered_file(name: str, tmp_path: Path) -> None:
+    files = {"ana/solve.sh": b"kubectl apply -f pod-1.yaml", f"ana/{name}": MANIFEST, "ana/pod-0.yaml": b""}
+    assert (read(tmp_path, files)[0].directory / "pod-1.yaml").read_bytes() == MANIFEST
+
+
+def test_a_file_belongs_to_the_exercise_whose_script_names_it(tmp_path: Path) -> None:
+    files = {"ana/wrong-port.sh": b"kubectl apply -f ./a.yaml", "ana/a.yaml": MANIFEST, "ana/quota.sh": SCRIPT}
+    found = read(tmp_path, files, WRONG_PORT, QUOTA)
+    assert [((each.directory / "a.yaml").exists(), each.ignored) for each in found] == [(True, []), (False, [])]

@@ -256,3 +256,10 @@ def test_a_limit_names_the_line_of_the_thread_that_was_running(tmp_path: Path, n
 def test_a_message_with_undecodable_bytes_can_be_reported() -> None:
     stage = StageResult(1, "first", "First", 1, Failure("crash", "a\udcff"), crashes=(Crash("a\udcff"),))
     assert msgspec.json.encode(shortened(stage)).count(b'"a?"') == 2
+
+
+def test_a_file_is_found_if_its_name_contains_that_of_the_starter(tmp_path: Path) -> None:
+    files = {"ana/Scheduler.py": "scheduler", "ana/ana_store.py": "store", "ana/test_store.py": ""}
+    for (_, lab), found in submissions_in(tmp_path, files, "scheduler", "store").items():
+        assert found.directory is not None
+        assert (found.directory / f"{lab}.py").read_text() == lab

@@ -107,6 +107,7 @@ def find_directory(files: Files, lab: LoadedLab, *, is_only_lab: bool) -> PurePo
         sorted(with_starter),
         [path.parent for path in code if is_only_lab],
         [path.parent for path in files if COPY_NUMBER.sub("", path.name) in starter],  # Beside another lab's files.
+        [path.parent for path in named_after(starter, without_tests(code))],
     ):
         if candidates:
             return min(candidates, key=lambda directory: (len(directory.parts), directory.name != lab.name, directory))
@@ -116,6 +117,12 @@ def find_directory(files: Files, lab: LoadedLab, *, is_only_lab: bool) -> PurePo
 def without_tests(paths: Sequence[PurePosixPath]) -> Sequence[PurePosixPath]:
     """The files that are not named like tests, or all of them if there are no others."""
     return [path for path in paths if not TEST_FILE.fullmatch(path.name)] or paths
+
+
+def named_after(expected: Sequence[str], paths: Sequence[PurePosixPath]) -> list[PurePosixPath]:
+    """The Python files whose names contain an expected one, as `Ana_Scheduler.py` contains `scheduler.py`."""
+    names = ExerciseNames(name.removesuffix(".py") for name in expected)
+    return [path for path in paths if path.suffix == ".py" and names.found_in(path.stem)]
 
 
 def lab_named_in(file: SubmittedFile, names: ExerciseNames) -> str | None:
@@ -137,6 +144,7 @@ def with_expected_names(
     own = [file for path, file in files.items() if path.parent == directory and path.suffix != ".go"]
     code = without_tests([file.path for file in own if file.path.suffix == ".py"])
     renamed = {directory / COPY_NUMBER.sub("", file.path.name): file for file in own}
+    code = named_after(expected, code) or code
     if len(code) == len(expected) == 1:
         renamed[directory / expected[0]] = files[code[0]]
     return {**renamed, **files}

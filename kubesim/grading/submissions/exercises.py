@@ -10,7 +10,7 @@ from kubesim.grading.submissions.downloads import is_download
 from kubesim.grading.submissions.entries import Ignored, StudentFiles, SubmittedFile
 from kubesim.grading.submissions.names import ExerciseNames, stem_of
 from kubesim.grading.submissions.origins import NOT_GRADED, DownloadMatcher
-from kubesim.grading.submissions.solutions import is_manifest, with_unix_text
+from kubesim.grading.submissions.solutions import SCRIPT_SUFFIXES, file_names_in, is_manifest, suffix_of, with_unix_text
 from kubesim.grading.submissions.students import Student
 
 
@@ -47,9 +47,14 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, 
             else:
                 assigned.ignored.append(Ignored(str(file.path), match.reason if match else NOT_GRADED))
     with_directory = {name for name, files in assigned.files.items() if has_own_directory(files, names)}
+    needed = {name: paths_in_scripts(files) for name, files in assigned.files.items()}
     for file, default in unnamed:
         if default is None:
-            assigned.ignored.append(Ignored(str(file.path), "its path does not name an exercise"))
+            needed_by = [name for name in needed if file.path in needed[name]]
+            for name in needed_by:
+                assigned.files[name].append(file)
+            if not needed_by:
+                assigned.ignored.append(Ignored(str(file.path), "its path does not name an exercise"))
         elif default not in graded:
             assigned.ignored.append(Ignored(str(file.path), NOT_GRADED))
         elif default in with_directory:
@@ -67,6 +72,16 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, 
 def exercise_of(file: SubmittedFile, graded: ExerciseNames, known: ExerciseNames) -> str | None:
     """The exercise that the path of a file names."""
     return exercise_of_directory(file.path, graded, known) or known.found_in(stem_of(file.path.name))
+
+
+def paths_in_scripts(files: Sequence[SubmittedFile]) -> set[PurePosixPath]:
+    """The paths that the scripts among the files name."""
+    return {
+        file.path.parent / name
+        for file in files
+        if suffix_of(file.path.name) in SCRIPT_SUFFIXES
+        for name in file_names_in(with_unix_text(file.content).decode(errors="replace"))
+    }
 
 
 def may_be_named_by_accident(file: SubmittedFile, graded: ExerciseNames) -> bool:

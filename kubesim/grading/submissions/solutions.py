@@ -23,7 +23,9 @@ MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")
 COMMAND_LIST_SUFFIXES = ("", ".txt", ".ps1", ".bat", ".cmd")
 KUBECTL_LINE = re.compile(rb"^[ \t]*kubectl ", re.MULTILINE)
 KIND_FIELD = re.compile(rb"""\b(kind|apiVersion)["']?[ \t]*:""", re.IGNORECASE)
-NOT_FOR_THE_CLUSTER = re.compile(rb"""^kind: *["']?(Exercise|Scenario|Kustomization|Config)["']? *$""", re.MULTILINE)
+NOT_FOR_THE_CLUSTER = re.compile(
+    rb"""^kind: *["']?(Exercise|Scenario|Kustomization|Config)["']? *$|^apiVersion: *kind\.x-k8s\.io/""", re.MULTILINE
+)
 CREATED_FIRST = re.compile(rb"""\bkind["']?\s*:\s*["']?(Namespace|CustomResourceDefinition)\b""")
 WHOLE_DIRECTORY = re.compile(r"\*|\s\./?(\s|$)")
 WORD = re.compile(r"[\w./-]+")
@@ -124,9 +126,11 @@ def find_for(exercise: Exercise | Task, name: str, paths: Iterable[str]) -> str 
 def find_file(name: str, paths: Iterable[str]) -> str | None:
     """The path that a student meant by `name`: in any directory, in any letter case, or as a program renamed it."""
     wanted = PurePosixPath(name)
-    matches = [path for path in paths if comparable(posixpath.basename(path)) == comparable(wanted.name)]
-    if re.search(r"-\d+\.", wanted.name):  # The number is part of the name.
+    names = {path: comparable(posixpath.basename(path)) for path in paths}
+    matches = [path for path in names if names[path] == comparable(wanted.name)]
+    if re.search(r"-\d+\.", wanted.name):  # The number is part of the name, so a copy has a second number.
         matches = [path for path in matches if PurePosixPath(path).stem.casefold() == wanted.stem.casefold()]
+        matches = matches or [path for path in names if names[path] == wanted.stem.casefold() + suffix_of(name)]
 
     def rank(path: str) -> tuple[bool, bool, bool, int, bool]:
         is_exact = f"/{path}".endswith(f"/{name}")
