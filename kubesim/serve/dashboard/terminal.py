@@ -133,14 +133,17 @@ class PageTerminal:
         words = without_profile(given, self._profile)
         if words[:1] == ["ssh"]:
             return await run_ssh(self._cluster, words[1:], console)
-        if words[:-1] in (["compose", "convert"], ["compose", "up"]):
+        if words[:-1] in (["compose", "convert"], ["compose", "up"]) and not words[-1].startswith("-"):
             return await self._compose(words[-1], console, applies=words[1] == "up")
         return await run_kubesim(self._profile, COMMANDS, words, console, also="ssh, compose convert|up FILE, ")
 
     async def _compose(self, path: str, console: Console, *, applies: bool) -> int:
         try:
             conversion = convert_compose_file(self.shell.read(console.absolute(path)), path)
-        except (OSError, ComposeError, ManifestError) as error:
+        except OSError as error:
+            console.err(f"Error: {path}: {error}\n")
+            return 2
+        except (ComposeError, ManifestError) as error:
             console.err(f"Error: {error}\n")
             return 2
         for service, notes in conversion.notes.items():

@@ -46,6 +46,8 @@ async def test_a_page_gets_new_output_and_a_new_shell_with_the_same_files_after_
         "kubesim version",
         "kubesim why web --trace mine.jsonl",
         "kubesim clock -p other",
+        "kubesim compose up -d",
+        "kubesim compose convert --help",
         "echo 'services: {a: {image: b, env_file: mine.env}}' > c.yml; kubesim compose convert c.yml",
     ],
 )
@@ -119,6 +121,10 @@ def test_a_compose_file_is_read_as_on_the_command_line(tmp_path: Path) -> None:
     (tmp_path / "c.yml").write_text(text)
     project = load_project([tmp_path / "c.yml"], {"COMPOSE_PROJECT_NAME": "project"})
     assert convert_compose_file(text, "c.yml").text() == convert(project).text()
+
+
+async def test_a_missing_compose_file_is_named(cluster: SimCluster, tmp_path: Path) -> None:
+    assert "Error: c.yml: No such" in await typed(PageTerminal(cluster, Profile(tmp_path)), "kubesim compose up c.yml")
 
 
 def test_a_compose_error_names_the_file_in_the_shell() -> None:
