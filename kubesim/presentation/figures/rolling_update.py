@@ -253,16 +253,16 @@ class RollingUpdateFigure(Figure):
         return None
 
     def _cards(self, rollout: Rollout) -> list[RevisionCard]:
-        def card(keys: Sequence[str]) -> RevisionCard:
+        def card(keys: Sequence[str], image: str) -> RevisionCard:
             shown = rollout.sets[keys[-1]]
-            image = shown["spec"]["template"]["spec"]["containers"][0].get("image", "").rpartition("/")[2]
             replicas = sum(_desired(rollout.sets[key]) for key in keys)
             colour = self.cluster.colour_of(keys[-1])
             return RevisionCard(keys[-1], revision_number(shown), image, colour, replicas, len(keys) - 1)
 
         order = rollout.ordered_sets()
         old = [key for key in order[:-1] if _desired(rollout.sets[key])] or order[-2:-1]
-        return [card(keys) for keys in (old, order[-1:]) if keys]
+        groups = [keys for keys in (old, order[-1:]) if keys]
+        return list(map(card, groups, _differing_images([rollout.sets[keys[-1]] for keys in groups])))
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
@@ -293,10 +293,7 @@ class RollingUpdateFigure(Figure):
         values = self.values(focus)
         if not state.sets:
             return "No Deployment has a ReplicaSet."
-        sentences = [
-            f"The ReplicaSet of revision {card.revision} ({card.image}) requests {pluralize(card.replicas, 'Pod')}."
-            for card in state.sets
-        ]
+        sentences = list(map(_describe_card, state.sets))
         sentences.append("Pods: {total_pods} of at most {total_max}.".format(**values))
         sentences.append("Available: {available_pods} of at least {available_min}.".format(**values))
         if state.deadline and state.deadline.due is None:
@@ -312,6 +309,19 @@ def limits_of(spec: Object) -> Limits:
     if rolling is None:
         return Limits(replicas, 0, replicas)
     return resolve_limits(replicas, rolling.get("maxSurge"), rolling.get("maxUnavailable"))
+
+
+def _differing_images(replica_sets: Sequence[Object]) -> list[str]:
+    """Returns one image of each: that of the first container whose image differs, or else of the first container."""
+    containers = zip(*(each["spec"]["template"]["spec"]["containers"] for each in replica_sets), strict=False)
+    images = [[each.get("image", "").rpartition("/")[2] for each in versions] for versions in containers]
+    return max(images, key=lambda versions: len(set(versions))) if images else []
+
+
+def _describe_card(card: RevisionCard) -> str:
+    pods = pluralize(card.replicas, "Pod")
+    others = f", together with {pluralize(card.others, 'older ReplicaSet')}" if card.others else ""
+    return f"The ReplicaSet of revision {card.revision} ({card.image}) requests {pods}{others}."
 
 
 def _desired(replica_set: Object) -> int:

@@ -17,7 +17,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, is_active, key_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.scheduling_rules import (
@@ -213,12 +213,15 @@ class SchedulerFigure(Figure):
         return self._attempts.get(key) or Attempt()
 
     def _subject(self, focus: Focus) -> str:
-        """Returns the Pod that the scheduler is shown with: one that the stop names, or else the current one."""
+        """Returns the Pod that the stop names, or else the current one. A live figure falls back on a pending Pod."""
         active = (key for key in focus.objects if key in self._active)
         named = [key for key in active if key in self._attempts or not node_of(self._active[key])]
         if named and self._current not in named:
             return named[-1]
-        return self._current if self._current in self._active else ""
+        if self._current in self._active:
+            return self._current
+        pending = (key for key, pod in self._active.items() if not node_of(pod) and is_active(pod))
+        return next(filter(self.cluster.letter_of, pending), "") if focus.is_live else ""
 
     def _pods_by_node(self, subject: str) -> dict[str, list[str]]:
         """Like the scheduler's cache, it counts other Pods on their chosen node before the binding is stored."""

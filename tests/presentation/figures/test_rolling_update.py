@@ -10,6 +10,7 @@ from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.rolling_update import RollingUpdateFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from tests.presentation.figures.scripted import Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 
 
@@ -105,3 +106,31 @@ def test_a_deployment_that_is_created_again_counts_its_pods(stops):
     commands = [create, "delete deployment web", create, "delete deployment web --cascade=orphan", create]
     found = stops(*((each, {"figure": "rolling-update"}) for each in commands))
     assert [counts_of(final_state(stop).layers)[0] for stop in found] == [1, 0, 1, 0, 1]
+
+
+def with_revisions(*revisions):
+    """A Deployment with one replica of each revision, which is a list of images."""
+    script = Script(RollingUpdateFigure)
+    script.write("Deployment default/web")
+    for number, images in enumerate(revisions):
+        template = {"spec": {"containers": [{"image": each} for each in images]}}
+        script.write(f"ReplicaSet default/{number}", owner="Deployment/web", spec={"replicas": 1, "template": template})
+    return script
+
+
+@pytest.mark.parametrize(
+    ("new", "shown"),
+    [
+        (["proxy", "app:2"], ["app:1", "app:2"]),
+        (["proxy", "app:1"], ["proxy", "proxy"]),
+        (["app:2"], ["proxy", "app:2"]),
+    ],
+)
+def test_the_replica_sets_show_the_image_that_differs(new, shown):
+    assert [card.image for card in with_revisions(["proxy", "app:1"], new).state().sets] == shown
+
+
+def test_the_description_says_that_a_count_includes_older_replica_sets():
+    description = with_revisions(["a"], ["b"], ["c"]).description()
+    assert "(b) requests 2 Pods, together with 1 older ReplicaSet." in description
+    assert "(c) requests 1 Pod." in description

@@ -8,6 +8,7 @@ import yaml
 
 from kubesim.history.recording import ATTEMPT
 from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.scheduler import SchedulerFigure
 from kubesim.presentation.figures.scheduling_rules import REQUIRED, format_range, required_labels
 from kubesim.presentation.stops.storyboard import stops_of
@@ -210,3 +211,12 @@ def test_a_node_selector_applies_to_all_terms_of_a_node_affinity():
     terms = [{"matchExpressions": [{"key": "zone", "operator": "In", "values": [zone]}]} for zone in "ab"]
     spec = {"nodeSelector": {"disk": "ssd"}, "affinity": {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": terms}}}}
     assert required_labels(spec)[1] == "disk=ssd, (zone=a or zone=b)"
+
+
+@pytest.mark.parametrize(("spec", "stage"), [({}, "Queue"), ({"nodeName": "node-1"}, "")])
+def test_the_live_figure_shows_another_pending_pod_after_its_pod_is_deleted(spec, stage):
+    script = Script(SchedulerFigure)
+    script.write("Pod default/a", spec=spec)
+    script.write("Pod default/b")
+    script.write("Pod default/b", "DELETED")
+    assert script.figure.state(Focus(is_live=True)).stage == stage
