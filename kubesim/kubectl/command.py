@@ -26,6 +26,8 @@ BOOLEANS = {
 }
 MEANT = {"list": "get", "ps": "get", "rm": "delete"}  # Suggestions for verbs from other tools.
 NOT_BUILT = ("alpha", "kuberc", "plugin", "proxy")
+# A backslash at the end of a line. Quoted text is matched first, so that it can be kept.
+LINE_CONTINUATION = re.compile(r"""(?P<quoted>'[^']*'|"(?:\\.|[^"\\])*"|\\[^\n])|\\\n""", re.DOTALL)
 SPACED_VALUES = ("background", "foreground", "orphan", "strict", "warn", "ignore")
 TYPOS_MAX = 2
 
@@ -114,7 +116,7 @@ def in_one_sentence(error: KubectlError, verb: Verb) -> str:
 def split(line: str) -> list[str]:
     """The words of a command line as a shell would split it, without a leading `kubectl`."""
     try:
-        words = shlex.split(line)
+        words = shlex.split(LINE_CONTINUATION.sub(r"\g<quoted>", line))
     except ValueError as error:
         raise KubectlError(f"the command does not parse as shell words ({error}): {line}") from None
     return words[1:] if words[:1] == ["kubectl"] else words

@@ -77,13 +77,16 @@ class ParsedCheck(msgspec.Struct, frozen=True):
             if msgspec.structs.replace(self, namespace="*").has_subject(world):
                 subject += f" in the namespace {self.namespace}"
             return f"there is no {subject}"
+        matches = len(self.matching(world))
+        if len(objects) > 3:  # Show the cause: the objects that match, or the others if too few do.
+            objects.sort(key=lambda stored: self.where.holds(stored.object, world), reverse=matches >= self.least)
         parts = []
         paths = [path for path in self.where.wanted if path != ANY_OF]
         for stored in objects[:3]:
             fields = ", ".join(f"{path}={show(value_at(stored.object, path))}" for path in paths)
             parts.append(f"{stored.name}" + (f" has {fields}" if fields else ""))
         more = f" and {len(objects) - 3} more" if len(objects) > 3 else ""
-        return f"{len(self.matching(world))} of {len(objects)} match; " + "; ".join(parts) + more
+        return f"{matches} of {len(objects)} match; " + "; ".join(parts) + more
 
     def _is_selected(self, stored: Stored) -> bool:
         if self.name and stored.name != self.name:

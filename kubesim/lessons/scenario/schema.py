@@ -246,7 +246,9 @@ class Step(Model):
     after: Seconds | None = Field(None, description="This long after the start of the previous step.")
     when: Check | None = Field(None, description="As soon as this check passes.")
     timeout: Seconds | None = Field(
-        None, description="With `when`: run the step anyway after this long. Without it, an unmet `when` fails the run."
+        None,
+        description="With `when`: run the step anyway after this long. "
+        "A step that still waits at `until` fails the run.",
     )
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
     say: str = Field("", description="Introduces a step that has no `stops`.")

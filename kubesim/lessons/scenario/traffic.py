@@ -18,6 +18,7 @@ import msgspec
 from kubesim.api.attempts import QUEUE_FULL
 from kubesim.api.resources import PODS
 from kubesim.api.selectors import parse_label_selector
+from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.traffic import (
     ANSWERED,
     CLIENT_REQUEST,
@@ -299,7 +300,7 @@ class Load:
         return (f"HTTP {reply.code}" if reply.outcome == ANSWERED else reply.outcome), reply
 
     def _sender(self) -> Sender | None:
-        """The current sender; None if it does not exist or has no address."""
+        """The current sender; None if it does not exist, has no address or has terminated."""
         source = self.traffic.source or self._default_sender()
         if source == OUTSIDE:
             return Sender(OUTSIDE, "", "")
@@ -310,7 +311,7 @@ class Load:
         namespace, _, name = source.removeprefix("pod/").rpartition("/")
         stored = self._cluster.get(PODS, f"{namespace or 'default'}/{name}")
         status = (stored.object.get("status") or {}) if stored is not None else {}
-        if stored is None or not status.get("podIP"):
+        if stored is None or not status.get("podIP") or status.get("phase") in TERMINAL_PHASES:
             return None
         return Sender(stored.object["spec"]["nodeName"], status["podIP"], stored.namespace, pod=stored)
 

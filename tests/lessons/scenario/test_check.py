@@ -206,3 +206,10 @@ def test_an_omitted_field_is_zero_or_false_only_where_kubernetes_means_that() ->
 
 def test_a_quoted_false_is_described_as_absent() -> None:
     assert parse_check(Check(get="pods", where={"spec.nodeName": {"exists": "false"}})).text.endswith("is absent")
+
+
+def test_a_failed_check_of_many_objects_shows_the_one_that_fails_it() -> None:
+    nodes = world(*({"metadata": {"name": name}, "spec": {"unschedulable": name == "d"}} for name in "abcd"))
+    for is_cordoned, count in ((True, 0), (False, 4)):
+        check = parse_check(Check(get="nodes", where={"spec.unschedulable": is_cordoned}, count=count))
+        assert "match; d has spec.unschedulable=True; a has" in check.seen(nodes)

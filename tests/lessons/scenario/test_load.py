@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.api.consent import TRUSTED
+from kubesim.kubectl.command import split
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.placeholders import unfilled_placeholders
@@ -281,3 +282,8 @@ def test_a_misspelled_parameter_in_a_manifest_is_reported(tmp_path: Path) -> Non
     text += "  parameters: {replicas: {title: R, default: 1, values: [1, 2]}}\n"
     (problem,) = unfilled_placeholders(load_scenario(written(tmp_path, text)))
     assert problem.endswith('in line 5 of a manifest: unknown parameter ${replcas}; did you mean "replicas"?')
+
+
+def test_a_backslash_continues_a_command_on_the_next_line() -> None:
+    assert split("run web \\\n  --image=nginx\n") == ["run", "web", "--image=nginx"]
+    assert split("exec web -- echo \"it's\" \\\n 'a \\\nb'")[-2:] == ["it's", "a \\\nb"]

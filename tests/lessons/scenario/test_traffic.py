@@ -121,3 +121,9 @@ def test_charts_end_with_the_last_request_also_if_the_traffic_has_an_until() -> 
     for until, end in {None: 55, 60: 55, 30: 60}.items():
         traffic = Traffic.model_validate({"name": "x", "to": "y", "rate": 1, "timeout": 5, "until": until})
         assert chart_window(Experiment.model_construct(), Spec.model_construct(until=60, traffic=[traffic])).end == end
+
+
+def test_a_completed_pod_sends_no_requests(folder: Path) -> None:
+    client = {"kubectl": "run client --image=busybox --restart=Never -- sleep 2"}
+    _, told = play(folder, {"from": "pod/client", "rate": 1}, client, until="12s")
+    assert "sender not running" in told[-1]
