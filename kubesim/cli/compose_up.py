@@ -81,7 +81,7 @@ async def bring_up(client: Client, conversion: Conversion, profile_name: str = D
 
 
 async def apply_all(client: Client, objects: Sequence[Object]) -> None:
-    """Applies the objects, and restarts the existing workloads whose ConfigMaps or Secrets have changed."""
+    """Applies the objects, and restarts failed Jobs and the workloads whose ConfigMaps or Secrets have changed."""
     before = await configuration_versions(client)
     existing = []
     for obj in objects:
@@ -100,6 +100,10 @@ async def apply_all(client: Client, objects: Sequence[Object]) -> None:
     for obj in existing:
         if any((each.kind, each.name) in changed for each in pod_references(obj["spec"]["template"]["spec"])):
             click.echo(f"{await restart(client, obj)}, because its ConfigMap or Secret has changed")
+        elif obj["kind"] == "Job":
+            job = await client.get(JOBS, obj["metadata"]["name"], NAMESPACE)
+            if condition(job.object, "Failed").get("status") == "True":
+                click.echo(f"{await replace(client, obj)}, because it has failed")
 
 
 async def configuration_versions(client: Client) -> dict[tuple[str, str], str]:

@@ -6,7 +6,7 @@ import pytest
 
 from kubesim.addons import Addons
 from kubesim.api.resources import DEPLOYMENTS, PODS
-from kubesim.cli.compose_up import bring_up
+from kubesim.cli.compose_up import apply_all, bring_up
 from kubesim.interop.compose import convert, load_project
 
 FILE = Path(__file__).parents[3] / "examples" / "compose" / "docker-compose.yml"
@@ -78,3 +78,14 @@ async def test_a_second_up_applies_a_new_password_and_a_first_port(cluster, load
     for password, port, restarts in (("a", "", False), ("b", "", True), ("b", "'80:80'", False)):
         assert await bring_up(cluster.client, convert(load(text % (password, port)))) == 0
         assert ("web restarted, because" in capsys.readouterr().out) == restarts
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize("command", ["false", "true"])
+async def test_a_second_up_repeats_an_unchanged_job_only_if_it_has_failed(cluster, load, capsys, command):
+    text = "services: {seed: {image: busybox, command: '%s', restart: 'no'}}"
+    objects = convert(load(text % command)).objects
+    await apply_all(cluster.client, objects)
+    await cluster.run_for(20)
+    await apply_all(cluster.client, objects)
+    assert ("seed created again" in capsys.readouterr().out) == (command == "false")
