@@ -145,7 +145,9 @@ def table_of(roster: Roster, caption: str) -> Table:
     from rich.table import Table
     from rich.text import Text
 
-    table = Table(*HEADS, caption=Text(caption))
+    table = Table(*HEADS, caption=Text(caption), box=None, padding=(0, 1, 0, 0))
+    for head in ("CLUSTER", "TROUBLE"):  # A narrow terminal would truncate them.
+        table.columns[HEADS.index(head)].overflow = "fold"
     for row in roster.by_need():
         *plain, trouble = cells(row)
         style = "" if row["online"] else "dim"

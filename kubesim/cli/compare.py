@@ -220,7 +220,7 @@ def lessons(names: tuple[str, ...], output: str, **given: Any) -> int:
     """
     from kubesim.cli.compare_lessons import compare_lessons
 
-    chosen = [name for word in names for name in word.split(",")]
+    chosen = [name for word in names for name in word.removesuffix(",").split(",")]
     return compare_lessons(real_runs(given), chosen, comparison_rules(given), report=given["report"], output=output)
 
 

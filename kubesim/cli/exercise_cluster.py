@@ -121,5 +121,6 @@ def ask_before_replacing(profile: Profile, override: str = "--replace") -> None:
 def name_of_work(settings: Settings) -> str:
     """The quoted name of a cluster's exercise or lesson, or of the sandbox."""
     file = Path(settings.exercise or settings.scenario)
-    name = file.stem if file.parent.name == "practice" else NUMBER.sub("", file.parent.name)
+    is_named_by_file = settings.exercise and not settings.exercise_scripts and file.stem != "exercise"
+    name = file.stem if is_named_by_file else NUMBER.sub("", file.parent.name)
     return f'"{name or "sandbox"}"'

@@ -122,6 +122,7 @@ def test_the_documented_results_are_those_of_the_recordings(call: Call) -> None:
 def test_a_copy_with_the_same_name_does_not_replace_a_lesson(call: Call, tmp_path: Path) -> None:
     copy = shutil.copytree(library()["quota"].parent, tmp_path / "mine")
     assert 'both named "quota"' in call("compare", "lessons", str(copy), "quota", "--recorded").err
+    assert 'both named "quota"' in call("compare", "lessons", f"{copy},", "quota", "--recorded").err
 
 
 def test_a_long_delay_is_separated_from_its_object() -> None:

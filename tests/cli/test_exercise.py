@@ -163,3 +163,8 @@ def test_markdown_keeps_placeholders_and_its_code_can_be_pasted(capsys: pytest.C
 def test_indented_code_keeps_its_indentation_after_an_empty_line(capsys: pytest.CaptureFixture[str]) -> None:
     Texts("Apply:\n\n    a:\n      b: 1\n\n      c: 2\n\nDone.", (), (), "").print_question()
     assert capsys.readouterr().out == "Apply:\n\na:\n  b: 1\n\n  c: 2\n\nDone.\n"
+
+
+@pytest.mark.parametrize("file", ["week1/probes.yaml", "practice/probes.yaml", "01-probes/exercise.yaml"])
+def test_unfinished_work_is_named_after_its_file_or_directory(file: str) -> None:
+    assert exercise_cluster.name_of_work(Settings(exercise=file)) == '"probes"'

@@ -5,12 +5,14 @@ from contextlib import suppress
 from unittest.mock import AsyncMock
 
 import pytest
+from rich.console import Console
 
 from kubesim.api import json_codec
+from kubesim.cli.classroom import table_of
 from kubesim.serve.bridge import classroom_listener
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.roster import Roster
-from kubesim.serve.bridge.topics import pod_state
+from kubesim.serve.bridge.topics import SCHEMA, pod_state
 
 
 def heard(*messages: tuple[str, object]) -> Roster:
@@ -111,3 +113,11 @@ async def test_a_pod_that_was_deleted_while_the_teacher_was_disconnected_disappe
         async with asyncio.timeout(0.5):
             await classroom_listener.subscribe(BrokerAddress("mock"), roster, lambda _: None)
     assert [(row["cluster"], row["pods"]) for row in roster.rows()] == [("ada", 0)]
+
+
+def test_a_narrow_terminal_does_not_truncate_names_and_problems(capsys) -> None:
+    roster = Roster("")
+    pod = {"schema": SCHEMA, "reason": "CreateContainerConfigError"}
+    roster.ingest_all("student@computer-lab-pc-017", {"pods/default/web/status": pod}, 0)
+    Console(width=80).print(table_of(roster, ""))
+    assert "…" not in capsys.readouterr().out
