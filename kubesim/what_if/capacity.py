@@ -129,6 +129,7 @@ def candidate_of(obj: Object) -> Candidate | None:
 
 async def ensure_namespace(cluster: SimCluster, name: str) -> None:
     """Creates a namespace if it is missing, and waits for its default ServiceAccount."""
+    await cluster.run_for(0.001)  # The observer has to see a Namespace from the same file first.
     if cluster.get(NAMESPACES, name) is None:
         await cluster.client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
     await cluster.run_until(

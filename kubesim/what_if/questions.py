@@ -9,10 +9,9 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
-from kubesim.api.conditions import condition
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import controller_of
-from kubesim.api.resources import DEPLOYMENTS, JOBS, NODES, REPLICA_SETS, STATEFUL_SETS
+from kubesim.api.resources import DEPLOYMENTS, NODES, REPLICA_SETS, STATEFUL_SETS
 from kubesim.availability.disruptions import Blocked, crashed, drain_nodes
 from kubesim.availability.workloads import Workload, current, desired_replicas, workload_of
 from kubesim.cluster import NotReachedError, SimCluster
@@ -44,20 +43,19 @@ async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     notes = [f"{staying} DaemonSet or static Pods stay"] if staying else []
     if result.error and all(each.seconds is not None for each in result.blocked):
         notes.append(f"the drain did not finish: {result.error}")
-    moves = with_missing_replacements(cluster, tracker.moves())
+    moves = with_missing_replacements(cluster, tracker)
     return Answer(f"drain {' '.join(nodes)}", moves, result.blocked, tuple(notes), not_running, is_empty)
 
 
-def with_missing_replacements(cluster: SimCluster, moves: tuple[Move, ...]) -> tuple[Move, ...]:
+def with_missing_replacements(cluster: SimCluster, tracker: Tracker) -> tuple[Move, ...]:
     """Marks the Pods whose replacement is rejected or not yet created, or whose Job has failed."""
+    moves = tracker.moves()
     problems = {each.owner: {"state": each.state, "why": each.why} for each in missing_pods(cluster)}
     for each in cluster.all(STATEFUL_SETS):
         if each.object["status"].get("replicas", 0) < desired_replicas(each.object):
             why = "its StatefulSet creates the replacement only when the earlier Pods are available"
             problems.setdefault(f"{each.namespace}/StatefulSet/{each.name}", {"state": "Pending", "why": why})
-    for job in cluster.all(JOBS):
-        if (failure := condition(job.object, "Failed")).get("status") == "True":
-            problems[f"{job.namespace}/Job/{job.name}"] = {"state": "Failed", "why": failure.get("message", "")}
+    problems |= {job: {"state": "Failed", "why": message} for job, message in tracker.failed_jobs.items()}
     return tuple(move if move.successor else replace(move, **problems.get(move.owner, {})) for move in moves)
 
 
@@ -76,7 +74,7 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     with crashed(cluster, nodes):
         await cluster.run_for(seconds)
         await wait_until_settled(cluster, RETRY_SECONDS)
-        moves = with_missing_replacements(cluster, tracker.moves())
+        moves = with_missing_replacements(cluster, tracker)
     moved = {move.pod for move in moves}
     staying = [pod for pod in tracker.before.values() if pod.node in nodes and pod.key not in moved]
     why = f"still bound to the failed node after {seconds:g} s and not replaced; see its tolerations, or increase --for"

@@ -8,7 +8,7 @@ import msgspec
 
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of, field
-from kubesim.api.resources import PODS
+from kubesim.api.resources import JOBS, PODS
 from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
@@ -44,6 +44,7 @@ class Tracker:
         self._cluster = cluster
         self._began = cluster.sim.clock.now()
         self.before = {pod.uid: pod for pod in pods_of(cluster)}
+        self.failed_jobs: dict[str, str] = {}  # The message by owner. A Job with a TTL may be deleted before the end.
         self._succeeded: dict[str, PodSnapshot] = {}  # By UID: the Pods that finished without being deleted.
         self._existing = {pod.uid for pod in cluster.all(PODS)}  # Only used for membership tests.
         self._ready: dict[str, float] = {}
@@ -69,11 +70,12 @@ class Tracker:
     def _matched(
         self, gone: list[PodSnapshot], came: list[PodSnapshot], after: dict[str, PodSnapshot]
     ) -> Iterator[Move]:
-        """Pairs each removed Pod with a new Pod of the same owner: one with the same name, or else the first."""
+        """Pairs each removed Pod with a new Pod of the same owner: by name, or outside a StatefulSet the first."""
         free = list(came)
         for pod in gone:
             same = [each for each in free if each.owner == pod.owner]
-            successor = next((each for each in same if each.key == pod.key), same[0] if same else None)
+            first = same[0] if same and "/StatefulSet/" not in pod.owner else None
+            successor = next((each for each in same if each.key == pod.key), first)
             if successor is not None:
                 free.remove(successor)
             yield self._move(pod, successor, after)
@@ -112,6 +114,8 @@ class Tracker:
             pod = snapshot_of(change.new)
             if not pod.is_leaving:
                 self._succeeded[pod.uid] = pod
+        if change.resource is JOBS and (failure := condition(change.object, "Failed")).get("status") == "True":
+            self.failed_jobs[f"{change.new.namespace}/Job/{change.new.name}"] = failure.get("message", "")
 
 
 def pods_of(cluster: SimCluster) -> list[PodSnapshot]:

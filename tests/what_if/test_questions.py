@@ -267,7 +267,7 @@ async def test_scaling_fails_if_an_autoscaler_undoes_it(cluster: SimCluster) -> 
 async def test_a_job_recovers_only_if_it_may_retry(cluster: SimCluster, question: Any, retries: int, state: str):
     template = workload("Job", command=["sleep", "100"])["spec"]["template"]
     template["spec"]["restartPolicy"] = "Never"
-    spec = {"backoffLimit": retries, "template": template}
+    spec = {"backoffLimit": retries, "ttlSecondsAfterFinished": 10, "template": template}
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "a"}, "spec": spec}
     answer = await question(cluster, await node_of_started(cluster, job), SECONDS)
     assert [move.state for move in answer.moves] == [state]
@@ -297,6 +297,7 @@ FITS = {
     "a parallel CronJob": ([core("CronJob", spec=PARALLEL)], [(2, 2)], ""),
     "a DaemonSet": ([pod("1500m"), workload("DaemonSet", cpu="1")], [(1, 1), (1, 2)], ""),
     "a new namespace": ([core("ConfigMap", "new"), pod("1m") | core("Pod", "new")], [(1, 1)], ""),
+    "a Namespace in the file": ([core("Namespace", None), pod("1m") | core("Pod", "a")], [(1, 1)], ""),
     "a null namespace": ([pod("1m") | core("Pod", None)], [(1, 1)], ""),
     "a quota that is not the limit": (
         [core("ResourceQuota", spec={"hard": {"pods": "3"}}), workload("Deployment", 4, "1500m"), pod("1m")],
@@ -355,7 +356,11 @@ async def test_a_pod_that_a_cron_job_starts_in_the_meantime_is_not_affected(clus
 async def test_a_pod_that_waits_for_an_earlier_one_of_its_stateful_set_does_not_recover(cluster: SimCluster) -> None:
     await cluster.apply(workload("StatefulSet", 2))
     await cluster.run_for(10)
-    assert summary(await drain(cluster, ("node-1",), 10)) == "drain node-1: 0 of 2 Pods recover"
+    await cluster.kubectl.run("delete pod statefulset-0")
+    await cluster.run_for(10)
+    answer = await drain(cluster, ("node-1",), 10)
+    assert summary(answer) == "drain node-1: 0 of 2 Pods recover"
+    assert [move.pod for move in answer.moves if move.successor] == ["default/statefulset-0"]
 
 
 @pytest.mark.cluster(nodes=1)
