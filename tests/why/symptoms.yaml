@@ -14,6 +14,11 @@ wrong-target-port:
   url: http://front:8080/
   cause: [targetPort 8080, by default, was refused]
   about: [svc/front, deploy/web]
+two-ports-with-one-target-port:
+  steps: ['expose deploy web --name=front --port=80,81 --target-port=8080']
+  url: http://front:81/
+  cause: [forwards port 81 to targetPort 8080]
+  about: [svc/front]
 selector-without-pods:
   steps: [create service clusterip front --tcp=80]
   url: http://front/
@@ -117,6 +122,11 @@ ingress-with-wrong-port:
   url: http://ingress-nginx-controller.ingress-nginx/
   cause: [HTTP 503, "8080"]
   about: [ingress/shop, svc/web]
+ingress-to-service-without-selector:
+  steps: ['patch service web -p ''{"spec":{"selector":null}}''', delete endpoints web, delete endpointslice -l kubernetes.io/service-name=web, create ingress shop --rule=/*=web:80]
+  url: http://ingress-nginx-controller.ingress-nginx/
+  cause: [HTTP 503, has no spec.selector]
+  about: [ingress/shop]
 ingress-to-closed-port:
   steps: [expose deploy web --name=front --port=80 --target-port=3000, create ingress shop --rule=/*=front:80]
   url: http://ingress-nginx-controller.ingress-nginx/

@@ -165,7 +165,7 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
         return Cause(text, "" if service is None else READINESS_REMEDY, persists=not case.revision)
     text = _response(case, name)
     if service is not None and failure.status == REFUSED:
-        text = f"{_forwarding(service, failure.port)} {text}".lstrip()
+        text = f"{_forwarding(service, case.attempt.port, failure.port)} {text}".lstrip()
     elif case.attempt.address == "127.0.0.1":
         text = f"In a Pod, localhost is that Pod itself. {text}"
     persists = pod is not None and (service is None or _still_forwards(past, service, pod, failure.port))
@@ -236,8 +236,9 @@ def _targets(service: Stored, pod_port: int) -> Object | None:
     return next((each for each in ports if each["targetPort"] == pod_port or isinstance(each["targetPort"], str)), None)
 
 
-def _forwarding(service: Stored, pod_port: int) -> str:
-    port = _targets(service, pod_port)
+def _forwarding(service: Stored, requested: int, pod_port: int) -> str:
+    exact = (each for each in _ports(service) if (each["port"], each["targetPort"]) == (requested, pod_port))
+    port = next(exact, None) or _targets(service, pod_port)
     if port is None or (port["targetPort"] != pod_port and len(_ports(service)) > 1):
         return ""
     return describe_forwarding(service, port)

@@ -93,6 +93,8 @@ def _no_backend(past: History, attempt: Attempt, ingresses: list[Stored]) -> Cau
     text = f"Its backend, {named('Service', key)}, had no ready endpoints."
     if service is None or ready_endpoints(past, service.object):
         return Cause(text, persists=False)
+    if not field(service.object, "spec.selector"):
+        return Cause(f"{text} That Service has no spec.selector.")
     return Cause(text, blocked=service)
 
 
@@ -101,7 +103,8 @@ def _untrusted(past: History, attempt: Attempt, ingresses: list[Stored]) -> Caus
     own = [each for each in ingresses if has_host(each, attempt.host)]
     if not any(field(each.object, "spec.tls") for each in own):
         return Cause(
-            f"No Ingress has spec.tls for {attempt.host}, so the default certificate is used.", details=(text,)
+            f"No Ingress has spec.tls and a rule for the host {attempt.host}, so the default certificate is used.",
+            details=(text,),
         )
     missing = _missing(past, own, "Secret")
     return Cause(missing, details=(text,)) if missing else Cause(text)
