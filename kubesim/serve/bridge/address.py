@@ -76,6 +76,8 @@ def parse_address(url: str, environment: Mapping[str, str]) -> BrokerAddress:
         if port == 0:
             raise ValueError
     except ValueError:
+        if "@" in url and "@" not in parts.netloc:  # The start of the password was parsed as the port.
+            raise AddressError('in a password, write "/" as %2F, "?" as %3F and "#" as %23') from None
         raise AddressError(f"the port in {redact_password(url)} must be a number from 1 to 65535") from None
     if not parts.hostname:
         raise AddressError(f"{redact_password(url)} has no host; use mqtt://HOST:1883/classroom")

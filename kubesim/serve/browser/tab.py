@@ -42,7 +42,10 @@ WAIT_SECONDS_MAX = 1.0
 PASSED_SECONDS_MAX = 2.0  # Per turn: time slows in a hidden tab, and stops while a laptop sleeps.
 SHOWN_LETTERS_MAX = 200_000  # Per turn; the rest would scroll out of the terminal.
 SHEET_SECONDS = 5
-RESTARTED = "The cluster continues from its snapshot. Objects and files are unchanged; running commands have ended."
+RESTARTED = (
+    "The cluster continues from its snapshot. Objects and your home directory are unchanged; "
+    "running commands have ended."
+)
 UPDATED = (
     "This step has been updated since you started it. Your cluster continues with the earlier version. "
     'Any grading uses the new version. To get it, press "Reset", which deletes your work in this cluster.'

@@ -24,6 +24,7 @@ def test_the_password_may_come_from_the_environment_and_is_never_shown() -> None
         ("ftp://broker", '"ftp://broker" is not a broker URL; use mqtt://HOST:1883/classroom, or mqtts:// for TLS'),
         ("mqtt://", "mqtt:// has no host; use mqtt://HOST:1883/classroom"),
         ("mqtt://a:b@host:99999", "the port in mqtt://a@host:99999 must be a number from 1 to 65535"),
+        ("mqtt://a:b#c@host:1883", 'in a password, write "/" as %2F, "?" as %3F and "#" as %23'),
         ("mqtt://host:0/a", "the port in mqtt://host:0/a must be a number from 1 to 65535"),
         ("mqtt://host/a/%23", '"a/#" is not a valid topic prefix: use at most 1024 bytes, without "+" or "#"'),
         ("mqtt://:pw@host", "mqtt://@host has a password but no user; use mqtt://USER:PASSWORD@HOST"),
