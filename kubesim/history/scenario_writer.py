@@ -218,6 +218,8 @@ def deletion_flags(change: Change) -> str:
             flags += " --force"
         elif grace and grace != obj["spec"].get("terminationGracePeriodSeconds"):
             flags += f" --grace-period={grace}"
+    if change.kind == "Job" and field(obj, "spec.ttlSecondsAfterFinished") is not None:
+        return f"{flags} --ignore-not-found"  # The TTL controller may delete it first.
     # A generated name may differ. Finalizers are not saved, so an earlier command may have completed the deletion.
     if controller_of(obj) or change.kind == "PersistentVolume" or (change.old and is_leaving(change.old.object)):
         flags += " --ignore-not-found"

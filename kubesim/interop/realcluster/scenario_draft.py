@@ -31,9 +31,11 @@ from kubesim.history.scenario_writer import (
     write_files,
 )
 from kubesim.interop.realcluster.fitting import simulated_name
+from kubesim.interop.realcluster.journal import node_before
 
 TOGETHER_SECONDS = 2.0  # Actions within this interval form one step.
 AFTERWARDS_SECONDS = 60
+KUBELET_LABEL_PREFIXES = ("kubernetes.io/", "beta.kubernetes.io/")
 
 ROOTS = (
     "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", "Pod",
@@ -115,15 +117,26 @@ class ActionDetector:
 
     def _node(self, seconds: float, change: Change) -> None:
         name = change.new.name
-        self.nodes.setdefault(name, node_spec(change.object) | {"name": simulated_name(name)})
+        self.nodes.setdefault(name, drafted_node(change.new))
         if change.old is None or change.verb == "DELETED":
             return
         self.writer.change(seconds, change)
-        turn = [condition(state, "Ready").get("status") for state in (change.old.object, change.object)]
-        if turn == ["True", "Unknown"]:
+        before, after = (condition(state, "Ready").get("status") for state in (change.old.object, change.object))
+        if before != "Unknown" and after == "Unknown":
             self.writer.deeds.append(UserAction(self._renewed.pop(name, seconds), other={"fault": {"crash": name}}))
-        elif turn == ["Unknown", "True"]:
+        elif before == "Unknown" and after != "Unknown":  # A starting kubelet can report Ready=False first.
             self.writer.deeds.append(UserAction(seconds, other={"fault": {"restart": name}}))
+
+
+def drafted_node(node: Stored) -> Object:
+    """A node of the scenario, with the labels and taints that decide which Pods run on it."""
+    before = node_before(node.object)
+    fields = {
+        "name": simulated_name(node.name),
+        "labels": {key: label for key, label in before.labels.items() if not key.startswith(KUBELET_LABEL_PREFIXES)},
+        "taints": [{key: taint.get(key, "") for key in ("key", "value", "effect")} for taint in before.taints],
+    }
+    return node_spec(node.object) | {key: value for key, value in fields.items() if value}
 
 
 def with_steps(lines: list[Object], steps: list[tuple[float, Object]]) -> list[Object]:

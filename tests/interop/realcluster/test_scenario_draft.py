@@ -253,3 +253,24 @@ def test_a_draft_has_a_provisioner_for_its_claims_and_no_reserved_node_name(tmp_
         lines.append({"t": 0, "rev": 1, "verb": "ADDED", "kind": kind, "namespace": "", "name": name, "object": obj})
     loaded = load_scenario(draft("shop", lines).write(tmp_path))
     assert loaded.scenario.spec.cluster.addons == ["default-storageclass", "storage-provisioner"]
+
+
+def test_a_drafted_node_keeps_its_labels_and_taints() -> None:
+    taint = {"key": "node-role.kubernetes.io/control-plane", "value": "", "effect": "NoSchedule"}
+    obj = node("a") | {"spec": {"taints": [taint, {"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}]}}
+    obj["metadata"]["labels"] = {"disk": "ssd", "kubernetes.io/hostname": "a"}
+    (drafted,) = draft("shop", [line(0, obj, "ADDED", initial=True)]).scenario["spec"]["cluster"]["nodes"]
+    assert drafted["labels"] == {"disk": "ssd"}
+    assert drafted["taints"] == [taint]
+
+
+def test_a_node_that_reports_not_ready_around_an_outage_is_crashed_and_restarted() -> None:
+    changes = [line(time, node("a", ready)) for time, ready in enumerate(["False", "Unknown", "False", "True"], 1)]
+    steps = draft("shop", [line(0, node("a"), "ADDED", initial=True), *changes]).scenario["spec"]["steps"]
+    assert steps == [{"at": "2s", "fault": {"crash": "a"}}, {"at": "3s", "fault": {"restart": "a"}}]
+
+
+def test_a_job_with_a_ttl_may_be_gone_before_its_recorded_deletion() -> None:
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "a"}, "spec": {"ttlSecondsAfterFinished": 0}}
+    steps = draft("shop", [line(1, job, "ADDED"), line(30, job, "DELETED")]).scenario["spec"]["steps"]
+    assert steps[-1]["kubectl"] == "delete job/a --ignore-not-found"
