@@ -63,17 +63,17 @@ def summary(answer: Answer) -> str:
         return f"{answer.question}: inconclusive, because the application has no Pods; check that it is deployed"
     if not answer.moves and not answer.blocked:
         return f"{answer.question}: no Pod has to move"
+    is_scaling = answer.question.startswith("scale")
+    outcome = "become Ready" if is_scaling else "recover"
     parts = []
     if moves := [move for move in answer.moves if move.state != "gone"]:
-        parts.append(f"{sum(move.is_good for move in moves)} of {len(moves)} Pods recover")
+        parts.append(f"{sum(move.is_good for move in moves)} of {len(moves)} Pods {outcome}")
     if any(move.seconds is not None for move in moves):
         parts[0] += f", the last after {answer.seconds:.1f} s"
     if deleted := len(answer.moves) - len(moves):
         parts.append(f"{pluralize(deleted, 'Pod')} deleted")
     if forever := sum(each.seconds is None for each in answer.blocked):
-        parts.append(
-            "the replicas are not reached" if answer.question.startswith("scale") else f"{forever} never evicted"
-        )
+        parts.append("the replicas are not reached" if is_scaling else f"{forever} never evicted")
     return f"{answer.question}: {'; '.join(parts)}"
 
 

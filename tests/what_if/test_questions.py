@@ -369,3 +369,8 @@ async def test_a_note_explains_why_pods_stay_on_their_node(cluster: SimCluster, 
     slow = workload("Deployment", lifecycle={"preStop": {"sleep": {"seconds": 20}}})
     answer = await question(cluster, await node_of_started(cluster, slow), 2)
     assert note in answer.notes[0]
+
+
+def test_the_summary_does_not_say_that_an_added_pod_recovers() -> None:
+    added = Move("default/ReplicaSet/a", successor="default/a-1", state="Ready")
+    assert summary(Answer("scale a to 2", (added,))) == "scale a to 2: 1 of 1 Pods become Ready"
