@@ -297,3 +297,20 @@ def test_an_explanation_is_requested_again_when_other_objects_change(service: Se
     for _ in range(2):
         app._take(service(top_app.NEWS, {"after": app._story.place}))
     assert app._ask.call_count == 2
+
+
+def test_the_history_explains_exactly_the_pods_that_it_lists(service: Service) -> None:
+    app = Top(service, service.everything(), NEVER)
+    app._ask = lambda path, body, then: then(service(path, body))
+    app.query_one = Mock()
+    app.query_one().scrollable_content_region.width = 200
+    story = app._story
+    for app._past in story.beats():
+        until = story.end_of(app._past)
+        for app._chosen in story.now.pods:
+            app._explain()
+            app._page(until)
+            page = app.query_one().show.call_args[0][0].plain
+            pod = story.at(until).pods.get(app._chosen)
+            assert ("does not exist at this time" in page) == (pod is None)
+            assert ("is Running and ready on" in page) == (pod is not None and pod.state == "ready")

@@ -249,6 +249,9 @@ class Top(App[None]):
         obj = self._story.object(self._chosen, None)
         return f"{obj['metadata']['resourceVersion']} {len(self._story.lines)}" if obj is not None else ""
 
+    def _is_absent_in_history(self) -> bool:
+        return self._past is not None and self._story.object(self._chosen, self._story.end_of(self._past)) is None
+
     def _explain(self) -> None:
         kind, _, path = self._chosen.partition(" ")
         if not path:
@@ -256,6 +259,8 @@ class Top(App[None]):
         key = self._chosen
         self._explained = self._revision()
         self._why = None
+        if self._is_absent_in_history():
+            return
 
         def take(answer: Answer) -> None:
             if key == self._chosen:
@@ -263,7 +268,7 @@ class Top(App[None]):
                 self.draw()
 
         namespace, _, name = path.rpartition("/")
-        at = "" if self._past is None else self._story.moment_of(self._past)
+        at = "" if self._past is None else self._story.moment_of(self._story.end_of(self._past))
         self._ask("why", {"object": f"{kind.lower()}/{name}", "namespace": namespace, "at": at}, take)
 
     # -- the screen -----------------------------------------------------------------------------------
@@ -307,7 +312,7 @@ class Top(App[None]):
             page.show(story_page(story, until, width))
         elif self._chosen in PROCESSES:
             page.show(plain(f"{self._chosen}: press p to crash or restart it."))
-        elif self._has_manifest:
+        elif self._has_manifest or self._is_absent_in_history():
             now, before = (story.object(self._chosen, None if self._past is None else until, back) for back in (0, 1))
             page.show(manifest_page(self._chosen, now, before))
         elif self._why is not None:

@@ -76,8 +76,9 @@ class Story:
         return next((each for each in self.beats() if each > beat), len(self.lines)) - 1
 
     def moment_of(self, number: int) -> str:
-        """The time of a line, for a `why` request about that moment."""
-        seconds = min(self.lines[number]["seconds"] + 1e-6, self.clock["seconds"])
+        """The time of a line, or of its last change if that is later, for a `why` request about that moment."""
+        times = [self.lines[number]["seconds"], *(each["t"] for each in self._until(number))]
+        seconds = min(max(times) + 1e-6, self.clock["seconds"])
         return (UNIX_EPOCH + timedelta(seconds=self._began + seconds)).isoformat()
 
     def time_of(self, seconds: float) -> str:
