@@ -24,7 +24,7 @@ from kubesim.serve.profiles.profile import Profile
 TOOLS = ("kubectl", "bash", "wait", "why", "clock", "fault", "check")
 OF_A_CANDIDATE = ("kubectl", "bash", "wait")  # The others reveal the cause or the goals, or undo a fault.
 READ_ONLY = ("why", "check")
-ALSO_SHELL_COMMANDS = ("cp", "diff", "set")  # Of kubectl's verbs.
+SHELL_COMMAND = re.compile(r"\s*(cp|diff|set(?! +[a-z]))\b")  # These are also verbs of kubectl.
 KUBECTL_CALL = re.compile(r"(?<![\w/=-])kubectl(?![\w:=-])")  # Not a part of a name or an image.
 OUTPUT_BYTES_MAX = 100_000
 SECONDS_DEFAULT = 45  # The TypeScript SDK cancels a call after 60 s, and its agent would get no output.
@@ -66,7 +66,7 @@ class AgentTools:
         from kubesim.kubectl.verbs import root
 
         first = next(iter(command.split()), "")
-        is_argument = first.startswith("-") or (first in root().children and first not in ALSO_SHELL_COMMANDS)
+        is_argument = first.startswith("-") or (first in root().children and not SHELL_COMMAND.match(command))
         is_whole = KUBECTL_CALL.search(command) and not is_argument
         return await self.bash(command if is_whole else f"kubectl {command}", timeout_seconds)
 
