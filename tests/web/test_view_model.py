@@ -170,6 +170,7 @@ EVICTION = {"type": What.EVICTION_DUE, "style": "", "nodes": ["n"], "due": 300}
         ([added("Deployment", "web", spec={"replicas": 0})], "Nothing has changed"),
         ([added("ReplicationController", "web", spec={"replicas": 3})], "0 of 3 Pods ready."),
         ([POD], "nothing to reconcile"),
+        ([POD, AGENT], "1 more ready Pod than desired"),
         ([POD, added("ReplicaSet", "web-2", OWNED)], "ReplicaSet web-2 reports 0 of 1 Pod ready."),
         ([POD, added("Pod", "b", FINALIZED)], "finalizer"),
         ([NODE, POD, OutageChange(states={"n": "stopping"})], "n is shutting down."),

@@ -299,6 +299,8 @@ class PictureBuilder:
         if broken:
             return Headline(f"{all_} ready, but the cluster has a problem.", broken)
         why = "The actual state matches the desired state, so there is nothing to reconcile."
+        if ready > wanted:  # As in a rollout that is paused, or waits for minReadySeconds.
+            why = f"The cluster has {pluralize(ready - wanted, 'more ready Pod')} than desired."
         if stuck:
             are = "is" if stuck == 1 else "are"
             why = f"{pluralize(stuck, 'old Pod')} {are} still Terminating, waiting for a kubelet or a finalizer."

@@ -63,6 +63,8 @@ OUTCOME_RULES = (
     "kubelet.pressure.cleared", "taint-eviction.taint-removed", "admission.mutation.policy",
     "admission.mutation.webhook", "admission.mutation.limit-range", "runtime.load.recovered",
 )  # fmt: skip
+# Each of these deletions is recorded twice: for the StatefulSet, and for its Pod.
+STATEFUL_DELETIONS = ("statefulset.replace-terminated", "statefulset.scale-down", "statefulset.update-pod")
 # Refusals that depend on a count of Pods, which is too low while they are being created. They are treated as waits.
 COUNTING_RULES = ("pdb.requires-all-pods",)
 # Repetitions that explain something: the value that distinguishes them, and how many a step shows.
@@ -219,6 +221,8 @@ def news_of_decision(record: DecisionRecord, replaced: Rule | None) -> News | No
         return None  # Each deletion has its own decision, which gives the reason.
     if rule.topic == "hpa" and not record.subject.startswith("HorizontalPodAutoscaler "):
         return None  # It is recorded for the target, too.
+    if rule.id in STATEFUL_DELETIONS and not record.subject.startswith("Pod "):
+        return None
     kind = "pod-ranking" if rule.topic == "pod-ranking" else rule.id
     repetition = str(record.values.get(variant, "")) if variant else ""
     unstored = {record.number: record} if needs_write(record) and is_watched(record) else {}

@@ -23,6 +23,7 @@ FAULTS_MAX = 3
 SENTENCE_END = re.compile(r"(?<=[\w)`]\.) (?=[A-Z])")
 NAMES_ACTOR = re.compile(r"controller|kubelet|scheduler|API\b|autoscaler|provisioner|collector|dmission", re.IGNORECASE)
 LEADING_FLAGS = re.compile(r"^(\w+)(?: +(?:(?:-n|--(?:namespace|as|as-group|context|user|token)) +\S+|-\S+))+")
+COMMAND_WORD = re.compile(r"[a-z][-a-z]*")
 COMMON_WORD = re.compile(r"(The|An?|All|No|In|Unless|Container|Sidecar|Volume|Preemption)\b")
 
 # By the longest prefix of a rule's identifier or of an event type.
@@ -225,7 +226,7 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
         told = [_of_fault(line) for line in faults[:FAULTS_MAX]]
         told += [f"kubesim injects {len(faults) - FAULTS_MAX} more."] if len(faults) > FAULTS_MAX else []
     elif commands:
-        words = list(takewhile(str.isalpha, LEADING_FLAGS.sub(r"\1", commands[0]).split()[:3]))
+        words = list(takewhile(COMMAND_WORD.fullmatch, LEADING_FLAGS.sub(r"\1", commands[0]).split()[:3]))
         title = " ".join(word for n, word in enumerate(words) if n < 2 or words[1] in ("rollout", "set"))
         failure = ", which fails" if len(commands) == 1 else ", and kubectl reports an error"
         told = [f"You run {format_list([code_span(each) for each in commands])}{failure if errors else ''}."]

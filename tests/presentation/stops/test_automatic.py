@@ -315,3 +315,17 @@ def test_a_rollout_step_includes_only_the_pods_of_its_namespace(namespace, count
 def test_the_heartbeats_of_a_recording_resume_after_the_restart_that_causes_it():
     rows = [step(60) | {"step": {"fault": {"restart": "x"}}}, {"t": 60, "lease_gap": {"node": "x", "seconds": 50}}]
     assert [each.type for each in narrate_moments(recorded(rows))][-2:] == ["fault", "heartbeat_resumed"]
+
+
+@pytest.mark.parametrize("rule", ["statefulset.update-pod", "statefulset.scale-down", "statefulset.replace-terminated"])
+def test_a_pod_that_a_stateful_set_deletes_has_one_stop(rule):
+    rows = [step(0)]
+    for number, subject in enumerate(("StatefulSet default/db", "Pod default/db-0"), 1):
+        rows += decision(1, number, rule, "acts", "It deletes Pod {pod}.", subject, pod="db-0")
+    assert said([*rows, end(9)])[0] == [(1, "It deletes Pod db-0.")]
+
+
+@pytest.mark.parametrize("title", ["kubectl api-resources", "kubectl cluster-info", "kubectl set"])
+def test_the_title_of_a_command_has_its_verb_but_no_flag(title):
+    stops, _ = stops_of([step(0), line(0, f"{title} --help", "step"), end(9)], draws=False)
+    assert titles(stops) == [title]
