@@ -199,15 +199,8 @@ async def test_the_kubectl_tool_adds_the_program_only_before_its_arguments(agent
         "get pods -o name | xargs kubectl delete",
         "-n a run kubectl --image=a",
         "set image deploy/a a=bitnami/kubectl -n a",
+        "set image deploy/a a=nginx && kubectl rollout status deploy/a",
     ):
         assert await agent.kubectl(line) == f"kubectl {line}"
     for line in ("kubectl get pods", "cat a.yaml|kubectl apply -f -", "set -e; kubectl get pods"):
         assert await agent.kubectl(line) == line
-
-
-@pytest.mark.parametrize(("start", "prefix"), [("set image deploy/web web=nginx", "kubectl "), ("set -e", "")])
-def test_the_kubectl_tool_distinguishes_its_set_from_the_shells(start: str, prefix: str) -> None:
-    tools = Mock(bash=AsyncMock())
-    command = f"{start} && kubectl rollout status deploy/web"
-    asyncio.run(AgentTools.kubectl(tools, command))
-    assert tools.bash.call_args.args[0] == prefix + command
