@@ -181,7 +181,7 @@ def _gather(
             inner = posixpath.normpath(posixpath.join(folder, name))
             if session.terminal.list_folder(inner) is None:
                 for content in contents(*_read_text(session, folder, name), KustomizeLoader):
-                    items += [Item(obj) for obj in objects_in(content, inner)]
+                    items += [Item(obj) for obj in objects_in(_with_string_annotations(content), inner)]
             else:
                 items += _gather(session, inner, [], (*above, folder), loaded)
         if error := _duplicate_error(items):
@@ -363,7 +363,17 @@ def _patch(session: Session, items: list[Item], patch: Any, entry: Object) -> li
             identity = {"name": name, "namespace": obj["metadata"].get("namespace")}
             result = _merge(obj, patch, Schema.load().kind(obj["apiVersion"], obj["kind"]))
             item.object = merged(result, {"apiVersion": obj["apiVersion"], "kind": kind, "metadata": identity})
+        item.object = _with_string_annotations(item.object)
     return items
+
+
+def _with_string_annotations(content: Any) -> Any:
+    """Quotes booleans and integers in `metadata.annotations`, as kustomize does. Floats stay: 1.10 would become 1.1."""
+    match content:
+        case {"metadata": {"annotations": dict(values)}}:
+            quoted = {key: str(value).lower() for key, value in values.items() if isinstance(value, int)}
+            return with_fields(content, quoted, "metadata", "annotations")
+    return content
 
 
 def _merge(value: Any, patch: Any, node: Node | None) -> Any:

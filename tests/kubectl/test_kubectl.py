@@ -366,6 +366,13 @@ def test_kustomize_builds_the_same_objects_as_the_real_one(tmp_path: Path) -> No
     assert kustomized(tmp_path, {}, TWINS, encoding="utf-16") == TWINS
 
 
+def test_kustomize_quotes_annotations_in_resources_and_patches(tmp_path: Path) -> None:
+    unquoted = manifest("Service", metadata={"name": "x", "annotations": {"scrape": True, "port": 80, "a": "B"}})
+    for plan, obj in (({}, unquoted), (patches(unquoted), manifest("Service"))):
+        [built] = kustomized(tmp_path, plan, [obj])
+        assert built["metadata"]["annotations"] == {"scrape": "true", "port": "80", "a": "B"}
+
+
 def test_a_reference_stays_within_its_overlay(tmp_path: Path) -> None:
     (tmp_path / "base").mkdir()
     (tmp_path / "canary").mkdir()
