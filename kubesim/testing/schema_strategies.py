@@ -45,15 +45,16 @@ def values_of(schema: Object) -> SearchStrategy[Any]:
 def objects_of(schema: Object) -> SearchStrategy[Object]:
     """Objects with all required fields, and some of the others."""
     fields = {name: values_of(each) for name, each in (schema.get("properties") or {}).items()}
+    least = schema.get("minProperties", 0)
     if not fields and isinstance(schema.get("additionalProperties"), dict):
-        least = schema.get("minProperties", 0)
         most = min(schema.get("maxProperties", least + 2), least + 2)
         return st.dictionaries(TEXTS, values_of(schema["additionalProperties"]), min_size=least, max_size=most)
     required = set(schema.get("required") or ())
-    return st.fixed_dictionaries(
+    objects = st.fixed_dictionaries(
         {name: each for name, each in fields.items() if name in required},
         optional={name: each for name, each in fields.items() if name not in required},
     )
+    return objects.filter(lambda each: len(each) >= least) if 0 < least <= len(fields) else objects
 
 
 def texts_of(schema: Object) -> SearchStrategy[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Generator, Sequence
+from numbers import Real
 from typing import Any
 
 import pytest
@@ -42,19 +43,28 @@ class Session:
             raise pytest.UsageError(f"a sweep runs exactly one test, but this selects {len(items)}")
 
     @pytest.hookimpl(tryfirst=True)
+    def pytest_runtestloop(self, session: pytest.Session) -> bool:
+        """Starts each run as a separate test, so that the limit of pytest-timeout applies to one run."""
+        if session.testsfailed:  # A collection error.
+            return True
+        for item in session.items * len(self._runs):
+            session.config.hook.pytest_runtest_protocol(item=item, nextitem=None)
+        return True
+
+    @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Function) -> bool:
-        """Runs the test once for each planned run."""
+        """Executes the next planned run."""
+        planned = self._runs[len(self.outcomes)]
+        item.user_properties.clear()
+        item._initrequest()  # New fixtures for every run.
+        if type(item) is pytest.Function and item.instance is not None:  # unittest creates a new instance.
+            vars(item.instance).clear()
+        self._failed_subtests.clear()
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv(SWEEP_WORKER, "1")
-            for planned in self._runs:
-                patch.setenv(SWEEP, as_environment(planned.seed, planned.settings))
-                item.user_properties.clear()
-                item._initrequest()  # New fixtures for every run.
-                if type(item) is pytest.Function and item.instance is not None:  # unittest creates a new instance.
-                    vars(item.instance).clear()
-                self._failed_subtests.clear()
-                reports = runtestprotocol(item, log=False, nextitem=None)
-                self.outcomes.append(outcome_of(planned, [*self._failed_subtests, *reports]))
+            patch.setenv(SWEEP, as_environment(planned.seed, planned.settings))
+            reports = runtestprotocol(item, log=False, nextitem=None)
+        self.outcomes.append(outcome_of(planned, [*self._failed_subtests, *reports]))
         return True
 
 
@@ -63,7 +73,7 @@ def outcome_of(planned: Planned, reports: Sequence[pytest.TestReport]) -> Outcom
     failures = [message_of(report.longrepr) for report in reports if report.failed]
     skips = [message_of(report.longrepr) for report in reports if report.skipped and not failures]
     recorded = {name: value for report in reports for name, value in report.user_properties}
-    figures = {str(name): float(value) for name, value in recorded.items() if isinstance(value, int | float)}
+    figures = {str(name): float(value) for name, value in recorded.items() if isinstance(value, Real)}
     return Outcome(
         seed=planned.seed,
         settings=planned.settings,

@@ -37,6 +37,7 @@ FIELDS: Object = {
         "items": {"type": "object", "required": ["name"], "properties": {"name": {"type": "string"}}},
     },
     "paused": {"type": "boolean", "default": False},
+    "rollout": {"type": "object", "minProperties": 1, "properties": {"after": {"type": "string"}}},
 }
 
 

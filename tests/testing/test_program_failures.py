@@ -248,6 +248,14 @@ def test_the_source_is_found_among_options(main_file: Path, command: str) -> Non
     assert program(command).__name__ == "mine"
 
 
+def test_an_installed_script_returns_its_exit_code(main_file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    Path("mine-1.dist-info").mkdir()
+    Path("mine-1.dist-info/entry_points.txt").write_text("[console_scripts]\nmy-script = mine:main")
+    main_file.write_text(f"{CONNECT}def main(): return 3")
+    monkeypatch.syspath_prepend(Path.cwd())
+    assert texts_of("my-script") == ["exits with 3"]
+
+
 def test_a_command_cannot_name_another_cluster() -> None:
     with pytest.raises(MistakeError, match="could connect the operator to a real cluster"):
         program("KUBECONFIG=other.yaml python -m mine")
@@ -277,5 +285,6 @@ def test_only_libraries_register_exit_handlers(main_file: Path, monkeypatch: pyt
     texts_of("python mine.py")  # kubesim registers its handlers at the first start.
     names = []
     monkeypatch.setattr("atexit.register", lambda function: names.append(function.__name__))
-    main_file.write_text(f"{CONNECT}import atexit\natexit.register(lambda: 0)\natexit.register(socket.getfqdn)")
+    handlers = "lambda: 0, functools.partial(lambda: 0), socket.getfqdn"
+    main_file.write_text(f"{CONNECT}import atexit, functools\nfor each in {handlers}: atexit.register(each)")
     assert (texts_of("python mine.py"), names) == (["exits"], ["getfqdn"])

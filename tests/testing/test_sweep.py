@@ -146,7 +146,7 @@ def test_skipped_runs_are_reported_and_fail_a_sweep_only_if_no_run_passes(runner
 
 
 FORMS = """
-import unittest, pytest
+import fractions, unittest, pytest
 from hypothesis import given, strategies
 from kubesim.sim import run
 from kubesim.testing import checked_cluster, leads_to
@@ -159,6 +159,9 @@ def test_checked(record_property):
             record_property("seed", cluster.sim.chance.seed)
             record_property("ratio", float("nan"))
     run(main)
+
+def test_timer(request, record_property):
+    record_property("timers", fractions.Fraction(request.node.timers))  # Like numpy.int64, it is not an int.
 
 def test_interrupted():
     raise KeyboardInterrupt
@@ -223,6 +226,17 @@ def test_a_project_may_use_xdist_and_unittest(play_form):
 def test_a_method_starts_anew_in_each_run_and_session():
     for _ in range(2):
         assert [each.failure for each in play("test_forms.py::TestMethod", [Planned(1), Planned(2)])] == ["", ""]
+
+
+@pytest.mark.usefixtures("play_form")
+def test_each_run_gets_a_new_timeout(monkeypatch):
+    Path("timers.py").write_text(
+        "def pytest_timeout_set_timer(item): item.timers = getattr(item, 'timers', 0) + 1; return True"
+    )
+    Path("pytest.ini").write_text("[pytest]\naddopts = -p pytest_timeout -p timers --timeout=60")
+    monkeypatch.syspath_prepend(Path.cwd())
+    outcomes = play("test_forms.py::test_timer", [Planned(1), Planned(2)])
+    assert [each.figures for each in outcomes] == [{"timers": 1}, {"timers": 2}]
 
 
 def test_a_plot_without_figures_says_how_to_record_one():

@@ -21,7 +21,7 @@ from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import cache, partial
-from importlib.metadata import entry_points
+from importlib.metadata import EntryPoint, entry_points
 from importlib.util import find_spec
 from io import StringIO
 from itertools import pairwise
@@ -84,7 +84,7 @@ def program_factory(command: str | Sequence[str] | Callable[[], object], variabl
     elif words and words[0].endswith(".py"):
         main = partial(runpy.run_path, str(files[0]), run_name="__main__")
     elif words and (scripts := entry_points(group="console_scripts", name=Path(words[0]).name)):
-        main = partial(lambda script: script.load()(), next(iter(scripts)))
+        main = partial(run_script, next(iter(scripts)))
     else:
         raise MistakeError(
             f'"{command}" is not a Python program: use `python FILE.py`, `python -m MODULE` or the script of an '
@@ -92,6 +92,14 @@ def program_factory(command: str | Sequence[str] | Callable[[], object], variabl
         )
     name = next(iter([*(file.stem for file in files), *modules[-1:], Path(words[0]).name]))
     return operator_factory(name, main, words, variables, notice)
+
+
+def run_script(script: EntryPoint) -> object:
+    """Calls the function of an installed script, which may return its exit code."""
+    result = script.load()()
+    if isinstance(result, int | str):
+        sys.exit(result)
+    return result
 
 
 def without_python_options(words: list[str]) -> list[str]:
@@ -364,7 +372,8 @@ def register(container: Container, real: Call, registry: Any, metric: object) ->
 
 def register_at_exit(_: Container, real: Call, function: Any, /, *arguments: Any, **named: Any) -> Any:
     """Drops the program's own exit handlers. They would run outside the container, with the user's real kubeconfig."""
-    is_own = hasattr(function, "__code__") and not is_library(function.__code__.co_filename)
+    handler = function.func if isinstance(function, partial) else function
+    is_own = hasattr(handler, "__code__") and not is_library(handler.__code__.co_filename)
     return function if is_own else real(function, *arguments, **named)
 
 
