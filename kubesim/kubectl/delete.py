@@ -44,10 +44,12 @@ async def delete(session: Session) -> None:
         return
     if command.flag("namespace") and not command.switch("all-namespaces") and not all(each.namespace for each in infos):
         session.warn("deleting cluster-scoped resources, not scoped to the provided namespace")
+    # A selector implies --ignore-not-found: a listed object may since have been deleted with its owner.
+    has_selector = command.switch("all") or command.flag("selector") or command.flag("field-selector")
+    ignored = [NotFoundError] if has_selector and "ignore-not-found" not in command.flags else []
     deleted = []
     for info in infos:
-        was_listed = bool(info.object) and not info.source  # If so, it may since have been deleted with its owner.
-        with continue_on_error(session, info, "deleting"), suppress(*[NotFoundError] * was_listed):
+        with continue_on_error(session, info, "deleting"), suppress(*ignored):
             deleted.append(await delete_one(session, info, options))
     is_graceful = any(field(each.object, "metadata.deletionGracePeriodSeconds") for each in deleted)
     if is_graceful and int(command.flag("grace-period")) == 0:

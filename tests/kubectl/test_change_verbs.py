@@ -330,3 +330,10 @@ async def test_only_its_owner_can_read_a_new_kubeconfig(cluster: SimCluster, tmp
     cluster.kubectl.folder = tmp_path
     await cluster.kubectl("config set-credentials ann --token=secret --kubeconfig=new")
     assert (tmp_path / "new").stat().st_mode & 0o777 == 0o600
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_delete_with_a_selector_ignores_missing_objects_of_a_file(cluster: SimCluster) -> None:
+    manifest = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, labels: {app: web}}"
+    for flags, code in (("", 1), ("-l app=web", 0), ("--all", 0), ("--all --ignore-not-found=false", 1)):
+        assert (await cluster.kubectl(f"delete -f - {flags}", stdin=manifest, check=False)).code == code, flags
