@@ -203,6 +203,17 @@ def test_the_back_button_shows_the_new_position_on_the_home_page(root: str, stud
     student.sees("Continue the course")
 
 
+def test_an_earlier_cluster_can_be_chosen_again_after_the_back_button(root: str, student: Student) -> None:
+    student.browser.before_every_page("""localStorage.setItem('kubesim / kept', '["lesson/drain/1/1"]')""")
+    student.browser.open(f"{root}?lesson=drain")
+    student.until("!earlier.hidden")
+    student.browser.run("earlier.selectedIndex = 1; earlier.onchange()")
+    student.until("location.search.includes('cluster=1')")
+    student.browser.run("history.back()")
+    student.until("!earlier.hidden")
+    assert student.browser.run("earlier.selectedIndex") == 0
+
+
 @pytest.mark.parametrize(("query", "leads_on"), [("", True), ("&embed", False)])
 def test_an_embedded_step_has_no_button_for_the_next(root: str, browser: Browser, query: str, leads_on: bool) -> None:
     browser.open(f"{root}empty.html?practice=quorum{query}")

@@ -86,6 +86,10 @@ test("an endpoint that is only an address is not a Pod", () => {
   assert.match(header(SERVICE, serviceWith({}, ["10.0.0.1"])), /1 ready endpoint/);
 });
 
+test("a Service without an EndpointSlice may have ready Pods, as when the controller manager is stopped", () => {
+  assert.match(header(SERVICE, serviceWith({ selector: { app: "web" } })), /no ready endpoints/);
+});
+
 test("an ExternalName Service needs no endpoints", () => {
   assert.match(header(SERVICE, serviceWith({ selector: {} })), /no ready/);
   assert.doesNotMatch(header(SERVICE, serviceWith({ selector: {}, type: "ExternalName" })), /no ready/);

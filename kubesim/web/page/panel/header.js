@@ -56,7 +56,7 @@ export function stateOf(key, picture) {
   const endpoints = picture.services.get(key)?.length;
   if (endpoints) return { sign: "running", text: `${endpoints} ready ${endpoints === 1 ? "endpoint" : "endpoints"}` };
   const selectsPods = object.spec?.selector && object.spec.type !== "ExternalName";
-  if (endpoints === 0 && selectsPods) return { sign: "failed", text: "no ready Pods" };
+  if (endpoints === 0 && selectsPods) return { sign: "failed", text: "no ready endpoints" };
   const { kind } = partsOf(key);
   const { spec, status = {} } = object;
   if (kind === "Job") return jobState(status);

@@ -107,7 +107,11 @@ function offerEarlierClusters() {
     return make("option", { value: addressAt(stop, number) }, stop ? `Cluster ${number}, from stop ${stop}` : "Earlier cluster");
   });
   $("earlier").replaceChildren(make("option", { value: "", selected: true, disabled: true }, "Your clusters"), ...options);
-  Object.assign($("earlier"), { hidden: !options.length, onchange: () => location.assign($("earlier").value) });
+  $("earlier").hidden = !options.length;
+  $("earlier").onchange = () => {
+    location.assign($("earlier").value);
+    $("earlier").value = ""; // The Back button would restore the selection, which then could not be chosen again.
+  };
 }
 
 // Returns a promise of the lesson's window, once it shows a stop. An experiment's `run` includes its `recording`.
