@@ -177,14 +177,19 @@ def test_the_application_of_a_subclass_recovers_from_the_generated_commands(monk
         assert machine.apply(
             manifest("v1", "ServiceAccount", "queue"),
             workload("StatefulSet", "queue"),
-            manifest("v1", "PersistentVolumeClaim", "data", spec=CLAIM["spec"]),
+            *(manifest("v1", "PersistentVolumeClaim", name, spec=CLAIM["spec"]) for name in ("data", "backup")),
             *(pod(node, nodeName=node, **disk) for node in ("node-1", "node-2")),
             manifest("batch/v1", "Job", "kept", spec={"ttlSecondsAfterFinished": 3600, "template": {"spec": task}}),
         )
         assert machine.kubectl("run single --image=nginx --labels=app=single")
         assert machine.kubectl("create pdb single-pdb --selector=app=single --min-available=1")
+        assert machine.kubectl("run other --image=nginx --labels=app=other")
+        assert machine.kubectl("create pdb other --selector='app in (other)' --min-available=1")
         machine.wait(10)
-        assert machine.kubectl("label pod queue-0 single app-")
+        assert machine.kubectl("label pod queue-0 single other app-")
+        volume = machine._history.state.get("PersistentVolumeClaim", "backup").spec["volumeName"]
+        assert machine.kubectl(f"patch pv {volume} {patch(persistentVolumeReclaimPolicy='Retain')}")
+        assert machine.kubectl("delete pvc backup")
         assert [each.name for each in machine._history.state.all("ServiceAccount") if is_target(each)] == ["default"]
 
 

@@ -53,7 +53,8 @@ def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str
             yield f"annotate statefulset {stateful_set.name} --overwrite sync={situation.cluster.sim.clock.now():.0f}"
     # The disruption controller does not notice that a Pod has lost the labels of its budget.
     for budget in state.all("PodDisruptionBudget"):
-        if budget.get("spec.selector.matchLabels.app") in released:
+        has_expression = any(each["key"] == "app" for each in budget.get("spec.selector.matchExpressions", ()))
+        if budget.get("spec.selector.matchLabels.app") in released or (released and has_expression):
             yield f"annotate pdb {budget.name} --overwrite released=true"
     # A rollout stops while a ReplicaSet has an outdated desired-replicas annotation. That stays if a user has already
     # scaled the ReplicaSet to the new size, or if a Recreate Deployment has two active ReplicaSets.

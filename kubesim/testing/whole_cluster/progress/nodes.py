@@ -82,5 +82,6 @@ def volumes(situation: Situation) -> Iterator[str]:
                 yield f"{claim} has not been expanded"
     disks = [each for each in state.all("PersistentVolume") if each.get("spec.storageClassName") == "network-disk"]
     for obj in (*claims, *disks):
-        if obj.status.get("phase") != "Bound" and not situation.lost_nodes:
+        is_retained = obj.spec.get("persistentVolumeReclaimPolicy") == "Retain"
+        if obj.status.get("phase") != "Bound" and not is_retained and not situation.lost_nodes:
             yield f"{obj} is {obj.status.get('phase')}"
