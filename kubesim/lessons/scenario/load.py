@@ -49,6 +49,7 @@ if TYPE_CHECKING:
 
 AnyModel = TypeVar("AnyModel", bound=Model)
 COMPONENTS = ("apiserver", "controller-manager", "scheduler", "control-plane")
+QUOTED_OR_ESCAPED = re.compile(r"""\\.|'[^']*'|"(\\.|[^"\\])*["]""", re.DOTALL)
 PROBLEM = re.compile(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
 
 
@@ -239,7 +240,8 @@ def _sound_parts(data: dict[str, Any]) -> Scenario:
     cluster = spec.get("cluster") if isinstance(spec.get("cluster"), dict) else {}
     sound_cluster = _sound(ClusterSpec, cluster, {})
     sound_steps = [_sound(Step, step, {"say": "…"}) for step in steps]
-    if cluster and len(sound_cluster.model_fields_set) < len(cluster):  # Its hosts are not known for certain.
+    has_unknown_hosts = len(sound_cluster.model_fields_set) < len(cluster or {})
+    if has_unknown_hosts:
         sound_steps = [step.model_copy(update={"fault": None, "etcd": None}) for step in sound_steps]
     parts = {
         "cluster": sound_cluster,
@@ -247,6 +249,9 @@ def _sound_parts(data: dict[str, Any]) -> Scenario:
         "expect": [_sound(Expectation, each, {}, {"always": {"get": "pods"}}) for each in expect],
     }
     sound = _sound(Spec, spec | parts, {"title": "", "until": math.inf, "steps": [{"say": "…"}]})
+    if has_unknown_hosts:
+        traffic = [each.model_copy(update={"source": ""}) for each in sound.traffic]
+        sound = sound.model_copy(update={"traffic": traffic})
     return Scenario.model_construct(
         api_version="kubesim.dev/v1alpha1", kind="Scenario", metadata=Metadata.model_construct(name=""), spec=sound
     )
@@ -507,6 +512,8 @@ def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
     """Validates the kubectl command at a path in the spec, and the manifests that it refers to."""
     where = loaded.locate("spec", *path)
     field = ".".join(map(str, path))
+    if re.search(r"\n[a-z]", QUOTED_OR_ESCAPED.sub("_", line.strip())):
+        loaded.consent.warn(f"{where}: {field}: these lines are read as one command; write several commands as a list")
     try:
         command = parse_command(line)
         Kubectl.check(command)

@@ -443,7 +443,8 @@ class Traffic(Model):
         "",
         alias="from",
         description="The sender: `outside`, a node, or `pod/NAME` (`pod/NAMESPACE/NAME`). Default: outside, "
-        "or the first running node if `to` is a Service name, which resolves only inside the cluster.",
+        "or the first running node if `to` is a Service name, which resolves only inside the cluster. "
+        "That node remains the sender until it stops.",
     )
     to: str = Field(min_length=1, description="A name or a URL: `web`, `http://web.shop:8080/cart`, `node-1:30080`.")
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")

@@ -190,6 +190,7 @@ class Load:
         self._tell = tell
         self._quiet_seconds = quiet_seconds
         self._samples = 0
+        self._default_node = ""
         self._next_sample = 0.0
         self._failing_since: float | None = None
         self._failed_before = 0  # The failures of earlier outages.
@@ -326,8 +327,13 @@ class Load:
         return not is_address and not self._cluster.pod_network.routes.address_of(host)
 
     def _default_sender(self) -> str:
-        running = (node.name for node in self._cluster.nodes if not self._cluster.sim.network.is_down(node.name))
-        return next(running, "") if self._asks_by_name() else OUTSIDE
+        """Keeps the same node while it runs, because a node that has just restarted cannot send yet."""
+        if not self._asks_by_name():
+            return OUTSIDE
+        is_down = self._cluster.sim.network.is_down
+        if self._default_node not in self._cluster.pod_network.kernels or is_down(self._default_node):
+            self._default_node = next((node.name for node in self._cluster.nodes if not is_down(node.name)), "")
+        return self._default_node
 
     def _note_answer(self, reply: Reply) -> None:
         pod = self._cluster.get(PODS, f"{reply.namespace}/{reply.pod}")

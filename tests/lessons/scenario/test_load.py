@@ -224,6 +224,7 @@ def test_a_mistake_that_does_not_abort_a_run_is_a_warning(tmp_path: Path) -> Non
         (field, "status.conditions[*].reason: a", "not JSONPath"),
         (field, 'status.conditions[Available]: "True"', "add one of its fields"),
         (field, "metadata.finalizers: {not: a}", "contains or some"),
+        ("create deployment web --image=nginx", r'"run a --image=nginx\nrun b --image=nginx"', "one command"),
         ("crash: node-2", "{slow: [node-1, node-2], seconds: 2}", "write latency"),
         ("title: Mine", f"title: Mine\n  {curve}", "not in time order"),
     ]
@@ -236,6 +237,11 @@ def test_a_mistake_that_does_not_abort_a_run_is_a_warning(tmp_path: Path) -> Non
         assert words in warning
 
     assert_for_each(rows, check)
+
+
+def test_an_invalid_node_is_not_also_reported_as_an_unknown_sender(tmp_path: Path) -> None:
+    new = "nodes: [{name: a, pods: 0}]\n  traffic: [{name: t, from: a, to: b, rate: 1}]"
+    assert "traffic.0.from" not in refused(tmp_path, "nodes: 2", new)
 
 
 def test_the_word_kubectl_is_removed_from_a_command(tmp_path: Path) -> None:

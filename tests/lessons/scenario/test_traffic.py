@@ -103,6 +103,13 @@ def test_invalid_traffic_is_rejected(folder: Path, traffic: dict[str, object], s
         play(folder, traffic)
 
 
+def test_the_default_sender_does_not_return_to_a_restarting_node(folder: Path) -> None:
+    drain = {"at": "1s", "kubectl": "drain node-1 --ignore-daemonsets"}
+    faults = [{"at": "30s", "fault": {"crash": "node-1"}}, {"at": "35s", "fault": {"restart": "node-1"}}]
+    _, told = play(folder, {"from": "", "at": "32s", "rate": 1}, drain, *faults)
+    assert told[-1].startswith("7 of 7 requests")
+
+
 def test_a_load_curve_is_followed_from_a_low_rate(folder: Path) -> None:
     _, told = play(folder, {"rate": [{"after": 0, "rate": 0.01}, {"after": 1, "rate": 2}]}, until="16s")
     assert told[0].startswith("9 of 9 requests")
