@@ -350,6 +350,11 @@ def test_a_file_above_the_directory_of_the_script_is_reported_as_such(tmp_path: 
     assert read(tmp_path, files)[0].ignored == [("a.yaml", "outside of the directory in which solve.sh runs")]
 
 
+def test_a_script_can_apply_a_sibling_directory(tmp_path: Path) -> None:
+    files = {"ana/scripts/solve.sh": b"kubectl apply -f k8s/", "ana/k8s/a.yaml": MANIFEST, "bo/solve.sh": SCRIPT}
+    assert read(tmp_path, files)[0].ignored == []
+
+
 def test_a_link_to_another_student_is_not_followed_in_a_nested_class(tmp_path: Path) -> None:
     link = tmp_path / "class" / "wrong-port-submissions" / "bo" / "solve.sh"
     link.parent.mkdir(parents=True)

@@ -29,6 +29,7 @@ NOT_FOR_THE_CLUSTER = re.compile(
 CREATED_FIRST = re.compile(rb"""\bkind["']?\s*:\s*["']?(Namespace|CustomResourceDefinition)\b""")
 WHOLE_DIRECTORY = re.compile(r"\*|\s\./?(\s|$)")
 WORD = re.compile(r"[\w./-]+")
+APPLIED_PATH = re.compile(r"""\s(?:-R?f|-k|--filename|--kustomize)[ =]["']?(?:\./)?(\w[\w.-]*)""")
 FILE_NAMES_MAX = 200
 ALTERNATIVES_MAX = 3
 
@@ -219,6 +220,11 @@ def root_of(run: Sequence[str], script_text: str, contents: Mapping[str, bytes])
     for name in file_names_in(script_text):
         if not find_file(name, nearby) and (path := find_file(name, contents)):
             root = posixpath.commonpath([root, posixpath.dirname(path)])
+    parent = posixpath.dirname(root)
+    for name in APPLIED_PATH.findall(script_text)[:FILE_NAMES_MAX]:
+        is_inside = any(f"/{name}/" in path.removeprefix(root) for path in nearby)
+        if not is_inside and any(path.startswith(posixpath.join(parent, name, "")) for path in contents):
+            return parent or "."
     return root or "."
 
 
