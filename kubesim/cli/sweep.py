@@ -208,6 +208,9 @@ def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> lis
 
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
+        if resume and not path.exists():
+            advice = "type the target exactly as before, or specify the earlier file with --results"
+            click.echo(f"Warning: {path} does not exist, so there is nothing to resume; {advice}", err=True)
         done = read_results(path) if path.exists() else []
         # It is still read, so that a file that does not contain results is never overwritten.
         done = [] if anew else done

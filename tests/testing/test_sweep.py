@@ -143,6 +143,7 @@ def test_skipped_runs_are_reported_and_fail_a_sweep_only_if_no_run_passes(runner
         assert result.return_value == code
         assert "0 failed, 1 skipped or xfailed" in result.output
         assert "later" in result.output
+        assert ("nothing to resume" in result.output) == (seeds == 1)
 
 
 FORMS = """
