@@ -126,7 +126,7 @@ TIMERS = {
     "kubelet/readiness-probe": "after a readiness probe",
     "kubelet/liveness-probe": "after a liveness probe",
     "kubelet/startup-probe": "after a startup probe",
-    "kubelet/pod": "when " + ITS + " kubelet retries",
+    "kubelet/pod": "when the kubelet syncs the Pod again",
     "kubelet/node-status": "when " + ITS + " kubelet reports the node status",
     "kubelet/eviction": "after the kubelet's check for memory and disk pressure",
     "node-lifecycle/monitor": "in a run of the node monitor< (every {period:g} s)>",

@@ -96,6 +96,7 @@ def test_the_search_for_a_reason_always_terminates(written: list[tuple[int, str,
 
 
 def test_timers_and_faults_are_described_as_causes() -> None:
+    assert reason(RecentChanges(), SLICE, "timer kubelet/pod default/web-1") == "when the kubelet syncs the Pod again"
     assert reason(RecentChanges(), SLICE, "timer kubelet/readiness-probe default/web-1") == "after a readiness probe"
     assert reason(RecentChanges(), SLICE, "timer some/other") == "after the timer some/other has expired"
     assert reason(RecentChanges(), SLICE, "fault crash node-2") == "trigger: fault crash node-2"
