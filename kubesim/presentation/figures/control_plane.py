@@ -100,8 +100,9 @@ class ControlPlane:
                 self.restarted.discard(name)
                 continue
             self.restarted.add(name)
-            if seconds := self._lease_seconds.get(name):
-                self._lease_timers[name] = Timer("Lease expiry", now, now + seconds)
+            for process in (SCHEDULER, CONTROLLER_MANAGER) if name == "control-plane" else (name,):
+                if seconds := self._lease_seconds.get(process):
+                    self._lease_timers[process] = Timer("Lease expiry", now, now + seconds)
 
     def components(self, focus: Focus) -> dict[str, Component]:
         """Returns all components by name."""

@@ -25,6 +25,7 @@ from kubesim.presentation.figures.node_views import (
     status_of,
     taint_of,
 )
+from kubesim.presentation.figures.request_path.subject import selects
 from kubesim.presentation.figures.write_labels import label_of
 from kubesim.presentation.picture.actors import CONTROLLER_MANAGER
 from kubesim.presentation.picture.entries import counts, is_of_system, owner_of, short, slice_of
@@ -37,7 +38,6 @@ PODS_MAX = 3  # On each node.
 ENDPOINTS_MAX = 8
 UNSCHEDULED_MAX = 2
 LATE_INTERVALS = 1.1  # The timer is highlighted shortly before the narration reports a missing heartbeat.
-API_SLICE = "EndpointSlice default/kubernetes"
 COUNTDOWN = "taint-eviction.countdown"
 # The writers whose requests are drawn, and the routes of those requests.
 ROUTES = {
@@ -99,7 +99,7 @@ class NodeFailure(View, frozen=True):
     grace: float
     overdue: float  # The age of a Lease whose renewal is late.
     endpoints: list[PodView | None]
-    endpoint_count: int | None  # None if there is no Service.
+    endpoint_count: int | None  # None if the workload has no Service.
     workload: str  # The kind of the workload whose replicas and endpoints are shown, and its name if there are others.
     desired: int
     actual: int
@@ -108,6 +108,7 @@ class NodeFailure(View, frozen=True):
     outage: Outage | None
     are_controllers_stopped: bool = False
     hides_grace: bool = False  # A question about heartbeats must not show when a failure will be detected.
+    hidden_unscheduled: int = 0
 
 
 class NodeFailureFigure(Figure):
@@ -261,6 +262,9 @@ class NodeFailureFigure(Figure):
         kind = kind_of(workload).replace("Deployment", "ReplicaSet") or "Pods"
         is_alone = len(pods) == len(cluster.all("Pod"))
         served = self._served()
+        has_service = not served.isdisjoint(pods) or any(
+            selects(cluster, service, key) for service in cluster.all("Service") for key in (workload, *pods)
+        )
         candidates = [key for key, pod in pods.items() if key in served or is_active(pod)]
         actual = sum(map(is_active, pods.values()))
         # A Pod has its place among the endpoints before it is ready, so that they appear in the order of their letters.
@@ -274,7 +278,7 @@ class NodeFailureFigure(Figure):
             self._grace_seconds,
             cluster.flags.kubelet.renew_seconds * LATE_INTERVALS,
             endpoints,
-            len(served.intersection(pods)) if cluster.all("EndpointSlice").keys() - {API_SLICE} else None,
+            len(served.intersection(pods)) if has_service else None,
             kind if is_alone else f"{kind} {short(workload)}",
             self._desired(workload, actual),
             actual,
@@ -283,6 +287,7 @@ class NodeFailureFigure(Figure):
             None if self._has_missed_failure and focus.is_live else outage,
             cluster.is_down(CONTROLLER_MANAGER),
             hides_grace=focus.is_asking and outage is None and focus.mark == "heartbeats",
+            hidden_unscheduled=max(0, len(by_node.get("", [])) - UNSCHEDULED_MAX),
         )
 
     def _desired(self, workload: str, default: int) -> int:
@@ -360,7 +365,7 @@ class NodeFailureFigure(Figure):
             "nodes": len(self.cluster.node_keys()),
             "grace": state.grace,
             "replicas": state.desired,
-            "endpoints": state.endpoint_count,
+            "endpoints": state.endpoint_count or 0,
         }
         outage = self._outage
         if outage is None:

@@ -182,3 +182,17 @@ def test_a_stopped_controller_manager_announces_no_eviction(script):
     assert "evicted in 60 s" in script.description()
     script.observe(OutageChange(states={"controller-manager": "stopped"}))
     assert "evicted" not in script.description()
+
+
+@pytest.mark.parametrize(("namespace", "app", "count"), [("default", "a", 0), ("default", "b", None), ("x", "a", None)])
+def test_endpoints_are_counted_only_for_a_workload_that_a_service_selects(script, namespace, app, count):
+    script.write(f"Service {namespace}/s", spec={"selector": {"app": app}})
+    script.write(f"EndpointSlice {namespace}/s-1")
+    script.write("Job default/a", spec={"template": {"metadata": {"labels": {"app": "a"}}}})
+    assert script.state().endpoint_count == count
+
+
+def test_unscheduled_pods_that_are_not_drawn_are_counted(script):
+    for number in range(10):
+        script.write(f"Pod default/p-{number}")
+    assert script.state().hidden_unscheduled == 8

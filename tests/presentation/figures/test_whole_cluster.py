@@ -114,8 +114,9 @@ def test_a_timer_is_hidden_at_a_question_and_ends_with_its_component(stops):
     assert (first.label, later) == ("next run", [None, None])
 
 
-def test_a_restarted_scheduler_waits_for_its_lease(stops):
-    found = stops(({"crash": "scheduler"}, {}), ({"restart": "scheduler"}, {}))
+@pytest.mark.parametrize("target", ["scheduler", "control-plane"])
+def test_a_restarted_scheduler_waits_for_its_lease(stops, target):
+    found = stops(({"crash": target}, {}), ({"restart": target}, {}))
     crashed, restarted = (final_state(stop).components["scheduler"] for stop in found)
     assert (crashed.link.state, restarted.link.state, restarted.timer.due) == ("broken", "open", 20)
 

@@ -34,6 +34,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, timer, token } from "./figure
  * @property {number} desired
  * @property {number} actual
  * @property {(Pod | null)[]} unscheduled
+ * @property {number} [hiddenUnscheduled]
  * @property {string[]} controllers
  * @property {boolean} [areControllersStopped]
  * @property {boolean} [hidesGrace]
@@ -184,12 +185,15 @@ function endpoints(state, { endpoints: area, padding, font, isNarrow }) {
 }
 
 /** @param {State} state @param {Layout} layout */
-function replicas({ workload, desired, actual }, { replicas: area, padding, font }) {
+function replicas({ workload, desired, actual, hiddenUnscheduled }, { replicas: area, padding, font }) {
   const x = area.x + padding;
   const colour = desired === actual ? "text" : "failed";
+  const inner = area.width - 2 * padding;
+  const more = hiddenUnscheduled ? `+${hiddenUnscheduled}` : "";
   return [
     card("replicas", area.x, area.y, area.width, area.height, { part: "replicas" }),
-    label(x, area.y + font + 2, workload, { size: font, fit: area.width - 2 * padding }),
+    label(x, area.y + font + 2, workload, { size: font, fit: inner - more.length * font }),
+    more && label(x + inner, area.y + font + 2, more, { size: font, ...END }),
     text(x, area.y + 48, `${desired} desired`, { size: font + 1, bold: true }),
     text(x, area.y + 74, `${actual} actual`, { size: font + 1, bold: true, colour }),
   ];
