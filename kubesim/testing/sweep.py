@@ -9,6 +9,7 @@ from __future__ import annotations
 import io
 from collections.abc import Sequence
 from contextlib import redirect_stderr, redirect_stdout
+from tempfile import TemporaryDirectory
 
 from kubesim.cluster import NotReachedError
 from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, find_scenario, load_scenario, run_scenario
@@ -81,8 +82,9 @@ def play_test(target: str, runs: Sequence[Planned]) -> list[Outcome]:
 
     session = Session(runs)
     output = io.StringIO()
-    with redirect_stdout(output), redirect_stderr(output):
-        pytest.main(["-q", "-p", "no:cacheprovider", "--capture=no", target], plugins=[session])
+    # Options such as --ff need the cache plugin, but a sweep must not use the project's cache.
+    with TemporaryDirectory() as cache, redirect_stdout(output), redirect_stderr(output):
+        pytest.main(["-q", "-o", f"cache_dir={cache}", "--capture=no", target], plugins=[session])
     if session.is_interrupted:
         raise KeyboardInterrupt
     if len(session.outcomes) < len(runs):

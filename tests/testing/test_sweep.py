@@ -218,6 +218,13 @@ def test_a_checked_cluster_gets_the_seed_and_only_finite_figures_are_kept(play_f
     assert play_form("test_checked").figures == {"seed": 5}
 
 
+@pytest.mark.parametrize("options", ["--ff", "-p no:cacheprovider --strict-config"])
+def test_a_project_may_have_cache_options_and_its_cache_is_not_written(play_form, options):
+    Path("pytest.ini").write_text(f"[pytest]\naddopts = {options}")
+    assert "set up" in play_form("Case::test_set_up").failure
+    assert not Path(".pytest_cache").exists()
+
+
 def test_a_project_may_use_xdist_and_unittest(play_form):
     Path("pytest.ini").write_text("[pytest]\naddopts = -p xdist.plugin -n 2")
     assert "set up" in play_form("Case::test_set_up").failure
