@@ -29,6 +29,7 @@ class VaryingValues(NamedTuple):
     texts: frozenset[tuple[str, Path]] = frozenset()  # Fields, by the object's "Kind name".
     known: frozenset[str] = frozenset()  # Names that are the same in both runs.
     periodic: frozenset[str] = frozenset()  # Kinds whose objects come and go with time.
+    lists: tuple[tuple[str, Path, frozenset[Any]], ...] = ()  # Lists that have random items, with their constant items.
 
     def mask(self, ending: FinalState) -> FinalState:
         """Returns the final state with the varying parts masked."""
@@ -40,7 +41,8 @@ class VaryingValues(NamedTuple):
             if head not in self.known:
                 name = next((f"{each}{DRAWN}" for each in self.names if is_of(head, each)), head)
             paths = {path for owner, path in self.texts if owner in (head, name)}
-            found.setdefault(name, []).extend(masked(value, paths) for value in values)
+            constants = {path: items for owner, path, items in self.lists if owner in (head, name)}
+            found.setdefault(name, []).extend(masked(value, paths, constants) for value in values)
         return {head: sorted(values, key=sort_key) for head, values in found.items()}
 
 
@@ -59,14 +61,19 @@ def find_random_values(first: FinalState, second: FinalState) -> VaryingValues:
     by_name = VaryingValues(tuple(sorted(names, key=len, reverse=True)), frozenset(), frozenset(common))
     first = by_name.mask(first)
     second = by_name.mask(second)
-    texts = {
-        (head, each.path)
-        for head in first.keys() & second.keys()
+    differences = [
+        (head, each)
+        for head in sorted(first.keys() & second.keys())
         for one, other in zip(first[head], second[head], strict=False)
         for each in find_differences(one, other, split_common_parts)
-        if may_be_random(each.old) and may_be_random(each.new)
-    }
-    return by_name._replace(texts=frozenset(texts))
+    ]
+    texts = {(head, each.path) for head, each in differences if may_be_random(each.old) and may_be_random(each.new)}
+    lists = tuple(
+        (head, each.path, frozenset(old for old, new in zip(each.old, each.new, strict=True) if old == new))
+        for head, each in differences
+        if are_flat_lists(each.old, each.new)
+    )
+    return by_name._replace(texts=frozenset(texts), lists=lists)
 
 
 def with_periodic(drawn: VaryingValues, early: FinalState, late: FinalState) -> VaryingValues:
@@ -103,11 +110,19 @@ def is_of(head: str, prefix: str) -> bool:
 
 
 def split_common_parts(pair: Pair) -> list[Pair] | None:
-    """Splits maps, and lists up to the length of the shorter one."""
+    """Splits maps, and lists up to the length of the shorter one. Flat lists count as one difference."""
     path, old, new = pair
+    if are_flat_lists(old, new):
+        return None
     if isinstance(old, list) and isinstance(new, list):
         return by_index(Pair(path, old[: len(new)], new[: len(old)]))
     return by_key(pair)
+
+
+def are_flat_lists(old: Any, new: Any) -> bool:
+    """Whether two values are lists of the same length in which every item may be random."""
+    are_lists = isinstance(old, list) and isinstance(new, list)
+    return are_lists and len(old) == len(new) and all(map(may_be_random, (*old, *new)))
 
 
 def may_be_random(value: Any) -> bool:
@@ -115,14 +130,17 @@ def may_be_random(value: Any) -> bool:
     return isinstance(value, str | float) or (isinstance(value, int) and value >= LARGE)
 
 
-def masked(value: Any, paths: set[Path], path: Path = ()) -> Any:
-    """Returns a value with the given paths masked."""
+def masked(value: Any, paths: set[Path], constants: Mapping[Path, frozenset[Any]], path: Path = ()) -> Any:
+    """Returns a value with the given paths masked. The lists in `constants` keep only the given items unmasked."""
     if path in paths:
         return DRAWN
     if isinstance(value, dict):
-        return {key: masked(each, paths, (*path, key)) for key, each in value.items()}
+        return {key: masked(each, paths, constants, (*path, key)) for key, each in value.items()}
     if isinstance(value, list):
-        return sorted((masked(each, paths, (*path, index)) for index, each in enumerate(value)), key=sort_key)
+        if path in constants:  # Lists are sorted, so a random item has no fixed index.
+            value = [DRAWN if may_be_random(each) and each not in constants[path] else each for each in value]
+        items = (masked(each, paths, constants, (*path, index)) for index, each in enumerate(value))
+        return sorted(items, key=sort_key)
     return value
 
 

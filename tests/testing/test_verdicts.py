@@ -491,6 +491,13 @@ def test_random_values_times_and_the_order_of_keys_are_no_difference(first, seco
     assert not compare(first, with_faults, find_random_values(first, second))
 
 
+@pytest.mark.parametrize(("args", "differs"), [(["redis", "z9"], False), (["sh", "z9"], True), (["redis"], True)])
+def test_only_the_random_item_of_a_list_is_ignored_wherever_it_sorts(args, differs):
+    first = state(args=["redis", "a1"])
+    varying = find_random_values(first, state(args=["redis", "b2"]))
+    assert bool(compare(first, state(args=args), varying)) == differs
+
+
 @pytest.mark.parametrize(
     ("old", "new", "text"),
     [
