@@ -14,7 +14,10 @@ from typing import NamedTuple
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.history.compare.runs import Item, Report, side_description
+from kubesim.history.narration.causes import is_command
 from kubesim.history.narration.events import What
+from kubesim.history.narration.narrator import narrate_moments
+from kubesim.history.recording.moments import recorded
 from kubesim.plurals import pluralize
 from kubesim.web.compared_lives import object_part
 from kubesim.web.report import file_of
@@ -35,9 +38,8 @@ def compared_page(report: Report) -> str:
     first = report.a[0], report.b[0]
     # Otherwise both are narrated from their changes.
     are_told = all(any("line" in row for row in run.rows) for run in first)
-    datas = [
-        data_of(without_verdicts(run.rows) if are_told else anonymous(run.rows), has_slider=False) for run in first
-    ]
+    sides = [with_command_writes(without_verdicts(run.rows)) if are_told else anonymous(run.rows) for run in first]
+    datas = [data_of(rows, has_slider=False) for rows in sides]
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
     parts = [*head(report, title), *expectations(report), *differences(report), *timelines(report)]
@@ -54,6 +56,16 @@ def compared_page(report: Report) -> str:
 def without_verdicts(rows: Iterable[Object]) -> list[Object]:
     """Removes the verdicts that a run narrated. They may be of other expectations than those that are compared."""
     return [row for row in rows if field(row, "line.style") not in ("met", "failed")]
+
+
+def with_command_writes(rows: Sequence[Object]) -> Iterator[Object]:
+    """Adds lines for the objects that commands create or delete. kubesim omits them; a real cluster's run does not."""
+    narrated = {revision for row in rows for revision in field(row, "line.revisions") or ()}
+    for row in rows:
+        yield row
+        if row.get("verb") in ("ADDED", "DELETED") and any(map(is_command, row.get("cause") or ())):
+            lines = narrate_moments(recorded(anonymous([row])))
+            yield from ({"t": row["t"], "line": each.as_row()} for each in lines if narrated.isdisjoint(each.revisions))
 
 
 def anonymous(rows: Iterable[Object]) -> list[Object]:

@@ -12,7 +12,7 @@ from kubesim.history.compare.findings import KNOWN, Finding
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import RecordedRun, run_of
 from kubesim.history.compare.runs import Item, Report, compare_runs
-from kubesim.web.compared import basis, notes, render_line, side_by_side
+from kubesim.web.compared import basis, notes, render_line, side_by_side, with_command_writes
 from kubesim.web.compared_lives import object_part
 
 RUN = run_of([{"t": 0.0, "meta": {"scenario": {"name": "lesson"}}}], "a.jsonl")
@@ -50,6 +50,15 @@ def test_generated_names_are_not_a_difference() -> None:
     assert [(len(passage.a), len(passage.b), passage.is_same) for passage in told] == [
         (1, 1, True), (0, 1, False), (1, 1, True),
     ]  # fmt: skip
+
+
+def test_an_object_that_a_command_creates_is_narrated_once() -> None:
+    metadata = {"name": "web", "namespace": "default", "uid": "1", "resourceVersion": "7"}
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {}}
+    write = {"t": 3.0, "rev": 7, "verb": "ADDED", "kind": "Service", "object": service, **metadata}
+    rows = list(with_command_writes([write | {"cause": ["kubectl apply -f web.yaml"]}]))
+    assert [(row["line"]["seconds"], row["line"]["text"]) for row in rows[1:]] == [(3.0, "Service web is created")]
+    assert list(with_command_writes(rows)) == rows
 
 
 def test_the_style_of_a_recorded_line_is_escaped() -> None:
