@@ -159,7 +159,7 @@ def earlier_node_commands(node: Stored) -> list[str]:
 
 def untraced_power_changes(cluster: SimCluster) -> Iterator[UserAction]:
     """The steps for the nodes that were off from the start, or were deleted and added again."""
-    first, *later = cluster.sim.outages.since(cluster.booted_ns)
+    first, *later = cluster.sim.outages.since(max(cluster.booted_ns, 1))  # A restored cluster boots at time 0.
     for host, state in first.states.items():
         if state == "stopped" and host in cluster.faults.hosts:
             yield UserAction(0, other={"fault": {"stop": host}})

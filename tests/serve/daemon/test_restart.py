@@ -370,15 +370,19 @@ def test_why_does_not_date_an_earlier_fault_at_the_restart(profile):
 
 
 @pytest.mark.full("library")
-def test_why_names_a_node_that_has_stayed_off(profile):
+def test_why_and_a_saved_scenario_name_a_node_that_has_stayed_off(profile):
     async def power_off(running):
         await running.type("kubectl create deployment web --image=nginx --replicas=2; sleep 20")
         await running.ask("POST nodes/node-2/stop")
 
+    async def check(running):
+        [problem] = (await running.ask("POST why"))["problems"]
+        assert problem["cause"].startswith("Node node-2 was stopped before the cluster was restarted.")
+        assert "stop: node-2" in (await running.ask("POST scenario"))["files"]["scenario.yaml"]
+
     profile.save(PLAIN)
     serve(profile, power_off)
-    [problem] = serve(profile, lambda running: running.ask("POST why"))["problems"]
-    assert problem["cause"].startswith("Node node-2 was stopped before the cluster was restarted.")
+    serve(profile, check)
 
 
 def test_an_interrupted_first_start_stores_no_cluster(profile):
