@@ -254,16 +254,22 @@ def requested(pods: list[Stored], resource: str) -> int:
 
 def selects(service: Stored, stored: Stored) -> bool:
     """Whether a Service selects a Pod, or the Pods of a workload."""
-    selector = field(service.object, "spec.selector")
+    selector = _selector_of(service)
     labels = field(stored.object, "spec.template.metadata.labels") or stored.metadata.labels
     return bool(selector) and service.namespace == stored.namespace and equality_selector(selector).matches(labels)
 
 
 def selected_pods(past: History, service: Stored) -> list[Stored]:
     """The Pods that match the selector of a Service."""
-    selector = (service.object.get("spec") or {}).get("selector")
+    selector = _selector_of(service)
     pods = [pod for pod in past.living("Pod") if pod.namespace == service.namespace] if selector else []
     return [pod for pod in pods if equality_selector(selector).matches(labels_of(pod.object))]
+
+
+def _selector_of(service: Stored) -> Object | None:
+    """Kubernetes ignores the selector of an ExternalName Service."""
+    spec: Object = service.object.get("spec") or {}
+    return None if spec.get("type") == "ExternalName" else spec.get("selector")
 
 
 def pending_load_balancer(service: Stored) -> Iterator[Statement]:

@@ -11,7 +11,7 @@ from kubesim.runtime.request_queue import OVERLOADED
 from kubesim.sim import DecisionRecord, subject_name
 from kubesim.why.findings import Finding
 from kubesim.why.observations import ROOT_CAUSE, selected_pods, selects
-from kubesim.why.ownership import is_active, is_controlled_by, owner_of
+from kubesim.why.ownership import is_active, is_controlled_by, workload_of
 from kubesim.why.past import History
 from kubesim.why.references.network import backends
 from kubesim.why.standing import latest_decisions
@@ -84,11 +84,11 @@ def _overloaded_pods(past: History, namespace: str) -> Iterator[Stored]:
 
 
 def overload_findings(past: History, namespace: str) -> Iterator[Finding]:
-    """Yields one finding for each controller that has overloaded Pods. It also names their Services."""
+    """Yields one finding for each workload that has overloaded Pods. It also names their Services."""
     by_owner: dict[str, list[Stored]] = {}
     for pod in _overloaded_pods(past, namespace):
-        by_owner.setdefault((owner_of(past, pod) or pod).uid, []).append(pod)
+        by_owner.setdefault(workload_of(past, pod).uid, []).append(pod)
     for pods in by_owner.values():
-        services = [each for each in past.living_in("Service", namespace) if selects(each, pods[0])]
+        services = [each for each in past.living_in("Service", namespace) if any(selects(each, pod) for pod in pods)]
         if overload := describe_overload(past, pods):
             yield Finding(overload.text, (*pods, *services), overload.remedy)

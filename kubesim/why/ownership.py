@@ -33,6 +33,12 @@ def owner_of(past: History, stored: Stored) -> Stored | None:
     return owner if reference and owner and owner.uid == reference["uid"] else None
 
 
+def workload_of(past: History, pod: Stored) -> Stored:
+    """The controller of a Pod's controller, such as a Deployment; else its controller, or the Pod itself."""
+    owner = owner_of(past, pod) or pod
+    return owner_of(past, owner) or owner
+
+
 def is_active(pod: Stored) -> bool:
     """Whether a Pod is neither finished nor terminating."""
     return field(pod.object, "status.phase") not in TERMINAL_PHASES and not pod.metadata.deletion_timestamp

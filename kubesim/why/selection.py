@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import format_list
 from kubesim.why.observations import selected_pods
-from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods, owner_of
+from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods, workload_of
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
 
@@ -39,8 +39,7 @@ def foreign_pods(past: History, autoscaler: Stored, _: list[Statement]) -> Itera
 def service_targets(past: History, service: Stored, reasons: list[Statement]) -> Iterator[Statement]:
     """Reports a selector that matches several workloads, and a targetPort that differs from the declared ports."""
     pods = [] if is_blocked(reasons) else list(filter(is_active, selected_pods(past, service)))
-    owners = [owner_of(past, pod) or pod for pod in pods]
-    workloads = [owner_of(past, each) or each for each in owners]
+    workloads = [workload_of(past, pod) for pod in pods]
     names = list(dict.fromkeys(f"{each.object['kind']} {each.name}" for each in workloads))
     if len(names) > 1:
         yield Statement(f"Service {service.name} selects Pods by their labels alone, and matches {format_list(names)}.")

@@ -60,3 +60,24 @@ async def test_the_replicas_behind_an_ingress_are_one_problem(cluster):
     for text in (problem["cause"], await headline(cluster, "ingress/web"), answer["summary"]["headline"]):
         assert "2 overloaded containers" in text
         assert "can use 1000m" in text
+
+
+async def test_the_revisions_of_a_deployment_are_one_problem_with_all_their_services(cluster):
+    await deploy(cluster)
+    await cluster.kubectl.run("""patch deployment web -p '{"spec": {"minReadySeconds": 15}}'""")
+    await cluster.kubectl.run("rollout restart deployment web")
+    await cluster.run_for(5)
+    for name, pod in zip("ab", cluster.pods(), strict=True):
+        await cluster.kubectl.run(f"expose pod {pod.name} --name={name}")
+    await start_load(cluster, 30, 2)
+    [problem] = await problems(cluster)
+    assert problem["objects"] == ["deployment/web", "service/a", "service/b", "service/web"]
+
+
+async def test_the_selector_of_an_external_name_service_is_ignored(cluster):
+    await deploy(cluster)
+    await cluster.kubectl.run("create service externalname alias --external-name=example.com")
+    await cluster.kubectl.run("set selector service alias app=web")
+    await start_load(cluster, 10, 3)
+    assert "overloaded" not in str(await explain_object(cluster, {"object": "svc/alias"}))
+    assert [each["objects"] for each in await problems(cluster)] == [["deployment/web", "service/web"]]
