@@ -12,6 +12,7 @@ from typing import Any, ClassVar, TypeVar
 from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine
 
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl.command import unknown
@@ -128,8 +129,8 @@ class ClusterMachine(RuleBasedStateMachine):
 
     def apply(self, *manifests: Object) -> bool:
         """Applies `manifests`, and returns whether that succeeded. An unknown kind or field fails the test."""
-        if any("kind" not in each or "metadata" not in each for each in manifests):
-            raise MistakeError("`apply` takes dictionaries with apiVersion, kind and metadata")
+        if not all(map(_is_manifest, manifests)):
+            raise MistakeError("`apply` takes dictionaries with apiVersion, kind and metadata.name")
         return not manifests or self._act(succeeds(self.cluster.apply(*manifests), "apply"))
 
     def fault(self, verb: str, *arguments: object, **named: object) -> None:
@@ -200,3 +201,7 @@ class ClusterMachine(RuleBasedStateMachine):
             return result
 
         return self.cluster.run(act())
+
+
+def _is_manifest(value: object) -> bool:
+    return isinstance(value, dict) and all(field(value, path) for path in ("apiVersion", "kind", "metadata.name"))

@@ -25,6 +25,13 @@ CLAIM = {
     "metadata": {"name": "data"},
     "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
 }
+INCOMPLETE = (
+    {"metadata": {"name": "a"}},
+    {"kind": "ConfigMap", "metadata": {"name": "a"}},
+    CLAIM | {"metadata": {"generateName": "a"}},
+    CLAIM | {"metadata": None},
+    "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}",
+)
 
 
 def run_rule(action, **cluster):
@@ -104,7 +111,7 @@ def test_mistyped_actions_are_errors_and_refused_ones_are_not():
         ):
             with pytest.raises(MistakeError, match=command):
                 machine.kubectl(command)
-        for manifest in (CLAIM | {"kind": "Claim"}, CLAIM | {"spek": {}}, {"metadata": {"name": "a"}}):
+        for manifest in (CLAIM | {"kind": "Claim"}, CLAIM | {"spek": {}}, *INCOMPLETE):
             with pytest.raises(MistakeError):
                 machine.apply(manifest)
         with pytest.raises(MistakeError, match="crash"):

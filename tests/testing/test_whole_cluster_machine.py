@@ -179,6 +179,7 @@ def test_the_application_of_a_subclass_recovers_from_the_generated_commands(monk
             workload("StatefulSet", "queue"),
             *(manifest("v1", "PersistentVolumeClaim", name, spec=CLAIM["spec"]) for name in ("data", "backup")),
             *(pod(node, nodeName=node, **disk) for node in ("node-1", "node-2")),
+            manifest("batch/v1", "Job", "paused", spec={"parallelism": 0, "template": {"spec": task}}),
             manifest("batch/v1", "Job", "kept", spec={"ttlSecondsAfterFinished": 3600, "template": {"spec": task}}),
         )
         assert machine.kubectl("run single --image=nginx --labels=app=single")

@@ -109,13 +109,14 @@ def daemon_sets(situation: Situation) -> Iterator[str]:
 
 
 def jobs(situation: Situation) -> Iterator[str]:
-    """It completes, fails or is suspended, and then runs nothing. With a TTL, it is deleted."""
+    """It completes, fails or is paused, and then runs nothing. With a TTL, it is deleted."""
     for job in situation.workloads("Job"):
         is_external = job.spec.get("managedBy") not in (None, "kubernetes.io/job-controller")
         if is_external or any(map(situation.is_blocked, situation.state.owned(job))):
             continue
         ends = [name for name in ("Complete", "Failed") if job.has(name)]
-        if len(ends) != 1 and not (job.spec["suspend"] and job.has("Suspended")):
+        is_paused = job.spec["parallelism"] == 0 or (job.spec["suspend"] and job.has("Suspended"))
+        if len(ends) != 1 and not is_paused:
             yield f"{job} has the terminal conditions {ends}"
         if ends and job.spec.get("ttlSecondsAfterFinished", math.inf) <= TTL_SECONDS_MAX:
             yield f"{job} has outlived its ttlSecondsAfterFinished"
