@@ -18,6 +18,8 @@ class FakeElement extends EventTarget {
   setAttribute = (name = "", value = "") => this.attributes.set(name, value);
   hasAttribute = (name = "") => this.attributes.has(name);
   removeAttribute = (name = "") => this.attributes.delete(name);
+  toggleAttribute = () => {};
+  replaceChildren = (/** @type {FakeElement[]} */ ...children) => this.childNodes.splice(0, Infinity, ...children);
   contains = () => false;
   querySelectorAll = () => [];
 }

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { FIGURES } from "../../kubesim/web/page/figures/figure_catalog.js";
+import { noteLine, timerNote } from "../../kubesim/web/page/figures/figure_cluster_notes.js";
 import { allShapes, flatten } from "../../kubesim/web/page/figures/figure_shapes.js";
 
 const POD = { key: "Pod default/a", letter: "A", suffix: "a", state: "ready", caption: "Ready", colour: 1 };
@@ -93,9 +94,13 @@ test("a stored ClusterRoleBinding is not drawn as a RoleBinding", () => {
   assert.match(request({ kind: "ClusterRoleBinding" }).words, /Cluster\|Role\|Binding/);
 });
 
-test("a deleted collection is drawn like a deleted object", () => {
-  const card = (/** @type {string} */ verb) => request({ verb }).all.find(({ key }) => key === "object");
-  assert.deepEqual(card("deletecollection"), card("delete"));
+test("an object is dashed only if etcd has deleted it, whatever the verb", () => {
+  for (const verb of ["delete", "deletecollection", "patch"]) {
+    for (const isDeleted of [true, false]) {
+      const card = request({ verb, isDeleted }).all.find(({ key }) => key === "object");
+      assert.equal(card?.attributes["stroke-dasharray"] !== "none", isDeleted);
+    }
+  }
 });
 
 test("a request that skips admission passes the barrier", () => {
@@ -134,6 +139,14 @@ test("machines and taints can be marked before a failure", () => {
   assert.ok(parts.includes("machine") && parts.includes("taint"));
 });
 
+test("a timer has the class that the question of a live lesson hides", () => {
+  const { all } = draw("node-failure", failure(), { now: 20 });
+  assert.match(String(all.find(({ key }) => key.startsWith("grace "))?.attributes.class), /countdown/);
+  const note = timerNote({ label: "back-off", began: 0, due: 10 }, 1);
+  const line = flatten(note && noteLine("a", note, 0, 0, { size: 16, fit: 200 }));
+  assert.match(String(line.at(-1)?.attributes.class), /countdown/);
+});
+
 test("a long outage is counted in hours", () => {
   const state = { ...failure(), outage: { began: 0, scale: 360 } };
   assert.match(draw("node-failure", state, { now: 346 }).words, /\|5:46\|/);
@@ -151,6 +164,12 @@ test("nodes with long names can be told apart", () => {
 
 test("answered connections are counted beside two kinds of failure", () => {
   assert.match(service(["6 answered", "1 refused", "3 timed out"]).words, /6 answered\|1 refused\|3 timed out/);
+});
+
+test("the scheduler counts the rules for which it has no room", () => {
+  const words = (/** @type {string[]} */ lines) => draw("scheduler", { nodes: [], lines, plugins: [] }).words;
+  assert.match(words(["a", "b", "c"]), /\|a\|b\|c\|/);
+  assert.match(words(["a", "b", "c", "d"]), /\|a \(\+1 rule\)\|b\|c\|/);
 });
 
 test("the scheduler tells nodes with the same domain apart", () => {

@@ -59,6 +59,7 @@ class RequestState(View, frozen=True):
     pod: PodView | None = None  # As it was stored.
     reply: Message | None = None  # For a request that is shown all at once.
     check: AdmissionCheck | None = None
+    is_deleted: bool = False  # From etcd. With finalizers, an update does that, and not the delete request.
 
 
 class RequestFigure(Figure):
@@ -156,6 +157,7 @@ class RequestFigure(Figure):
             details,
             "refused" if is_refused else "stored" if is_stored else "answered" if is_over else "",
             self.cluster.pod_view(key_of(write), write.change.object) if write and is_pod else None,
+            is_deleted=is_stored and fields["writes"][-1][1] != "put",
         )
 
     def _write_of(self, fields: Fields) -> Write | None:

@@ -148,3 +148,14 @@ def test_a_check_changes_only_when_the_request_that_changes_it_is_stored(tmp_pat
     stop = last_stop(tmp_path, ["create namespace a"], command, show=["namespace/a"], where={"verb": "patch"})
     states = [frame.state for frame in stop.frames if frame.state.check]
     assert {(each.outcome, each.check.lanes[0].is_checked) for each in states} == {("", False), ("stored", True)}
+
+
+def test_an_object_with_a_finalizer_is_deleted_by_the_request_that_removes_it(tmp_path):
+    patch = """patch configmap a --type=merge -p '{"metadata": {"finalizers": [%s]}}'"""
+    commands = ["create configmap a", patch % '"example.com/keep"', "delete configmap a --wait=false", patch % ""]
+    states = [final_state(last_stop(tmp_path, commands[:index], commands[index])) for index in (2, 3)]
+    assert [(each.verb, each.heading) for each in states] == [
+        ("delete", "Stored in etcd"),
+        ("patch", "Deleted from etcd"),
+    ]
+    assert [each.is_deleted for each in states] == [False, True]

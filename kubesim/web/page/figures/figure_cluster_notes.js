@@ -4,10 +4,10 @@
 /** @import { PodDetail, Timer } from "./figure_cluster_types.js" */
 /** @import { Shapes } from "./figure_types.js" */
 
-import { circle, group, path, text, widthOf } from "./figure_shapes.js";
-import { badge, countdown, ring } from "./figure_symbols.js";
+import { circle, flatten, group, path, text, widthOf } from "./figure_shapes.js";
+import { asCountdown, badge, countdown, ring } from "./figure_symbols.js";
 
-/** @typedef {{words: string, colour: string, brief?: string, symbol?: Shapes}} Note `brief` is for little room. */
+/** @typedef {{words: string, colour: string, brief?: string, symbol?: Shapes, isTimer?: boolean}} Note `brief` is for little room. */
 
 const SYMBOL_SIZE = 20;
 
@@ -27,7 +27,7 @@ export function timerNote(timer, now) {
   if (!timer || !running(timer, now)) return undefined;
   const brief = countdown(timer.due - now);
   const symbol = ring("ring", 9, shareLeft(timer, now), "waiting", 5);
-  return { words: `${timer.label}: ${brief}`, brief, colour: "waiting", symbol };
+  return { words: `${timer.label}: ${brief}`, brief, colour: "waiting", symbol, isTimer: true };
 }
 
 /** @param {string} words @returns {Note} */
@@ -48,12 +48,13 @@ const lengthOf = (words, size) => widthOf(words, size) * 0.9;
 export const fitsWithSymbol = (words, size, fit) => lengthOf(words, size) + size * 1.5 <= fit;
 
 /** @param {string} key @param {Note} note @param {number} x @param {number} y @param {{size: number, fit: number, isCentred?: boolean}} options */
-export function noteLine(key, { words, brief = words, colour, symbol }, x, y, { size, fit, isCentred }) {
+export function noteLine(key, { words, brief = words, colour, symbol, isTimer }, x, y, { size, fit, isCentred }) {
   const shown = fitsWithSymbol(words, size, fit) ? words : brief;
   const indent = symbol && fitsWithSymbol(shown, size, fit) ? size * 1.5 : 0;
   const left = isCentred ? x - Math.min(fit, lengthOf(shown, size) + indent) / 2 : x;
-  return [
+  const shapes = [
     indent && group(`symbol ${key}`, left + size * 0.55, y, symbol, { scale: size / SYMBOL_SIZE, motion: "" }),
     text(left + indent, y, shown, { size, colour, fit: fit - indent, key: `note ${key}` }),
   ];
+  return isTimer ? flatten(shapes).map(asCountdown) : shapes;
 }

@@ -33,6 +33,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod, token } from "./figure_symbol
  * @property {string[]} [sent]
  * @property {string[]} [added]
  * @property {boolean} [isDryRun]
+ * @property {boolean} [isDeleted]
  * @property {string} [heading]
  * @property {string[]} [details]
  * @property {"refused" | "answered" | "stored"} [outcome]
@@ -216,7 +217,7 @@ function stored(state, x, y, size, font) {
       -height / 2,
       width,
       height,
-      state.verb?.startsWith("delete") ? OFF : { stroke: "running", weight: 2, radius: 4 },
+      state.isDeleted ? OFF : { stroke: "running", weight: 2, radius: 4 },
     ),
     words.map((word, line) =>
       text(0, (line * 2 + 1 - words.length) * 10, word, { size: font, fit: width - 6, ...MIDDLE }),

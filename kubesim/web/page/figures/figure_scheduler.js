@@ -58,6 +58,7 @@ const SCORE_ALPHAS = [1, 0.4, 0.16];
 // A row has room up to this share of a node. A lesson can shorten the bars for more; beyond that, a Pod is cut off.
 const REACH = 1.24;
 const REACH_MAX = 1.5;
+const LINES_MAX = 3;
 const POD_HEIGHTS = [96, 96, 96, 68]; // In a wide figure, by the number of rows.
 
 const WIDE_LAYOUT = {
@@ -128,12 +129,19 @@ export function drawScheduler(state, scene) {
 /** Few rows have taller Pods, and the queued Pod can use all room beside its text. @param {State} state @returns {Layout} */
 function wideLayout({ nodes, lines }) {
   const { scheduler: area, bar, queue, font } = WIDE_LAYOUT;
-  const room = area.width - 2 * queue.x - Math.max(0, ...lines.map((words) => widthOf(words, font)));
+  const room = area.width - 2 * queue.x - Math.max(0, ...shownLines(lines).map((words) => widthOf(words, font)));
   return {
     ...WIDE_LAYOUT,
     bar: { ...bar, pod: POD_HEIGHTS[nodes.length] ?? bar.pod },
     queue: { ...queue, width: Math.max(queue.width, room) },
   };
+}
+
+/** The first line is the Pod's request. It also counts the rules that have no room. @param {string[]} lines */
+function shownLines(lines) {
+  const hidden = lines.length - LINES_MAX;
+  if (hidden <= 0) return lines;
+  return [`${lines[0]} (+${hidden} ${hidden === 1 ? "rule" : "rules"})`, ...lines.slice(1, LINES_MAX)];
 }
 
 /** @param {Layout} layout @returns {Layout} */
@@ -154,7 +162,7 @@ function scheduler(state, layout) {
   const { scheduler: area, stages, queue, font, heading, isNarrow } = layout;
   const y = area.y + heading + (isNarrow ? 0 : 6);
   const left = queue.x + queuedWidth(state, layout) + font;
-  const lines = state.lines.slice(0, 3);
+  const lines = shownLines(state.lines);
   const slot = { fill: "none", stroke: "wire" };
   return [
     box("scheduler", area.x, area.y, area.width, area.height, { part: "queue" }),

@@ -106,12 +106,17 @@ export function countdown(left) {
   return seconds <= 600 ? `${seconds} s` : `${Math.ceil(seconds / 60)} min`;
 }
 
+/** Gives a shape the class that prose.css hides during a question of a live lesson. @param {Shape} shape @returns {Shape} */
+export function asCountdown(shape) {
+  return { ...shape, attributes: { ...shape.attributes, class: `${shape.attributes.class ?? ""} countdown` } };
+}
+
 /**
  * A ring that drains, with the seconds that are left. It is grey while it is routine.
  * @param {string} key @param {number} x @param {number} y @param {number} left @param {number} total
  */
 export function timer(key, x, y, left, total, { isRoutine = false, radius = 29, size = 0 } = {}) {
-  return group(key, x, y, [
+  const shape = group(key, x, y, [
     ring("ring", radius, left / total, isRoutine ? "wire" : "waiting", radius / 5),
     text(0, 0, countdown(left), {
       size: size || radius * 0.56,
@@ -120,6 +125,7 @@ export function timer(key, x, y, left, total, { isRoutine = false, radius = 29, 
       ...MIDDLE,
     }),
   ]);
+  return asCountdown(shape);
 }
 
 /** @param {string} words */

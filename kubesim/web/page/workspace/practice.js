@@ -41,7 +41,15 @@ export class Practice {
   }
 
   get isAtEnd() {
+    return this.#isLastPart && !this.#isAsking;
+  }
+
+  get #isLastPart() {
     return this.current === this.#parts.length - 1;
+  }
+
+  get #isAsking() {
+    return Boolean(this.#parts[this.current].prediction) && !(this.current in this.#progress.answers);
   }
 
   /** @param {number} index */
@@ -61,7 +69,7 @@ export class Practice {
   }
 
   #draw() {
-    const { current, reached, answers } = this.#progress;
+    const { current, reached } = this.#progress;
     const items = this.#parts
       .slice(0, reached + 1)
       .map((part, index) =>
@@ -71,8 +79,8 @@ export class Practice {
       );
     this.list.replaceChildren(...items);
     this.back.hidden = current === 0;
-    this.forward.hidden = this.isAtEnd;
-    this.forward.toggleAttribute("disabled", Boolean(this.#parts[current].prediction) && !(current in answers));
+    this.forward.hidden = this.#isLastPart;
+    this.forward.toggleAttribute("disabled", this.#isAsking);
   }
 
   /** @param {Part} part */

@@ -97,7 +97,7 @@ function onRunButton(run) {
   });
 }
 
-/** While a question is open, the figure's page hides what would answer it. @param {HTMLIFrameElement} figure */
+/** While a question is open, the figure's page hides its countdowns. @param {HTMLIFrameElement} figure */
 function shareQuestions(figure) {
   const share = () => {
     const isAsking = Boolean($("sheet").querySelector(".is-blocking"));
