@@ -53,6 +53,7 @@ class Exposure(NamedTuple):
     autoscalers: Sequence[Stored] = ()
     neighbours: Sequence[tuple[Workload, Object]] = ()  # The other workloads of the namespace, with their objects.
     claims: Sequence[Stored] = ()  # The PersistentVolumeClaims of the namespace.
+    is_quorum: bool = False
 
     @property
     def pods(self) -> int:
@@ -111,6 +112,8 @@ def _more_replicas(exposure: Exposure) -> Fix:
         return exposure.fix("nodeSelector", "Run the DaemonSet on more nodes.")
     count = max(3, exposure.needed + 1) if exposure.needed > 1 else 2
     advice = f"Run at least {count} replicas."
+    if exposure.is_quorum and exposure.needed == 1:
+        advice += " If the quorum is a majority, run 3."
     has_claim = any("persistentVolumeClaim" in each for each in exposure.template["spec"].get("volumes") or ())
     if has_claim:
         advice += f" {SHARED_CLAIM}"
@@ -175,13 +178,26 @@ def _for_pinning(exposure: Exposure, key: str) -> Fix | None:
     nodes = exposure.placement.nodes
     is_together = _count_domains([node for node in nodes if exposure.workload in node.workloads], key) == 1
     terms = field(spec, f"affinity.podAffinity.{REQUIRED}") or ()
-    if is_together and any(term["topologyKey"] in (key, HOSTNAME) for term in terms):
+    if is_together and any(_keeps_together(exposure, term, key) for term in terms):
         return exposure.fix("affinity.podAffinity", "It keeps the replicas together. Remove it, or make it preferred.")
     if is_together and _has_single_node_claim(exposure):
         return exposure.fix("volumes[].persistentVolumeClaim", SHARED_CLAIM)
     if _count_domains([node for node in nodes if _is_eligible(read(spec, PodSpec), node)], key) > 1:
         return None
     return for_node_selection(exposure.workload, exposure.object, needs_zones=key == ZONE)
+
+
+def _keeps_together(exposure: Exposure, term: Object, key: str) -> bool:
+    """Whether a required Pod affinity term allows only one node or zone."""
+    others = _selected_neighbours(exposure, term)
+    nodes = [node for node in exposure.placement.nodes if any(each in node.workloads for each in others)]
+    return term["topologyKey"] in (key, HOSTNAME) and _count_domains(nodes, key) <= 1
+
+
+def _selected_neighbours(exposure: Exposure, term: Object) -> list[Workload]:
+    """The other workloads that an affinity term or a topology spread constraint selects."""
+    selector = label_selector(term.get("labelSelector"))
+    return [each for each, obj in exposure.neighbours if selector.matches(labels_of(pod_template(obj)))]
 
 
 def _has_single_node_claim(exposure: Exposure) -> bool:
@@ -217,13 +233,19 @@ def _for_spreading(exposure: Exposure, key: str) -> Fix:
         name, advice = _weakness_of_constraint(exposure, constraint)
         return exposure.fix(f"{CONSTRAINTS}[].{name}", advice)
     anti_affinity = field(spec, "affinity.podAntiAffinity") or {}
-    if any(term["topologyKey"] == key for term in anti_affinity.get(REQUIRED, ())):
+    if any(_is_for_replicas(exposure, term, key) for term in anti_affinity.get(REQUIRED, ())):
         return exposure.fix("affinity.podAntiAffinity", "Make its labelSelector match the labels of the Pod template.")
-    if any(each["podAffinityTerm"]["topologyKey"] == key for each in anti_affinity.get(PREFERRED, ())):
+    if any(_is_for_replicas(exposure, each["podAffinityTerm"], key) for each in anti_affinity.get(PREFERRED, ())):
         advice = f"A preferred term is only a preference, and Pods never move back. Make the term for {key} required."
         return exposure.fix("affinity.podAntiAffinity", advice)
     advice = f"Spread the Pods with topologyKey: {key}, maxSkew: 1 and whenUnsatisfiable: DoNotSchedule."
     return exposure.fix(CONSTRAINTS, f"{advice}{_revision_advice(exposure)}")
+
+
+def _is_for_replicas(exposure: Exposure, term: Object, key: str) -> bool:
+    """Whether an anti-affinity term is meant to keep the replicas apart, and not only to avoid another workload."""
+    selects_replicas = label_selector(term.get("labelSelector")).matches(labels_of(exposure.template))
+    return term["topologyKey"] == key and (selects_replicas or not _selected_neighbours(exposure, term))
 
 
 def _weakness_of_constraint(exposure: Exposure, constraint: Object) -> tuple[str, str]:
@@ -236,7 +258,7 @@ def _weakness_of_constraint(exposure: Exposure, constraint: Object) -> tuple[str
         return "whenUnsatisfiable", advice + _revision_advice(exposure)
     if constraint["maxSkew"] > 1:
         return "maxSkew", "Lower it to 1."
-    others = [each.subject for each, obj in exposure.neighbours if selector.matches(labels_of(pod_template(obj)))]
+    others = [each.subject for each in _selected_neighbours(exposure, constraint)]
     if others and not constraint.get("matchLabelKeys"):
         return (
             "labelSelector",

@@ -260,6 +260,7 @@ class Inspector:
                 if each.namespace == workload.namespace and each not in workloads
             ],
             [each for each in self._cluster.all(PERSISTENT_VOLUME_CLAIMS) if each.namespace == workload.namespace],
+            is_quorum=kind is FindingKind.LOST_QUORUM,
         )
         fix = downtime_fixes.for_downtime(exposure)
         cause = [downtime_fixes.describe_exposure(exposure, fix)]

@@ -120,6 +120,29 @@ def test_a_shared_pvc_is_blamed_if_only_one_node_can_mount_it(kind: DisruptionKi
     assert for_downtime(exposure).field.endswith("persistentVolumeClaim") == (mode == "ReadWriteOnce")
 
 
+@pytest.mark.parametrize(
+    ("kind", "nodes", "field"),
+    [
+        ("podAffinity", 1, "podAffinity"),
+        ("podAffinity", 2, "topologySpreadConstraints"),
+        ("podAntiAffinity", 2, "topologySpreadConstraints"),
+    ],
+)
+def test_a_term_for_another_workload_is_blamed_only_if_it_allows_one_node(kind: str, nodes: int, field: str) -> None:
+    obj = web(required(kind, [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "cache"}}}]))
+    cache = WEB._replace(name="cache")
+    neighbours = [(cache, {"metadata": {"labels": {"app": "cache"}}, "spec": {}})]
+    placed = Placement((PlacedNode("a1", {}, "", (cache, WEB, WEB)), PlacedNode("a2", {}, "", (cache,) * (nodes - 1))))
+    sequence = (Disruption(DisruptionKind.CRASH, ("a1",)),)
+    assert for_downtime(Exposure(WEB, obj, (WEB,), 1, sequence, placed, (), (), neighbours)).field.endswith(field)
+
+
+def test_a_quorum_with_one_replica_is_advised_to_run_three() -> None:
+    exposure = Exposure(WEB, web({}), (WEB,), 1, (Disruption(DisruptionKind.CRASH, ("a1",)),), placement([1, 0]), ())
+    assert for_downtime(exposure).advice == "Run at least 2 replicas."
+    assert "3" in for_downtime(exposure._replace(is_quorum=True)).advice
+
+
 def test_pods_that_select_one_zone_are_advised_to_select_several() -> None:
     sequence = (Disruption(DisruptionKind.ZONE_LOSS, ("a1", "a2"), "a"),)
     exposure = Exposure(WEB, web({"nodeSelector": {ZONE: "a"}}), (WEB,), 1, sequence, placement([1, 1], [0]), ())
