@@ -20,8 +20,8 @@ from kubesim.testing.varying import FinalState, VaryingValues, may_be_random, so
 
 # Fields that legitimately differ between runs: UIDs, addresses, placement and times.
 VOLATILE_FIELDS = re.compile(
-    "uid|.*-uid|resourceVersion|managedFields|(observedG|g)eneration|.*IPs?|ip|addresses|nodeName|zone|containerID"
-    "|started?At|finishedAt|.*[tT]ime(stamp)?(?<![rR]untime)|last[A-Z].*|nodePort|healthCheckNodePort"
+    "uid|.*-uid|resourceVersion|managedFields|(observedG|g)eneration|.*(?<!Z)(?<!SK)IPs?|ip|addresses|nodeName|zone"
+    "|containerID|started?At|finishedAt|.*[tT]ime(stamp)?(?<![rR]untime)|last[A-Z].*|nodePort|healthCheckNodePort"
     "|finalizers|deployment.kubernetes.io/revision|kubectl.kubernetes.io/last-applied-configuration"
 )
 DRAWN_SUFFIX = re.compile("-[bcdfghjklmnpqrstvwxz2456789]{5}$")
@@ -48,7 +48,8 @@ def final_state_of(
         metadata = stored.object["metadata"]
         # The labels of created and owned objects may have revisions, which depend on the history.
         has_own_labels = (resource, stored.key) not in made and not metadata.get("ownerReferences")
-        contents["metadata"] = {"labels": plain(metadata.get("labels") or {}) if has_own_labels else {}}
+        labels = {key: value or '""' for key, value in (metadata.get("labels") or {}).items()}  # `plain` drops "".
+        contents["metadata"] = {"labels": plain(labels) if has_own_labels else {}}
         ending.setdefault(head_of(stored), []).append(contents)
     return {head: sorted(values, key=sort_key) for head, values in ending.items()}
 
@@ -178,10 +179,16 @@ class LeftoverObject(msgspec.Struct, frozen=True):
 
 
 def left_behind(
-    cluster: SimCluster, made: Mapping[tuple[Resource, str], Stored], roots: Iterable[Stored]
+    cluster: SimCluster,
+    made: Mapping[tuple[Resource, str], Stored],
+    roots: Iterable[Stored],
+    cleaned_up: Collection[str] = (),
 ) -> list[LeftoverObject]:
-    """The objects that the operator created for a deleted object and that still exist."""
-    gone = list(roots)
+    """The objects that the operator created for a deleted object and that still exist.
+
+    `cleaned_up` has the `head_of` each object that is deleted without faults. Those need no known owner.
+    """
+    gone = sorted(roots, key=lambda root: -len(root.name))  # blog-2-dns belongs to blog-2, not to blog.
     found = []
     for (resource, key), first in made.items():
         stored = cluster.get(resource, key)
@@ -190,7 +197,11 @@ def left_behind(
         owner = next((root for root in gone if is_made_for(stored.object, root)), None)
         if owner is not None:
             text = f"{resource.kind} {key}, created for {owner.object['kind']} {owner.name}"
-            found.append(LeftoverObject(resource, text, "deletionTimestamp" in stored.object["metadata"]))
+        elif head_of(stored) in cleaned_up:
+            text = f"{resource.kind} {key}, which is deleted in the run without faults"
+        else:
+            continue
+        found.append(LeftoverObject(resource, text, "deletionTimestamp" in stored.object["metadata"]))
     return found
 
 

@@ -26,7 +26,7 @@ from kubesim.testing.fault_search.operator_command import OperatorCommand
 from kubesim.testing.fault_search.operator_process import is_counted, is_over
 from kubesim.testing.fault_search.play import OperatorTest, Runner
 from kubesim.testing.fault_search.search import Search, may_be_intended
-from kubesim.testing.final_state import compare, plain
+from kubesim.testing.final_state import compare, left_behind, plain
 from kubesim.testing.others import RecoveringCluster
 from kubesim.testing.steps import Steps
 from kubesim.testing.varying import VaryingValues, find_random_values
@@ -502,6 +502,7 @@ def test_only_the_random_item_of_a_list_is_ignored_wherever_it_sorts(args, diffe
     ("old", "new", "text"),
     [
         (state(runtime="go"), state(runtime="java"), "is java instead of go"),
+        (state(GZIP="on"), state(GZIP="off"), "is off instead of on"),
         (state(ready=True), state(ready=False), "is False or missing instead of True"),
         (state(replicas=0), state(replicas=2), "is 2 instead of 0 or missing"),
     ],
@@ -510,11 +511,12 @@ def test_a_difference_is_described(old, new, text):
     assert compare(old, new, VaryingValues()).endswith(text)
 
 
-def test_the_labels_of_the_tests_objects_are_compared():
+@pytest.mark.parametrize("value", ["a", ""])
+def test_the_labels_of_the_tests_objects_are_compared(value):
     async def labels(client):
         await asyncio.sleep(1)
         with suppress(ApiError):
-            await client.merge_patch(SITES, "blog", {"metadata": {"labels": {"team": "a"}}}, "default")
+            await client.merge_patch(SITES, "blog", {"metadata": {"labels": {"team": value}}}, "default")
         await asyncio.Event().wait()
 
     with pytest.raises(AssertionError, match=r"labels\.team is missing"):
@@ -528,6 +530,30 @@ def test_the_labels_of_the_tests_namespaces_are_in_the_final_state():
 
     [namespace] = run_of(does_nothing, test=creates_namespace, kinds=()).ending["Namespace team"]
     assert namespace["metadata"]["labels"]["tier"] == "gold"
+
+
+@pytest.mark.parametrize("name", ["blog-settings", "settings"])
+def test_a_leak_is_found_whatever_the_name_of_the_object_is(name):
+    class IgnoresErrors(SiteController):
+        async def ensure(self, site):
+            await self.create(CONFIG_MAPS, config_map(name))
+
+        async def clean_up(self, site):
+            with suppress(ApiError):
+                await self.delete(CONFIG_MAPS, name, "default")
+
+    options = {"explore": faults.refused_writes(), "runs": 12, "findings": 1, "kinds": [DEFINITION], "nodes": 0}
+    with pytest.raises(AssertionError, match=f"leaves behind ConfigMap default/{name}"):
+        simulate(operator=IgnoresErrors, **options)(one_site)()
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_leftover_belongs_to_the_object_with_the_longest_matching_name(cluster):
+    names = ("blog", "blog-2", "blog-2-dns")
+    *roots, made = [await cluster.client.create(CONFIG_MAPS, config_map(name)) for name in names]
+    await cluster.run_for(1)
+    [left] = left_behind(cluster, {(CONFIG_MAPS, made.key): made}, roots)
+    assert left.text.endswith("created for ConfigMap blog-2")
 
 
 def test_a_terminating_pod_on_a_crashed_node_is_not_left_behind():

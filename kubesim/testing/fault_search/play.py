@@ -136,6 +136,7 @@ class Run(NamedTuple):
     is_restless: bool  # The cluster was never quiet.
     injected: Sequence[Fault] = ()  # The faults at writes and steps that the run has reached.
     changed: Sequence[str] = ()  # The resources of the objects that the operator has updated or patched.
+    cleaned_up: Sequence[str] = ()  # The objects of `ending` that were gone after the test's objects were deleted.
     uses_kopf: bool = False
     is_always_a_bug: bool = False  # The failure is a hot loop, a forbidden request or a crash, for example.
 
@@ -168,6 +169,7 @@ class Runner:
         self._draws = sum(fault.number for fault in planned if fault.verb == verbs.DRAWS)
         self._difference = ""
         self._later: FinalState = {}
+        self._cleaned_up: Sequence[str] = ()
         self._left: Sequence[LeftoverObject] = ()
         self._is_restless = baseline is not None and baseline.run.is_restless
         self._planned = planned
@@ -221,6 +223,7 @@ class Runner:
             is_restless=self._is_restless,
             injected=self._process.injected,
             changed=self._changed,
+            cleaned_up=self._cleaned_up,
             uses_kopf=self._uses_kopf,
             is_always_a_bug=self._failure is not None or isinstance(failure, ThreadCrashError | CrashLoopError),
         )
@@ -381,6 +384,9 @@ class Runner:
             if self._baseline is None:
                 check_start(process)
             raise error
+        if self._baseline is None:
+            remaining = final_state_of(cluster, process.made, ())
+            self._cleaned_up = [head for head in self._ending if head not in remaining]
 
     def _may_still_go(self) -> bool:
         """Whether a fault-free run has leftovers that a periodic cleanup may still remove."""
@@ -396,7 +402,11 @@ class Runner:
                 return stuck_deletion_error(resource, stored)
         kept = {resource.qualified for resource in keeps or ()}
         made = {place: stored for place, stored in process.made.items() if place[0].qualified not in kept}
-        wrong = self._left = left_behind(cluster, made, roots.values())
+        cleaned_up: list[str] = []
+        if self._baseline is not None:
+            periodic = self._baseline.drawn.periodic
+            cleaned_up = [head for head in self._baseline.run.cleaned_up if head.partition(" ")[0] not in periodic]
+        wrong = self._left = left_behind(cluster, made, roots.values(), cleaned_up)
         if self._baseline is not None:  # Whatever the operator removes without faults must also be removed with them.
             usual, now = (Counter(each.resource for each in left) for left in (self._baseline.run.left, wrong))
             periodic = self._baseline.drawn.periodic
