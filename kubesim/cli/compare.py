@@ -15,6 +15,7 @@ from typing_extensions import override
 from kubesim.cli.compare_options import CLUSTER, RULES, comparison_rules, options, real_runs
 from kubesim.cli.completion_items import scenario_names
 from kubesim.cli.output import output_option
+from kubesim.cli.output_files import YAML_SUFFIXES
 from kubesim.interop.comparison.errors import ComparisonError
 
 NEED_A_CLUSTER = ("context", "kubeconfig", "keep", "allowed", "allow_disruption", "skip_impossible", "recorded")
@@ -76,7 +77,7 @@ def _has_recordings(place: str) -> bool:
     from kubesim.history.compare.recorded_run import RecordingError, recordings_in
 
     try:
-        return any(path.is_file() for path in recordings_in(place))
+        return any(path.is_file() and path.suffix not in YAML_SUFFIXES for path in recordings_in(place))
     except RecordingError:
         return False
 

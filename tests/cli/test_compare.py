@@ -289,6 +289,8 @@ def test_a_directory_of_recordings_may_have_the_name_of_a_subcommand(
     monkeypatch.chdir(tmp_path)
     Path("lessons").mkdir()
     shutil.copy(FIRST_POD, "lessons")
+    Path("lessons/own.yaml").touch()
+    assert "--recorded uses no cluster" in call("compare", "lessons", "lessons/own.yaml", "--recorded", "--runs=2").err
     assert call("compare", "lessons", FIRST_POD).code == 0
     assert call("compare", "lessons", "--strict", "-b", FIRST_POD).code == 0
     assert "✔ life-of-a-request" in call("compare", "lessons", "life-of-a-request", "--recorded").out
