@@ -10,9 +10,11 @@ from typing import NamedTuple
 from urllib.parse import urlencode
 
 from kubesim.api.durations import go_duration
+from kubesim.api.go_text import go_quote
 from kubesim.api.quantity import NANO, milli, parse, value
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
+from kubesim.api.validation.metadata import path_segment
 from kubesim.kubectl.builder import discover, selectors
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.printing import Columns
@@ -112,6 +114,10 @@ async def _measured(session: Session, path: str, selector_word: str) -> list[Obj
         raise KubectlError(f"only one of NAME or {selector_word} can be provided")
     if not any(row.group == METRICS for row in await discover(session)):
         raise KubectlError("Metrics API not available")
+    if names and (problems := path_segment(names[0])):
+        raise KubectlError(f"invalid resource name {go_quote(names[0])}: [{' '.join(problems)}]")
+    if names and path == "pods":
+        raise KubectlError("an empty namespace may not be set when a resource name is provided")
     page = await session.page(f"/apis/{METRICS}/v1beta1/{'/'.join((path, *names))}?{urlencode(chosen)}")
     session.objects += _sorted(session, [page] if names else page["items"])
     return session.objects

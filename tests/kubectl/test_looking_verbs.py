@@ -169,6 +169,8 @@ async def test_top_names_a_pod_that_still_has_no_metrics_after_two_minutes() -> 
         await cluster.kubectl("run a --image=busybox --restart=Never -- true")
         await cluster.run_for(100)
         assert (await cluster.kubectl("top pods", check=False)).stderr == "error: metrics not available yet\n"
+        for arguments, error in (("pod/a", "may not contain '/'"), ("a -A", "an empty namespace may not be set")):
+            assert error in (await cluster.kubectl(f"top pod {arguments}", check=False)).stderr
         assert "metrics-server" in await cluster.kubectl("top pods '' -A")
         await cluster.run_for(30)
         with pytest.raises(KubectlError, match="Metrics not available for pod default/a, age: 2m10"):
