@@ -73,6 +73,7 @@ TITLES = {
     "kubelet.resize.accepted": "Pod resize", "kubelet.restart": "Container restart", "kubelet.static": "Static Pod",
     "kubelet.stop": "Container killed", "kubelet.termination": "Pod terminated",
     "kubelet.termination.evicted": "Node-pressure eviction", "kubelet.termination.failed": "Pod failed",
+    "kubelet.termination.evicted-storage-limit": "Storage limit exceeded",
     "kubelet.volume": "Volume not mounted", "leader-election.renewal": "Leadership lost",
     "namespace": "Namespace deletion", "node-ipam": "No Pod CIDR", "node.heartbeat": "Ready=Unknown",
     "node.no-execute": "Eviction delayed", "node.no-execute.add": "NoExecute taint",
@@ -246,6 +247,8 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
 def _of_packet(line: Line) -> list[str]:
     route, _, result = escape_markdown(line.text).partition(": ")
     sender, _, receiver = route.partition(" → ")
+    if result.startswith("skipped "):
+        return [f"The requests from {sender} to {receiver} are {result}."]
     return [f"A client sends requests from {sender} to {receiver}.", f"The result: {result}."]
 
 

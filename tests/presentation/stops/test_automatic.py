@@ -38,6 +38,18 @@ def test_a_say_is_shown_when_its_action_has_happened():
     assert (only.command, only.output, only.highlighted) == ("kubectl run a", ["pod/a created"], ["Pod default/a"])
 
 
+def test_a_skipped_packet_step_sends_no_requests():
+    skipped = line(5, "node-1 → web: skipped on a real cluster", "output", actor="packet")
+    assert said([step(5), skipped, end(9)])[0] == [
+        (5, "The requests from node-1 to web are skipped on a real cluster.")
+    ]
+
+
+def test_an_eviction_for_a_storage_limit_is_not_called_node_pressure():
+    rows = [step(0), *decision(1, 1, "kubelet.termination.evicted-storage-limit", "acts"), end(9)]
+    assert titles(stops_of(rows, draws=False)[0]) == ["Storage limit exceeded"]
+
+
 def test_a_say_with_a_question_is_shown_before_its_action():
     action = [line(5, "kubectl run a", "step"), write(5, 1, by="kubectl")]
     (first, second), _ = stops_of([step(5), line(5, "Text."), line(5, "Why?", "ask", ask=ASK), *action, end(9)])
