@@ -18,7 +18,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.testing.varying import FinalState, VaryingValues, may_be_random, sort_key
 
-# Fields that legitimately differ between runs: UIDs, addresses, placement and times.
+# Fields that legitimately differ between runs: UIDs, addresses (but not GZIP or SKIP), placement and times.
 VOLATILE_FIELDS = re.compile(
     "uid|.*-uid|resourceVersion|managedFields|(observedG|g)eneration|.*(?<!Z)(?<!SK)IPs?|ip|addresses|nodeName|zone"
     "|containerID|started?At|finishedAt|.*[tT]ime(stamp)?(?<![rR]untime)|last[A-Z].*|nodePort|healthCheckNodePort"

@@ -14,7 +14,7 @@ from click.shell_completion import ShellComplete
 
 from kubesim.cli import node  # noqa: F401 (imported during a test, it would keep the stand-in for `ask`)
 from kubesim.cli.main import kubesim
-from kubesim.cli.start import MemoryType
+from kubesim.cli.minikube_start_options import MemoryType
 from kubesim.serve.profiles import certificates
 from kubesim.serve.profiles.profile import Profile, Settings
 from tests.cli.conftest import Call
