@@ -79,6 +79,11 @@ def assemble(objects: Sequence[Object]) -> World:
         for node in nodes
         if not is_ready(node)
     ]
+    notes += [
+        f"volumes of {obj['metadata']['name']} need no attachment in the copy, so their Pods recover sooner"
+        for obj in taken
+        if obj["kind"] == "CSIDriver" and field(obj, "spec.attachRequired") is not False
+    ]
     cordoned = [node["metadata"]["name"] for node in nodes if (node.get("spec") or {}).get("unschedulable")]
     snapshot = snapshot_of([by_key[key] for key in sorted(by_key)])
     world = World(tuple(map(scenario_node, nodes)), tuple(cordoned), stages, tuple(notes), static_pods, snapshot)

@@ -40,9 +40,9 @@ If a built-in lesson has the name of your directory, write `./FOLDER`.
 - The spelling of a string value is not validated. `status.phase: running` matches no Pod, because the phase is
   `Running`, so a `never` with that check always passes. So does an exercise's `access` goal with `allowed: false` and a
   misspelled verb or resource. Make such a check fail once before you rely on it.
-- An omitted count in a workload's `status` equals 0, but never another count there: a new workload has none yet.
-- An omitted `unschedulable`, `paused`, `hostNetwork`, `hostPID` or
-  `hostIPC` equals false. Test other omitted fields with `exists: false`; an omitted list fails `every`.
+- An omitted count in a workload's `status` equals 0. Two omitted counts do not equal each other, so that a new workload
+  does not appear to be ready. An omitted `unschedulable`, `paused`, `hostNetwork`, `hostPID` or `hostIPC` equals false.
+  Test other omitted fields with `exists: false`; an omitted list fails `every`.
 - `matches` tests only strings, and `contains` only strings and lists. Below `not`, a misspelled test is read as a map
   to compare with, so it passes.
 

@@ -465,7 +465,9 @@ def test_a_database_gets_the_password_that_it_needs_to_start(source: dict[str, A
 
 def test_a_volume_does_not_wait_for_a_real_csi_driver() -> None:
     driver = exported("CSIDriver", "ebs.csi.aws.com", version="storage.k8s.io/v1", attachRequired=True)
-    assert assemble([exported("Node", "a"), driver]).stages["10-cluster.yaml"][0]["spec"] == {"attachRequired": False}
+    world = assemble([exported("Node", "a"), driver])
+    assert world.stages["10-cluster.yaml"][0]["spec"] == {"attachRequired": False}
+    assert world.notes[-1].startswith("volumes of ebs.csi.aws.com need no attachment")
 
 
 def test_the_pod_capacity_of_a_node_is_a_quantity() -> None:
