@@ -120,7 +120,7 @@ def without_tests(paths: Sequence[PurePosixPath]) -> Sequence[PurePosixPath]:
 
 
 def named_after(expected: Sequence[str], paths: Sequence[PurePosixPath]) -> list[PurePosixPath]:
-    """The Python files whose names contain an expected one, as `Ana_Scheduler.py` contains `scheduler.py`."""
+    """The Python files whose names contain an expected one, as `Ana_Scheduler` contains `scheduler`."""
     names = ExerciseNames(name.removesuffix(".py") for name in expected)
     return [path for path in paths if path.suffix == ".py" and names.found_in(path.stem)]
 
