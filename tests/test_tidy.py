@@ -45,6 +45,11 @@ def tree_of(path: Path) -> ast.Module:
     return ast.parse(path.read_text())
 
 
+@cache
+def nodes_of(path: Path) -> list[ast.AST]:
+    return list(ast.walk(tree_of(path)))
+
+
 def modules() -> Iterator[str]:
     for module in pkgutil.walk_packages([str(ROOT)], "kubesim."):
         yield module.name
@@ -59,7 +64,7 @@ def test_a_function_fits_on_a_screen() -> None:
     long = {
         f"{path.relative_to(ROOT)}:{node.name}"
         for path in FILES
-        for node in ast.walk(tree_of(path))
+        for node in nodes_of(path)
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
         and (node.end_lineno or 0) - node.lineno + 1 > FUNCTION_LINES_MAX
     }
@@ -72,7 +77,7 @@ def test_only_the_sim_package_uses_real_clocks_and_randomness() -> None:
     for path in FILES:
         if path.is_relative_to(ROOT / "sim"):
             continue
-        for node in ast.walk(tree_of(path)):
+        for node in nodes_of(path):
             if not isinstance(node, ast.Attribute):
                 continue
             owner = node.value.id if isinstance(node.value, ast.Name) else ""
@@ -142,7 +147,7 @@ def test_every_module_is_used() -> None:
         "kubesim.cli.coverage.reference",
     }
     for path in FILES:
-        for node in ast.walk(tree_of(path)):
+        for node in nodes_of(path):
             if isinstance(node, ast.ImportFrom) and node.module:
                 used.add(node.module)
                 used.update(f"{node.module}.{alias.name}" for alias in node.names)
@@ -163,7 +168,7 @@ def imports() -> dict[str, set[str]]:
     found: dict[str, set[str]] = {name: set() for name in modules()}
     for name, targets in found.items():
         path = ROOT / Path(*name.split(".")[1:])
-        for node in ast.walk(tree_of(path / "__init__.py" if is_package(name) else path.with_suffix(".py"))):
+        for node in nodes_of(path / "__init__.py" if is_package(name) else path.with_suffix(".py")):
             if isinstance(node, ast.ImportFrom) and node.module:
                 submodules = [f"{node.module}.{alias.name}" for alias in node.names]
                 targets.update(each if each in found else node.module for each in submodules)

@@ -20,6 +20,7 @@ from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
+from tests.tiers import full_cases
 
 pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
 
@@ -271,7 +272,7 @@ CASES: dict[str, tuple[list[Object], str]] = {
 }
 
 
-@pytest.mark.parametrize("case", CASES)
+@pytest.mark.parametrize("case", full_cases("searches", CASES, in_ci=list(CASES)[::2]))
 async def test_a_started_application_has_exactly_these_findings_and_warnings(case: str) -> None:
     objects, expected = CASES[case]
     async with SimCluster(behavior="healthy") as cluster:

@@ -210,6 +210,7 @@ def test_a_service_is_opened_through_the_simulated_network(shell: Shell) -> None
     assert "not found" in shell.kubesim("service", "nope", expect=2)
 
 
+@pytest.mark.full("programs")
 def test_ssh_runs_a_shell_on_a_node_and_passes_on_input_and_exit_code(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("pause")
