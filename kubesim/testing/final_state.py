@@ -89,14 +89,18 @@ def described(resource: Resource, stored: Stored) -> Any:
 def plain(value: Any, drawn: str = "") -> Any:
     """Removes the fields that differ between runs. `drawn` replaces a random suffix."""
     if isinstance(value, dict):
-        kept = {name: plain(each) for name, each in value.items() if not VOLATILE_FIELDS.fullmatch(name)}
-        # Empty values say nothing: kopf leaves `{"progress": {}}` after it has retried a handler.
-        return with_plain_keys({name: each for name, each in kept.items() if each})
+        kept = {name: each for name, each in value.items() if not (is_empty(each) or VOLATILE_FIELDS.fullmatch(name))}
+        return with_plain_keys({name: plain(each) for name, each in kept.items()})
     if isinstance(value, list):
         return sorted(map(plain, value), key=sort_key)
     if isinstance(value, str):
         return "a date" if DATE.fullmatch(value) else UID.sub("…", DRAWN_SUFFIX.sub(drawn, value))
     return value
+
+
+def is_empty(value: Any) -> bool:
+    """Whether a value says nothing, as `{"progress": {}}` does after kopf has retried a handler."""
+    return all(map(is_empty, value.values())) if isinstance(value, dict) else not value
 
 
 def with_plain_keys(values: Mapping[str, Any]) -> dict[str, Any]:

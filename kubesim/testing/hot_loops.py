@@ -85,7 +85,7 @@ class HotLoopDetector:
             self._allowed = HOT_WRITES + self._independent_writes()
         if len(written) > self._allowed:
             what = f"{self._name} wrote {request.resource.kind} {stored.key} {HOT_WRITES} times"
-            change = difference(written[-2].object, written[-1].object)
+            change = difference(written[HOT_WRITES - 1].object, written[HOT_WRITES].object)
             self._fail(
                 BrokenInvariantError(
                     f"hot loop: {what} while no other client changed anything; each write causes the next ({change})"

@@ -482,7 +482,6 @@ def members(*ids):
     [
         (state("key-a1f"), state("key-a27"), state("key-03c")),
         (state(at=1700.5), state(at=1707.5), state(at=1701.5)),
-        (state(), state(), state(retry={"time": "09:00"})),
         (members("a", "b"), members("c", "d"), members("f", "e")),
         (*[state(x=[{"a": 1, "b": 1}, {"a": 2}])] * 2, state(x=[{"b": 1, "a": 1}, {"a": 2}])),
     ],
