@@ -185,8 +185,21 @@ async def test_the_pod_without_an_image_waits_for_a_pull(cluster):
 
 
 async def test_a_retry_that_waits_for_the_api_server_replaces_the_back_off(cluster):
-    await cluster.apply(manifest("StatefulSet", {}, "no Secret"))
-    await cluster.run_for(2)
+    """The kubelet caches Secrets, but reads a PVC for each attempt."""
+    named = {"apiVersion": "v1", "metadata": {"name": "data"}}
+    size = {"storage": "1Gi"}
+    modes = {"accessModes": ["ReadWriteOnce"]}
+    volume = {"capacity": size, "hostPath": {"path": "/missing", "type": "Directory"}}
+    spec = {
+        "containers": [{"name": "app", "image": "nginx", "volumeMounts": [{"name": "data", "mountPath": "/data"}]}],
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
+    }
+    await cluster.apply(
+        named | {"kind": "PersistentVolume", "spec": modes | volume},
+        named | {"kind": "PersistentVolumeClaim", "spec": modes | {"resources": {"requests": size}}},
+        named | {"kind": "Pod", "spec": spec},
+    )
+    await cluster.run_for(4)
     (pod,) = cluster.all(resources.PODS)
     cluster.faults.partition(pod.object["spec"]["nodeName"], "control-plane")
     await cluster.run_for(10)
