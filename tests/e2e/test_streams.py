@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,8 @@ current-context: c
 users: [{{name: u, user: {{}}}}]
 """
 LOOP = "i=0; while true; do echo tick $i; i=$((i+1)); sleep 1; done"
+# An older kubectl can receive the server's empty first message before it has created its streams.
+KUBECTL_RACE = re.compile(r"^E\d+ .* Unknown stream id 1, discarding message\n", re.MULTILINE)
 
 
 class Shell:
@@ -37,7 +40,7 @@ class Shell:
             stderr=asyncio.subprocess.STDOUT,
         )  # fmt: skip
         printed, _ = await process.communicate(stdin.encode())
-        return printed.decode(), process.returncode
+        return KUBECTL_RACE.sub("", printed.decode()), process.returncode
 
 
 def test_kubectl_streaming_commands_work(tmp_path: Path) -> None:
