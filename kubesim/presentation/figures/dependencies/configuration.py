@@ -48,7 +48,8 @@ def draw_configuration(diagram: Diagram) -> None:
         for use in filter(chosen.__contains__, uses):
             item, state, reason = states[use]
             if is_broken and state == "waiting":  # The retry will fail too.
-                state, reason = "idle", ""
+                state = "idle"
+                reason = ""
             diagram.add(item)
             diagram.link(pod.key, item.key, "works" if item.presence == "present" else "idle")
             diagram.link(item.key, use[1].target, state, reason)

@@ -89,7 +89,8 @@ class Images:
         if state == "broken" and has_new_secret and known.get("exists", True):
             state, reason = WAITING
         elif state == "pulling" and diagram.is_off(node):
-            state, reason = "idle", ""
+            state = "idle"
+            reason = ""
         if wait and "image" in wait.values and state != "works":
             is_stored = bool(wait.values.get("is_present"))
         else:
