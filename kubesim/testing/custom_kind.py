@@ -116,7 +116,8 @@ def kinds_in(path: Path) -> list[CustomKind]:
 def objects_in(path: Path) -> list[Object]:
     """The objects in a file or a directory."""
     files = [file for file in sorted(path.glob("*")) if file.suffix in SUFFIXES and file.stem not in KUSTOMIZE_FILES]
-    return [each.object for file in files or [path] for each in read_manifests(file)]
+    manifests = [each for file in files for each in read_manifests(file, allow_empty=True)]
+    return [each.object for each in manifests or read_manifests(path)]
 
 
 def from_definition(definition: Object) -> CustomKind:

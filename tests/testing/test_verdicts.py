@@ -265,6 +265,7 @@ def test_kinds_come_from_a_file_with_several_definitions(kinds):
     Path("crds").mkdir()
     Path("crds/all.yaml").write_text(yaml.safe_dump_all([DEFINITION, config_map("other"), SHOPS]))
     Path("crds/kustomization.yaml").write_text("resources: [all.yaml]")
+    Path("crds/disabled.yaml").write_text("# kind: CustomResourceDefinition")
     shop = crd("crds/all.yaml", kind="Shop")
 
     async def uses_both(cluster):
