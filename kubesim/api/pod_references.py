@@ -6,14 +6,14 @@ Left out: the Secrets of network and CSI volumes.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
 import msgspec
 
 from kubesim.api.meta import field
-from kubesim.api.stored import Object
+from kubesim.api.stored import Object, Stored
 from kubesim.api.views import PodSpec
 
 PROJECTED_TOKEN = "serviceaccounts (via projected volumes)"
@@ -101,6 +101,13 @@ def claim_name(pod: Object, volume: Object) -> str:
     if "ephemeral" in volume:
         return f"{pod['metadata']['name']}-{volume['name']}"
     return str((volume.get("persistentVolumeClaim") or {}).get("claimName", ""))
+
+
+def single_node_claim(template: Object, claims: Iterable[Stored]) -> str:
+    """The name of a ReadWriteOnce PVC that all Pods of a template share, or "". `claims` are those of its namespace."""
+    names = [field(each, "persistentVolumeClaim.claimName") for each in field(template, "spec.volumes") or ()]
+    shared = (each for each in claims if each.name in names)
+    return next((each.name for each in shared if field(each.object, "spec.accessModes") == ["ReadWriteOnce"]), "")
 
 
 def api_reference(spec: PodSpec) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from kubesim.api.meta import field
+from kubesim.api.pod_references import single_node_claim
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Object, Stored
@@ -180,7 +181,7 @@ def _for_pinning(exposure: Exposure, key: str) -> Fix | None:
     terms = field(spec, f"affinity.podAffinity.{REQUIRED}") or ()
     if is_together and any(_keeps_together(exposure, term, key) for term in terms):
         return exposure.fix("affinity.podAffinity", "It keeps the replicas together. Remove it, or make it preferred.")
-    if is_together and _has_single_node_claim(exposure):
+    if is_together and single_node_claim(exposure.template, exposure.claims):
         return exposure.fix("volumes[].persistentVolumeClaim", SHARED_CLAIM)
     if _count_domains([node for node in nodes if _is_eligible(read(spec, PodSpec), node)], key) > 1:
         return None
@@ -198,13 +199,6 @@ def _selected_neighbours(exposure: Exposure, term: Object) -> list[Workload]:
     """The other workloads that an affinity term or a topology spread constraint selects."""
     selector = label_selector(term.get("labelSelector"))
     return [each for each, obj in exposure.neighbours if selector.matches(labels_of(pod_template(obj)))]
-
-
-def _has_single_node_claim(exposure: Exposure) -> bool:
-    """Whether the replicas share a PVC that only one node can mount."""
-    names = [field(each, "persistentVolumeClaim.claimName") for each in exposure.template["spec"].get("volumes") or ()]
-    claims = (each for each in exposure.claims if each.name in names)
-    return any(each.object["spec"]["accessModes"] == ["ReadWriteOnce"] for each in claims)
 
 
 def _count_domains(nodes: Sequence[PlacedNode], key: str) -> int:

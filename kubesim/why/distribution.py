@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
+from kubesim.api.pod_references import single_node_claim
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Pod
 from kubesim.history.decision_text import format_list
@@ -15,7 +16,6 @@ from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.why.outages import api_outage, node_outage
 from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
-from kubesim.why.references.reference import pod_fields
 from kubesim.why.state import pods_on
 from kubesim.why.statement import Statement
 
@@ -72,24 +72,17 @@ def single_node(past: History, workload: Stored, reasons: list[Statement]) -> It
         name = f"{workload.object['kind']} {workload.name}"
         text = f"All {len(nodes)} Pods of {name} are on {nodes[0]}."
         others = (each.view(Node) for each in schedulable if each.name != nodes[0])
+        claims = past.living_in("PersistentVolumeClaim", workload.namespace)
         if field(workload.object, "spec.template.spec.nodeName"):
             yield Statement(f"{text} Its Pod template sets nodeName.")
         elif not any(matches_node_affinity(pods[0].view(Pod).spec, each) for each in others):
             yield Statement(f"{text} No other schedulable node matches their nodeSelector or node affinity.")
         elif field(pods[0].object, "spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution"):
             yield Statement(f"{text} They have a required Pod affinity.")
-        elif claim := _single_node_claim(past, workload):
+        elif claim := single_node_claim(field(workload.object, "spec.template") or {}, claims):
             yield Statement(f"{text} They share the ReadWriteOnce PVC {claim}.")
         else:
             yield Statement(f"{text} {NEVER_MOVES}", REBALANCE)
-
-
-def _single_node_claim(past: History, workload: Stored) -> str:
-    for name in pod_fields(workload, "volumes[].persistentVolumeClaim.claimName"):
-        claim = past.get("PersistentVolumeClaim", f"{workload.namespace}/{name.value}")
-        if claim is not None and field(claim.object, "spec.accessModes") == ["ReadWriteOnce"]:
-            return claim.name
-    return ""
 
 
 def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:
