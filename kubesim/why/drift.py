@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import takewhile
+from pathlib import PurePosixPath
 
 from kubesim.api.meta import controller_of, field
 from kubesim.api.pod_references import pod_references
@@ -84,7 +85,7 @@ def _old_environment(past: History, pod: Stored, container: Object, kind: str, r
 def _changed_volumes(past: History, pod: Stored, container: Object, kind: str, revision: int) -> Iterator[Statement]:
     references = [each for each in pod_references(pod.object["spec"]) if each.kind == kind]
     for mount in container.get("volumeMounts") or ():
-        sub_path = (mount["subPath"],) if mount.get("subPath") else ()  # Without `items`, it is a key.
+        sub_path = PurePosixPath(mount.get("subPath") or ".").parts[-1:]  # Without `items`, it is a key.
         sources = [(each.name, each.keys or sub_path) for each in references if each.volume == mount["name"]]
         for name, keys in sources:
             if not _has_changed(past, kind, f"{pod.namespace}/{name}", revision, keys):

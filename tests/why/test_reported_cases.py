@@ -454,8 +454,9 @@ async def test_options_in_one_item_of_command_belong_in_args(cluster: SimCluster
 @pytest.mark.cluster(nodes=1)
 async def test_only_the_mount_of_a_changed_key_is_out_of_date(cluster: SimCluster) -> None:
     pod = {"volumes": [{"name": "files", "configMap": {"name": "files"}}]}
-    container = {"volumeMounts": [{"name": "files", "mountPath": f"/{key}", "subPath": key} for key in "ab"]}
+    paths = {"a": "a", "b": "b", "c": "./b", "d": "."}
+    container = {"volumeMounts": [{"name": "files", "mountPath": f"/{key}", "subPath": paths[key]} for key in paths]}
     await run_steps(cluster, "create cm files --from-literal=a=1 --from-literal=b=1")
     await run_steps(cluster, {"Pod/web": {"pod": pod, "container": container}}, 10)
     await run_steps(cluster, """patch cm files -p '{"data":{"b":"2"}}'""", 1)
-    assert [key for key in "ab" if f"mounts at /{key}," in said(cluster, "pod/web")] == ["b"]
+    assert [key for key in paths if f"mounts at /{key}," in said(cluster, "pod/web")] == ["b", "c", "d"]
