@@ -103,6 +103,11 @@ test("an object is dashed only if etcd has deleted it, whatever the verb", () =>
   }
 });
 
+test("a deleted object is also dashed in a link that an earlier release has shared", () => {
+  const card = request({ verb: "delete", heading: "Deleted from etcd" }).all.find(({ key }) => key === "object");
+  assert.notEqual(card?.attributes["stroke-dasharray"], "none");
+});
+
 test("a request that skips admission passes the barrier", () => {
   const check = { key: "", heading: "", lanes: [{ label: "this request", isChecked: false, isTaken: true }] };
   const way = (/** @type {string} */ gate) => request({ check, gates: [gate] }).all.find(({ key }) => key === "way");

@@ -210,15 +210,10 @@ function stored(state, x, y, size, font) {
   const words = toLines((state.kind ?? "").split(/(?<=[a-z])(?=[A-Z])/), size < 40 ? 1 : 3);
   const width = size < 40 ? 150 : 84;
   const height = Math.max(size, words.length * 24);
+  const isDeleted = state.isDeleted ?? state.heading === "Deleted from etcd"; // Older shared links lack the field.
+  const outline = isDeleted ? OFF : { stroke: "running", weight: 2, radius: 4 };
   return group(`stored ${state.number}`, x, y, [
-    card(
-      "object",
-      -width / 2,
-      -height / 2,
-      width,
-      height,
-      state.isDeleted ? OFF : { stroke: "running", weight: 2, radius: 4 },
-    ),
+    card("object", -width / 2, -height / 2, width, height, outline),
     words.map((word, line) =>
       text(0, (line * 2 + 1 - words.length) * 10, word, { size: font, fit: width - 6, ...MIDDLE }),
     ),
