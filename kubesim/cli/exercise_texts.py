@@ -8,6 +8,7 @@ import shutil
 import textwrap
 from collections.abc import Iterator
 from functools import partial
+from itertools import zip_longest
 from pathlib import Path
 from typing import NamedTuple
 
@@ -25,6 +26,7 @@ FENCED_BLOCK = r"^ *```[^`\n]*\n(?s:.*?)^ *``` *$"
 # A fenced block, an indented block, or a table.
 VERBATIM = re.compile(rf"({FENCED_BLOCK}|(?<=\n\n)(?: {{4}}.*\n*)+|(?:^\|.*\|$\n?)+)", re.MULTILINE)
 PLACEHOLDER = re.compile(r"<(?![bh]r>)([\w-]+)>")
+CODE_MARKER = "\ufdd0"  # Unicode reserves it for internal use.
 FENCE = re.compile(r"^ *```.*$", re.MULTILINE)
 BEFORE_LIST_ITEM = re.compile(r"\n(?= *(?:[-*]|\d\d?\.) )")
 READS_FILES = re.compile(r" (-[fk]|--(filename|kustomize|[\w-]+-file|cert))[ =]")
@@ -177,10 +179,11 @@ def print_prose(text: str, first: str = "") -> None:
 
 def print_markdown(text: str, first: str = "") -> None:
     """Prints Markdown. Code blocks bypass Rich, which would indent and wrap them, so that they could not be pasted."""
-    start, *rest = re.split(f"({FENCED_BLOCK})", text, flags=re.MULTILINE)
-    blocks = [render_markdown(first + start) if start.strip() else first.rstrip()]
-    for code, prose in zip(rest[::2], rest[1::2], strict=True):
-        blocks += [render_code(code), render_markdown(prose)]
+    prefix = "" if FENCE.match(text) else first  # A fence must begin its line.
+    rendered, code_blocks = render_markdown(prefix + text)
+    blocks = [] if prefix else [first.rstrip()]
+    for prose, code in zip_longest(rendered.split(CODE_MARKER), code_blocks, fillvalue=""):
+        blocks += [prose.rstrip().lstrip("\n"), code]
     click.echo("\n\n".join(filter(None, blocks)))
 
 
@@ -190,8 +193,11 @@ def render_code(block: str) -> str:
     return click.style(visible(code), fg="cyan")
 
 
-def render_markdown(text: str) -> str:
-    """Renders Markdown for the terminal. It keeps placeholders such as <pod-name>, which Rich would omit as HTML."""
+def render_markdown(text: str) -> tuple[str, list[str]]:
+    """The rendered Markdown with CODE_MARKER in place of each code block, and those blocks.
+
+    It keeps placeholders such as <pod-name>, which Rich would omit as HTML.
+    """
     from rich.markdown import Markdown
 
     from kubesim.cli.terminal import Terminal, prose_width
@@ -201,7 +207,10 @@ def render_markdown(text: str) -> str:
         tag = PLACEHOLDER.fullmatch(token.content)
         if token.type == "html_inline" and tag and f"</{tag[1]}>" not in text:
             token.type = "text"
+    code_blocks = [render_code(block.content) for block in markdown.parsed if block.tag == "code"]
+    marker = Markdown(CODE_MARKER).parsed
+    markdown.parsed = [each for block in markdown.parsed for each in (marker if block.tag == "code" else [block])]
     console = Terminal(width=prose_width(Terminal()))
     with console.capture() as printed:
         console.print(markdown)
-    return "\n".join(line.rstrip() for line in printed.get().splitlines()).strip("\n")
+    return "\n".join(line.rstrip() for line in printed.get().splitlines()), code_blocks

@@ -168,3 +168,9 @@ def test_indented_code_keeps_its_indentation_after_an_empty_line(capsys: pytest.
 @pytest.mark.parametrize("file", ["week1/probes.yaml", "practice/probes.yaml", "01-probes/exercise.yaml"])
 def test_unfinished_work_is_named_after_its_file_or_directory(file: str) -> None:
     assert exercise_cluster.name_of_work(Settings(exercise=file)) == '"probes"'
+
+
+def test_a_markdown_list_or_comment_continues_after_a_code_block(capsys: pytest.CaptureFixture[str]) -> None:
+    text = "1. Run:\n\n    ```\n    ls\n    ```\n\n    Then **wait**.\n1. Check.\n\n<!--\n```\nsolution\n```\n-->"
+    Texts(text, (), (), "", is_markdown=True).print_question()
+    assert capsys.readouterr().out == " 1 Run:\n\nls\n\n   Then wait.\n 2 Check.\n"
