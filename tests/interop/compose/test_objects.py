@@ -541,6 +541,8 @@ def test_a_pre_start_hook_may_run_as_another_user(converted):
         ('sh -c "redis-server --requirepass $$PASSWORD"', "Deployment"),
         ('/bin/bash -ec "mkdir /a && exec redis-server"', "Deployment"),
         ('sh -c "sleep 5; redis-cli -h redis-server ping"', "Job"),
+        ('sh -c "mkdir /a; redis-server;"', "Deployment"),
+        ("sh -c \"redis-server --requirepass ''a;b''\"", "Deployment"),
         ('sh -c ""', "Job"),
     ],
 )

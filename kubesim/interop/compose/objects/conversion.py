@@ -13,6 +13,7 @@ import yaml
 
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import UNLIMITED_WIDTH, Dumper, dump_all
+from kubesim.containers.commands import SHELLS, simple_commands, simple_words
 from kubesim.containers.known_images import known_image
 from kubesim.interop.compose.interpolation import read_env_file
 from kubesim.interop.compose.objects.build import build_command
@@ -173,9 +174,11 @@ def _runs_once(context: Context, name: str) -> bool:
 
 def _program(command: list[str]) -> str:
     """The name of the program that a command runs; for `sh -c`, the last one in the script."""
-    if basename(command[0]) in ("sh", "bash") and len(command) > 2:
-        last = re.split(r"&&|[;\n]", command[-1].strip())[-1]
-        return basename(last.strip().removeprefix("exec ").partition(" ")[0])
+    if basename(command[0]) in SHELLS and len(command) > 2:
+        script = command[-1].replace("\\\n", "")
+        for operator, text in reversed(simple_commands(script)):
+            if text and operator != "||":
+                return basename(simple_words(text)[0])
     return basename(command[0])
 
 
