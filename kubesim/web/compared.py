@@ -21,7 +21,7 @@ from kubesim.history.recording.moments import recorded
 from kubesim.plurals import pluralize
 from kubesim.web.compared_lives import object_part
 from kubesim.web.report import file_of
-from kubesim.web.run_data import data_of
+from kubesim.web.run_data import data_of, position_of_line
 
 CELL_CLASSES = {"✔": "is-met", "✘": "is-failed", "≠": "is-failed", "-": "same"}
 POD_STATES = {
@@ -61,11 +61,19 @@ def without_verdicts(rows: Iterable[Object]) -> list[Object]:
 def with_command_writes(rows: Sequence[Object]) -> Iterator[Object]:
     """Adds lines for the objects that commands create or delete. kubesim omits them; a real cluster's run does not."""
     narrated = {revision for row in rows for revision in field(row, "line.revisions") or ()}
+    added: list[Object] = []  # The line of an earlier write can come later in the file.
     for row in rows:
+        while added and "line" in row and _position(added[0]) <= _position(row):
+            yield added.pop(0)
         yield row
         if row.get("verb") in ("ADDED", "DELETED") and any(map(is_command, row.get("cause") or ())):
             lines = narrate_moments(recorded(anonymous([row])))
-            yield from ({"t": row["t"], "line": each.as_row()} for each in lines if narrated.isdisjoint(each.revisions))
+            added += [{"t": row["t"], "line": each.as_row()} for each in lines if narrated.isdisjoint(each.revisions)]
+    yield from added
+
+
+def _position(row: Object) -> tuple[int, int, int]:
+    return position_of_line(row["line"], row.get("after", 0))
 
 
 def anonymous(rows: Iterable[Object]) -> list[Object]:

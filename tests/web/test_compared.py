@@ -59,6 +59,9 @@ def test_an_object_that_a_command_creates_is_narrated_once() -> None:
     rows = list(with_command_writes([write | {"cause": ["kubectl apply -f web.yaml"]}]))
     assert [(row["line"]["seconds"], row["line"]["text"]) for row in rows[1:]] == [(3.0, "Service web is created")]
     assert list(with_command_writes(rows)) == rows
+    earlier = {"t": 3.5, "line": {"seconds": 3.0, "revisions": [6]}}
+    later = {"t": 3.5, "line": {"seconds": 3.0, "revisions": [8]}}
+    assert list(with_command_writes([rows[0], earlier, later]))[1:] == [earlier, rows[1], later]
 
 
 def test_the_style_of_a_recorded_line_is_escaped() -> None:
