@@ -81,6 +81,7 @@ class OutageMonitor:
         self._cluster = cluster
         # The number and protocol of each port that has answered. Only used for membership tests.
         self._working_ports: dict[str, set[tuple[int, str]]] = {key: set() for key in services}
+        self.unseen_services = list(services)  # Those that have not existed so far.
         self._quorums = quorums
         self._ended: list[Outage] = []
         self._lasting: dict[str, Outage] = {}
@@ -131,6 +132,7 @@ class OutageMonitor:
         self._follow_new_nodes()
         self._is_check_due = False
         now_ns = self._cluster.sim.clock.now_ns()
+        self.unseen_services = [key for key in self.unseen_services if self._cluster.get(SERVICES, key) is None]
         for key in self._working_ports:
             self._note(f"Service {key}", self._service_outage(key, now_ns), now_ns)
         for quorum in self._quorums:

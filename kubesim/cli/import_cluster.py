@@ -64,7 +64,7 @@ def import_cluster(
     if profile_name and not starts:
         raise click.UsageError("-p requires --start")
     if namespace and files:
-        raise click.UsageError("-n requires --context; files are imported completely")
+        click.echo("Warning: -n has no effect without --context; files are imported completely.", err=True)
     stored = directory_for_profile(profile_name) if starts else None
     folder = folder or stored
     if folder is None:

@@ -16,7 +16,6 @@ from pathlib import Path
 
 import msgspec
 
-from kubesim.api.resources import SERVICES
 from kubesim.api.stored import Object
 from kubesim.availability.application import Application, find_workloads
 from kubesim.availability.assumptions import BEHAVIOR, install
@@ -112,9 +111,7 @@ class _DowntimeLimit:
     """A class, because `contextmanager` would add its frame to the traceback of a failure."""
 
     def __init__(self, services: Sequence[str], max_downtime: float) -> None:
-        self._cluster = present()
-        self._monitor = OutageMonitor(self._cluster, services)
-        self._missing = [key for key in services if self._cluster.get(SERVICES, key) is None]
+        self._monitor = OutageMonitor(present(), services)
         self._max_downtime = max_downtime
         self._mistakes = current_scope().mistakes
         self._mistakes.append(NOT_ENTERED)
@@ -128,9 +125,8 @@ class _DowntimeLimit:
         self._monitor.__exit__()
         if error_type is not None:
             return
-        for key in self._missing:
-            if self._cluster.get(SERVICES, key) is None:
-                raise BrokenInvariantError(f"there is no Service {key}")
+        if self._monitor.unseen_services:
+            raise BrokenInvariantError(f"there is no Service {self._monitor.unseen_services[0]}")
         by_subject: dict[str, list[Outage]] = {}
         for outage in self._monitor.outages:
             by_subject.setdefault(outage.subject, []).append(outage)

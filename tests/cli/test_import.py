@@ -29,15 +29,10 @@ def cluster(tmp_path: Path) -> Path:
 
 
 def test_files_become_a_scenario_that_runs(call: Call, cluster: Path, tmp_path: Path) -> None:
-    done = call("import", str(cluster), "-o", str(tmp_path / "mine"))
+    done = call("import", str(cluster), "-o", str(tmp_path / "mine"), "-n", "shop")
     assert done.code == 0
-    assert (
-        done.out.splitlines()
-        == [
-            f"{tmp_path}/mine/scenario.yaml: 1 node; 1 in 30-pods.yaml",
-            "  n-1 was not Ready; it is imported as a running node",
-        ][:1]
-    )
+    assert "-n has no effect without --context" in done.err
+    assert done.out == f"{tmp_path}/mine/scenario.yaml: 1 node; 1 in 30-pods.yaml\n"
     assert call("run", str(tmp_path / "mine"), "--quiet").code == 0
 
 
@@ -48,7 +43,6 @@ def test_files_become_a_scenario_that_runs(call: Call, cluster: Path, tmp_path: 
         (["cluster.yaml"], "specify an output directory with -o FOLDER"),
         (["cluster.yaml", "--context", "x", "-o", "y"], "specify files, or a live cluster"),
         (["cluster.yaml", "-o", "y", "-p", "x"], "-p requires --start"),
-        (["cluster.yaml", "-o", "y", "-n", "shop"], "-n requires --context"),
         (["cluster.yaml", "-o", "y", "--start", "-p", "../x"], "is not a valid profile name"),
         (["nowhere.yaml", "-o", "y"], "nowhere.yaml: cannot read this file (No such file or directory)"),
         (["cluster.yaml", "-o", "cluster.yaml/x"], "cannot be written"),

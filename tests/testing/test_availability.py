@@ -162,9 +162,13 @@ async def test_an_unknown_node_or_zone_is_an_error(cluster: SimCluster, disrupti
 
 
 @pytest.mark.cluster(nodes=0, settle=False)
-async def test_a_misspelt_service_does_not_stay_available(cluster):
+async def test_a_service_must_exist_at_some_time_to_stay_available(cluster):
     with pytest.raises(AssertionError, match="no Service default/wbe"), stays_available("wbe", max_downtime=30):
         await cluster.run_for(1)
+    with stays_available("temporary", max_downtime=30):
+        await cluster.kubectl.run("create service clusterip temporary --tcp=80")
+        await cluster.run_for(1)
+        await cluster.kubectl.run("delete service temporary")
 
 
 @few

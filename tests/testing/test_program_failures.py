@@ -256,9 +256,17 @@ def test_an_installed_script_returns_its_exit_code(main_file: Path, monkeypatch:
     assert texts_of("my-script") == ["exits with 3"]
 
 
-def test_a_command_cannot_name_another_cluster() -> None:
+@pytest.mark.parametrize("command", ["KUBECONFIG=other.yaml python -m mine", "python -m mine --master=https://other"])
+def test_a_command_cannot_name_another_cluster(main_file: Path, command: str) -> None:
+    main_file.with_name("other.yaml").touch()
     with pytest.raises(MistakeError, match="could connect the operator to a real cluster"):
-        program("KUBECONFIG=other.yaml python -m mine")
+        program(command)
+
+
+def test_the_users_kubeconfig_is_replaced_in_a_command_and_similar_flags_are_kept(main_file: Path) -> None:
+    main_file.write_text(f"{CONNECT}print(' '.join(sys.argv[1:]).replace(os.environ['KUBECONFIG'], 'OURS'))")
+    flags = "--master redis-0 --tenant-kubeconfig secret-name --kubeconfig="
+    assert texts_of(f"python -m mine {flags}~/.kube/config") == [f"{flags}OURS", "exits"]
 
 
 def test_a_programs_output_has_an_encoding_can_be_flushed_and_keeps_its_last_line():

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from importlib.metadata import entry_points
 from pathlib import Path
 
@@ -37,7 +38,27 @@ def parse_command(command: str | Sequence[str]) -> tuple[dict[str, str], list[st
     return variables, words
 
 
-def check_cluster_access(words: Sequence[str], variables: Mapping[str, str]) -> None:
+def user_kubeconfigs() -> set[str]:
+    """The paths at which clients look for a kubeconfig by default."""
+    named = os.environ.get("KUBECONFIG", "").split(os.pathsep)
+    return {os.path.normpath(os.path.expanduser(path)) for path in ("~/.kube/config", *named) if path}
+
+
+def with_placeholder(word: str) -> str:
+    """Replaces the path of the user's kubeconfig with the placeholder, also in `--flag=PATH`."""
+    flag, equals, path = word.rpartition("=")
+    return flag + equals + KUBECONFIG if os.path.normpath(os.path.expanduser(path)) in user_kubeconfigs() else word
+
+
+def is_file_or_url(value: str) -> bool:
+    """Whether a value is an HTTP URL, or a list of paths with an existing file."""
+    paths = map(os.path.expanduser, value.split(os.pathsep))
+    return value.startswith(("http://", "https://")) or any(map(os.path.isfile, paths))
+
+
+def check_cluster_access(
+    words: Sequence[str], variables: Mapping[str, str], may_name_cluster: Callable[[str], bool] = lambda _: True
+) -> None:
     """Rejects a command that points the program at another cluster: it would be crashed there hundreds of times."""
     settings = [(name, value) for name, value in variables.items() if CLUSTER_VARIABLE.fullmatch(name)]
     for word, following in zip(words, [*words[1:], ""], strict=True):
@@ -46,7 +67,7 @@ def check_cluster_access(words: Sequence[str], variables: Mapping[str, str]) -> 
             settings.append((flag, value if equals else following))
     for name, value in settings:
         is_switch = value.lower() in ("", "true", "false") or value.startswith("-")
-        if value != KUBECONFIG and not is_switch:
+        if value != KUBECONFIG and not is_switch and may_name_cluster(value):
             raise MistakeError(
                 f"{name}={value} could connect the operator to a real cluster: remove it, because kubesim sets "
                 f"$KUBECONFIG, or write {KUBECONFIG} where the program needs the path of a kubeconfig"

@@ -41,6 +41,7 @@ from kubesim.system.files import with_slashes
 from kubesim.system.sockets import pair_socket
 from kubesim.testing.errors import ExitError, ThreadCrashError
 from kubesim.testing.hosting.client_defaults import ClientDefaults
+from kubesim.testing.hosting.commands import user_kubeconfigs
 from kubesim.testing.hosting.interpreters import HiddenTestRunners
 
 if TYPE_CHECKING:
@@ -87,8 +88,7 @@ class Container(Threads):
         self._excepthook = threading.excepthook
         self.at_end.callback(setattr, threading, "excepthook", self._excepthook)
         # Libraries read $KUBECONFIG at import time, so redirect the files it names away from any real cluster.
-        named = os.environ.get("KUBECONFIG", "").split(os.pathsep)
-        self.kubeconfigs = {os.path.normpath(os.path.expanduser(path)) for path in ("~/.kube/config", *named) if path}
+        self.kubeconfigs = user_kubeconfigs()
 
     @asynccontextmanager
     async def entered(self, more: Mapping[str, Call] | None = None) -> AsyncIterator[None]:

@@ -38,7 +38,14 @@ from kubesim.system.worker_main import RECIPE
 from kubesim.testing.conditions import present
 from kubesim.testing.errors import ExitError, MistakeError
 from kubesim.testing.hosting.client_defaults import ClientDefaults
-from kubesim.testing.hosting.commands import INTERPRETER, KUBECONFIG, check_cluster_access, parse_command
+from kubesim.testing.hosting.commands import (
+    INTERPRETER,
+    KUBECONFIG,
+    check_cluster_access,
+    is_file_or_url,
+    parse_command,
+    with_placeholder,
+)
 from kubesim.testing.hosting.container import Container, account_folder
 from kubesim.testing.hosting.interpreters import HiddenTestRunners, other_interpreter_notice
 from kubesim.testing.program_output import ProgramOutput
@@ -72,8 +79,9 @@ def program_factory(command: str | Sequence[str] | Callable[[], object], variabl
         name = getattr(command, "__name__", "operator")
         return operator_factory(name, command, [name], variables)
     assigned, words = parse_command(command)
-    variables |= assigned
-    check_cluster_access(words, variables)
+    words = [with_placeholder(word) for word in words]
+    variables = {name: with_placeholder(value) for name, value in (variables | assigned).items()}
+    check_cluster_access(words, variables, is_file_or_url)
     notice = other_interpreter_notice(words[0])
     if INTERPRETER.fullmatch(Path(words[0]).name):
         words = without_python_options(words[1:])
