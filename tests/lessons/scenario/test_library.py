@@ -22,7 +22,6 @@ from tests.tiers import full_cases
 
 README = Path(__file__).parents[3] / "README.md"
 NAMES = list(library())
-LESSONS = full_cases("library", NAMES, in_ci=NAMES[::3])
 
 
 def test_the_library_is_read_in_the_order_of_its_numbers() -> None:
@@ -60,7 +59,7 @@ def test_other_seeds_and_another_order_of_tasks_give_the_same_outcome(played: An
     assert stories[2] == stories[0]
 
 
-@pytest.mark.parametrize("name", LESSONS)
+@pytest.mark.parametrize("name", full_cases("library", NAMES, in_ci=NAMES[:1]))
 def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> None:
     asked = [Question.model_validate(line.ask) for line in played(name).story if line.ask]
     steps = load_scenario(library()[name]).scenario.spec.steps
@@ -78,7 +77,7 @@ def story(recording: list[dict[str, Any]]) -> set[tuple[int, str, str, str]]:
     return {entry.key for entry in entries if entry.kind in kinds and not entry.racy}
 
 
-@pytest.mark.parametrize("name", LESSONS)
+@pytest.mark.parametrize("name", full_cases("library", NAMES, in_ci=NAMES[::3]))
 def test_a_lesson_meets_its_expectations_with_the_pinned_narration(name: str, pytestconfig: pytest.Config) -> None:
     check_lesson(name, pytestconfig)
 
