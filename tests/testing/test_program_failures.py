@@ -256,11 +256,26 @@ def test_an_installed_script_returns_its_exit_code(main_file: Path, monkeypatch:
     assert texts_of("my-script") == ["exits with 3"]
 
 
-@pytest.mark.parametrize("command", ["KUBECONFIG=other.yaml python -m mine", "python -m mine --master=https://other"])
+@pytest.mark.parametrize(
+    "command",
+    [
+        "KUBECONFIG=other.yaml python -m mine",
+        "python -m mine --master=https://other",
+        "python -m mine --kubeconfig-path other.yaml",
+        "KUBECONFIG_FILE=other.yaml python -m mine",
+    ],
+)
 def test_a_command_cannot_name_another_cluster(main_file: Path, command: str) -> None:
     main_file.with_name("other.yaml").touch()
     with pytest.raises(MistakeError, match="could connect the operator to a real cluster"):
         program(command)
+
+
+def test_a_functions_variables_cannot_name_another_cluster(main_file: Path) -> None:
+    main_file.with_name("other.yaml").touch()
+    program(print, env={"SETTINGS": "other.yaml"})
+    with pytest.raises(MistakeError, match="could connect the operator to a real cluster"):
+        program(print, env={"KUBECONFIG": "other.yaml"})
 
 
 def test_the_users_kubeconfig_is_replaced_in_a_command_and_similar_flags_are_kept(main_file: Path) -> None:

@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Callable, Mapping, Sequence
 from importlib.metadata import entry_points
+from itertools import pairwise
 from pathlib import Path
 
 from kubesim.system.processes import split_command
@@ -14,8 +15,8 @@ from kubesim.testing.errors import MistakeError
 KUBECONFIG = "{kubeconfig}"
 ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
 INTERPRETER = re.compile(r"python[\d.]*[dtw]?(\.exe)?", re.IGNORECASE)
-CLUSTER_FLAG = re.compile(r"--?([\w-]*kube-?config|master)")
-CLUSTER_VARIABLE = re.compile(r"\w*KUBECONFIG|KUBERNETES_(MASTER|SERVICE_HOST|SERVICE_PORT)")
+CLUSTER_FLAG = re.compile(r"--?([\w-]*kube-?config(-path|-file)?|master)")
+CLUSTER_VARIABLE = re.compile(r"\w*KUBECONFIG(_PATH|_FILE)?|KUBERNETES_(MASTER|SERVICE_HOST|SERVICE_PORT)")
 
 
 def is_python(command: str | Sequence[str]) -> bool:
@@ -61,7 +62,7 @@ def check_cluster_access(
 ) -> None:
     """Rejects a command that points the program at another cluster: it would be crashed there hundreds of times."""
     settings = [(name, value) for name, value in variables.items() if CLUSTER_VARIABLE.fullmatch(name)]
-    for word, following in zip(words, [*words[1:], ""], strict=True):
+    for word, following in pairwise([*words, ""]):
         flag, equals, value = word.partition("=")
         if CLUSTER_FLAG.fullmatch(flag):
             settings.append((flag, value if equals else following))

@@ -75,13 +75,13 @@ def program(command: str | Sequence[str] | Callable[[], object], *, env: Mapping
 
 def program_factory(command: str | Sequence[str] | Callable[[], object], variables: dict[str, str]) -> Make:
     """Parses a command. Its leading assignments are added to `variables`."""
-    if callable(command):
-        name = getattr(command, "__name__", "operator")
-        return operator_factory(name, command, [name], variables)
-    assigned, words = parse_command(command)
+    assigned, words = ({}, []) if callable(command) else parse_command(command)
     words = [with_placeholder(word) for word in words]
     variables = {name: with_placeholder(value) for name, value in (variables | assigned).items()}
     check_cluster_access(words, variables, is_file_or_url)
+    if callable(command):
+        name = getattr(command, "__name__", "operator")
+        return operator_factory(name, command, [name], variables)
     notice = other_interpreter_notice(words[0])
     if INTERPRETER.fullmatch(Path(words[0]).name):
         words = without_python_options(words[1:])
