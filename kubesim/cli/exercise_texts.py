@@ -180,7 +180,7 @@ def print_prose(text: str, first: str = "") -> None:
 def print_markdown(text: str, first: str = "") -> None:
     """Prints Markdown. Code blocks bypass Rich, which would indent and wrap them, so that they could not be pasted."""
     prefix = "" if FENCE.match(text) else first  # A fence must begin its line.
-    rendered, code_blocks = render_markdown(prefix + text)
+    rendered, code_blocks = render_markdown(prefix + text.replace("\n", "\n" + " " * len(prefix)))
     blocks = [] if prefix else [first.rstrip()]
     for prose, code in zip_longest(rendered.split(CODE_MARKER), code_blocks, fillvalue=""):
         blocks += [prose.rstrip().lstrip("\n"), code]

@@ -174,3 +174,8 @@ def test_a_markdown_list_or_comment_continues_after_a_code_block(capsys: pytest.
     text = "1. Run:\n\n    ```\n    ls\n    ```\n\n    Then **wait**.\n1. Check.\n\n<!--\n```\nsolution\n```\n-->"
     Texts(text, (), (), "", is_markdown=True).print_question()
     assert capsys.readouterr().out == " 1 Run:\n\nls\n\n   Then wait.\n 2 Check.\n"
+
+
+def test_indented_code_in_a_markdown_hint_keeps_its_lines(capsys: pytest.CaptureFixture[str]) -> None:
+    Texts("", ("Run:\n\n    ls\n    pwd",), (), "", is_markdown=True).print_hints(1)
+    assert capsys.readouterr().out == " 1 Run:\n\nls\npwd\n"
