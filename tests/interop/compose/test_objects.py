@@ -542,6 +542,7 @@ def test_a_pre_start_hook_may_run_as_another_user(converted):
         ('/bin/bash -ec "mkdir /a && exec redis-server"', "Deployment"),
         ('sh -c "sleep 5; redis-cli -h redis-server ping"', "Job"),
         ('sh -c "mkdir /a; redis-server;"', "Deployment"),
+        ('sh -c "redis-server; # the cache"', "Deployment"),
         ("sh -c \"redis-server --requirepass ''a;b''\"", "Deployment"),
         ('sh -c ""', "Job"),
     ],

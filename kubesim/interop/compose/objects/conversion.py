@@ -177,7 +177,7 @@ def _program(command: list[str]) -> str:
     if basename(command[0]) in SHELLS and len(command) > 2:
         script = command[-1].replace("\\\n", "")
         for operator, text in reversed(simple_commands(script)):
-            if text and operator != "||":
+            if text and not text.startswith("#") and operator != "||":
                 return basename(simple_words(text)[0])
     return basename(command[0])
 
