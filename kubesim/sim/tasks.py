@@ -35,19 +35,22 @@ class Tasks:
 
     An exception in a task goes to the loop's exception handler immediately, and `kubesim.sim.run` raises it.
 
-    Tasks belong to the simulated process that created the group, regardless of which process spawns them. So a task
-    that is spawned from a crashed kubelet's timer, in its successor's group, can still send messages.
+    Tasks belong to the simulated process that created or entered the group, regardless of which process spawns them.
+    So a task that is spawned from a crashed kubelet's timer, in its successor's group, can still send messages, and an
+    observer's task outlives the process that woke it. Only in a group that was created outside of any process, and
+    not entered, does a task belong to the process that spawns it.
     """
 
     def __init__(self, name: str) -> None:
         self.name = name
         self._life = LIFE.get()
+        self._inherits_life = self._life is None
         self._tasks: dict[asyncio.Task[Any], None] = {}  # A dict keeps the order of insertion.
 
     def spawn(self, work: Coroutine[Any, Any, Any], name: str) -> asyncio.Task[Any]:
         """Starts `work` as a task called `GROUP/name`."""
         create = asyncio.get_running_loop().create_task
-        if self._life is None or LIFE.get() is self._life:
+        if self._inherits_life or LIFE.get() is self._life:
             task = create(work, name=f"{self.name}/{name}")
         else:
             token = LIFE.set(self._life)
@@ -76,6 +79,8 @@ class Tasks:
         return len(self._tasks)
 
     async def __aenter__(self) -> Self:
+        self._life = LIFE.get()
+        self._inherits_life = False
         return self
 
     async def __aexit__(

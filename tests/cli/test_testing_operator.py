@@ -204,7 +204,7 @@ def test_a_request_outside_the_roles_is_a_finding() -> None:
         (["sh", "--kubeconfig", "real.yaml"], "could connect the operator to a real cluster"),
         (["sh", "-authentication-kubeconfig=real.yaml"], "could connect"),
         (["KUBECONFIG=real.yaml", "sh"], "could connect"),
-        (["KUBECONFIG=real.yaml", "python", "mine.py"], "could connect"),
+        (["KUBECONFIG=secret.yaml", "python", "mine.py"], "could connect"),
         (["python", "-m", "no_such_operator"], "A Python operator runs in kubesim's interpreter"),
         (["--crd=secret.yaml", "sh"], "--crd expects a CustomResourceDefinition"),
         (["--crd=mine.py", "sh"], "mine.py"),

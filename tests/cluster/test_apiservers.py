@@ -139,3 +139,16 @@ async def test_a_server_that_loses_etcd_during_its_start_is_restarted() -> None:
             cluster.faults.restart(member)
         await cluster.run_for(15)
         assert (await cluster.client.get(SERVICES, "kubernetes", "default")).name == "kubernetes"
+
+
+@pytest.mark.cluster(nodes=0, apiservers=2)
+async def test_the_observer_outlives_the_server_that_ended_an_outage(cluster: SimCluster) -> None:
+    for fault in (cluster.faults.crash, cluster.faults.restart):
+        for server in (FIRST, SECOND):
+            fault(server)
+            await cluster.run_for(1)
+    cluster.faults.crash(FIRST)
+    await cluster.run_for(1)
+    await cluster.kubectl.run("create configmap later")
+    await cluster.run_for(5)
+    assert cluster.get(CONFIG_MAPS, "default/later") is not None
