@@ -99,8 +99,11 @@ async def create_random(client: Client, row: Resource, number: int, random: Rand
     }
     namespace, type_ = "default" if row.namespaced else "", struct_of(row.api_version, row.kind)
     for _ in range(tries):
+        larger = grown(obj, type_, random)
+        if row.kind == "Pod" and larger["spec"].get("runtimeClassName") == "":
+            continue  # As on a real cluster, admission fails with status 500.
         with suppress(*REFUSALS):
-            await client.create(row, larger := grown(obj, type_, random), namespace, options=Options(dry_run=True))
+            await client.create(row, larger, namespace, options=Options(dry_run=True))
             # As on a real cluster, a dry run does not check the range of a node port.
             if all(30000 <= int(port) <= 32767 for port in re.findall(r'[nN]odePort": (-?\d+)', json.dumps(larger))):
                 obj = larger
