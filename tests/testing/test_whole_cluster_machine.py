@@ -243,3 +243,16 @@ def test_a_deployment_that_switches_to_recreate_while_it_is_scaled_converges_aft
         assert machine.kubectl(f"patch deployment shop {patch(replicas=1, strategy=strategy)}")
         machine.wait(60)
         assert len(machine.cluster.pods()) == 5
+
+
+def test_a_daemon_set_that_misses_the_availability_of_a_surge_pod_converges_after_the_remedy():
+    strategy = {"rollingUpdate": {"maxSurge": 2, "maxUnavailable": 0}}
+    with started() as machine:
+        assert machine.apply(workload("DaemonSet", "agent", minReadySeconds=10, updateStrategy=strategy))
+        machine.wait(30)
+        machine.fault("crash", "kubelet/node-2")
+        assert machine.kubectl("rollout restart daemonset/agent")
+        machine.wait(6)
+        machine.fault("restart", "kubelet/node-2")
+        machine.wait(60)
+        assert len(machine.cluster.pods()) == 3

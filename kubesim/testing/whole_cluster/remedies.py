@@ -40,6 +40,7 @@ def resumptions(state: State) -> Iterator[str]:
 def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str]:
     """Works around the known flaws of Kubernetes that the cluster has met."""
     state = situation.state
+    now = situation.cluster.sim.clock.now()
     history = ClusterHistory(situation.cluster)
 
     def last_rule(workload: ApiObject) -> str:
@@ -50,7 +51,13 @@ def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str
     # The StatefulSet controller does not watch PVCs, so the deletion of a stale PVC triggers no sync.
     for stateful_set in state.all("StatefulSet"):
         if last_rule(stateful_set) == "statefulset.stale-pvc":
-            yield f"annotate statefulset {stateful_set.name} --overwrite sync={situation.cluster.sim.clock.now():.0f}"
+            yield f"annotate statefulset {stateful_set.name} --overwrite sync={now:.0f}"
+    # A work queue keeps only the earliest timer of a key, and a DaemonSet's status counts no surge Pod. The controller
+    # can therefore miss the end of a surge Pod's minReadySeconds.
+    for daemon_set in state.all("DaemonSet"):
+        nodes = [pod.node for pod in situation.active_pods(daemon_set) if pod.has("Ready")]
+        if daemon_set.spec.get("minReadySeconds") and len(nodes) > len(set(nodes)):
+            yield f"annotate daemonset {daemon_set.name} --overwrite sync={now:.0f}"
     # The disruption controller does not notice that a Pod has lost the labels of its budget.
     for budget in state.all("PodDisruptionBudget"):
         has_expression = any(each["key"] == "app" for each in budget.get("spec.selector.matchExpressions", ()))
