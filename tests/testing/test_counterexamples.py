@@ -173,3 +173,8 @@ def test_the_last_stop_counts_missing_and_terminating_pods():
     healthy = {"desired": 1, "pods": 1, "ready": 1, "terminating": 0, "podsPerNode": [1]}
     facts = {"Deployment/web": healthy, "StatefulSet/db": healthy | {"desired": 2, "terminating": 1}}
     assert describe(facts, "").startswith("StatefulSet db has 1 of 2 Pods ready and 1 terminating.")
+
+
+def test_the_last_stop_counts_bare_pods_with_generated_names():
+    facts = {"Pod/agent-": {"pods": 2, "ready": 1, "terminating": 0, "podsPerNode": [2]}}
+    assert describe(facts, "") == "The group agent-* has 1 of 2 Pods ready."
