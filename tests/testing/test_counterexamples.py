@@ -177,4 +177,4 @@ def test_the_last_stop_counts_missing_and_terminating_pods():
 
 def test_the_last_stop_counts_bare_pods_with_generated_names():
     facts = {"Pod/agent-": {"pods": 2, "ready": 1, "terminating": 0, "podsPerNode": [2]}}
-    assert describe(facts, "") == "The group agent-* has 1 of 2 Pods ready."
+    assert describe(facts, "") == "Pods named agent-*: 1 of 2 ready."

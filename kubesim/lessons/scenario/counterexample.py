@@ -100,13 +100,11 @@ def _pod_count(facts: Mapping[str, Any]) -> int:
 
 def _describe_workload(name: str, facts: Mapping[str, Any]) -> str:
     subject = name.replace("/", " ", 1)
-    is_pod = name.startswith("Pod/")
-    if is_pod and (name.endswith("-") or facts["pods"] > 1):  # Bare Pods are grouped by their generateName.
-        subject = f"The group {name.removeprefix('Pod/')}*"
-        is_pod = False
+    if name.startswith("Pod/") and (name.endswith("-") or facts["pods"] > 1):  # Grouped by their generateName.
+        return f"Pods named {name.removeprefix('Pod/')}*: {facts['ready']} of {facts['pods']} ready."
     if not facts["pods"]:
-        return f"{subject} is terminating." if is_pod else f"{subject} has no active Pods."
-    if is_pod:
+        return f"{subject} is terminating." if name.startswith("Pod/") else f"{subject} has no active Pods."
+    if name.startswith("Pod/"):
         return f"{subject} is {'ready' if facts['ready'] else 'not ready'}."
     text = f"{subject} has {facts['ready']} of {pluralize(_pod_count(facts), 'Pod')} ready"
     if facts.get("updated", facts["pods"]) < facts["pods"]:
