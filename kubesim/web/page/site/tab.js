@@ -186,7 +186,7 @@ async function showCluster(title, start) {
 async function askBeforeLoading(label) {
   const { title, textContent } = $("take");
   offer(["text"]);
-  read("A whole Kubernetes cluster runs here, in your browser. The first start downloads about 9 MB.");
+  read("A whole Kubernetes cluster runs here, in your browser. The first start downloads about 10 MB.");
   await new Promise((onclick) => Object.assign($("take"), { hidden: false, title: "", textContent: label, onclick }));
   Object.assign($("take"), { hidden: true, title, textContent });
 }
