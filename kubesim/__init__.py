@@ -1,10 +1,8 @@
 """kubesim: an educational Kubernetes control-plane simulator."""
 
-import sys
+from kubesim import _moved
 
-from kubesim._moved import MovedModules
-
-sys.meta_path.insert(0, MovedModules())
+_moved.install()
 
 # The release of Kubernetes that is emulated.
 KUBERNETES_MINOR = 36

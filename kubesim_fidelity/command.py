@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 import click
 import msgspec
 
-from kubesim.cli.output import output_option
-from kubesim.cli.service_options import print_json
+from kubesim.cli.shared.output import output_option
+from kubesim.cli.shared.service_options import print_json
 from kubesim.serve.errors import ServiceError
 from kubesim_fidelity.api.command import api
 from kubesim_fidelity.kubectl import (
@@ -213,7 +213,7 @@ def cluster(kubeconfig: Path | None) -> Iterator[Path]:
     if kubeconfig is not None:
         yield kubeconfig
         return
-    from kubesim.cli.start import prepare, write_kubeconfig
+    from kubesim.cli.cluster.start import prepare, write_kubeconfig
     from kubesim.serve.profiles import daemon
     from kubesim.serve.profiles.profile import Profile, Settings
 

@@ -15,8 +15,8 @@ import click
 import msgspec
 
 from kubesim.api import json_codec
-from kubesim.cli.output import output_option
-from kubesim.cli.service_options import print_json
+from kubesim.cli.shared.output import output_option
+from kubesim.cli.shared.service_options import print_json
 
 if TYPE_CHECKING:
     from kubesim.api.stored import Object

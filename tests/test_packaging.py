@@ -36,8 +36,8 @@ def test_the_wheel_contains_data_files_but_no_tests_or_caches(wheel: Path) -> No
         "kubesim/web/page/lesson/main.js",
         "kubesim/web/page/shared/style.css",
     } <= set(names)
-    assert "kubesim/cli/top/top.tcss" in names
-    assert {"kubesim/cli/autograder/setup.sh", "kubesim/cli/autograder/run_autograder"} <= set(names)
+    assert "kubesim/cli/inspect/top/top.tcss" in names
+    assert {"kubesim/cli/teach/autograder/setup.sh", "kubesim/cli/teach/autograder/run_autograder"} <= set(names)
     assert {name.rpartition("/")[2] for name in names if ".dist-info/licenses/" in name} == {"LICENSE", "NOTICE"}
     folders = {name.split("/")[0].partition("-")[0] for name in names}
     assert folders == {"kubesim", "kubesim_fidelity"}

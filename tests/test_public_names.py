@@ -12,12 +12,13 @@ from pathlib import Path
 import pytest
 
 import kubesim
-from kubesim._moved import MOVED, current_name
+from kubesim._moved import current_name, moved_paths
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import Profile
 from kubesim.labs.connection import Connection
 from kubesim.sim import Faults
 
+MOVED = moved_paths()
 # Everything that the README, docs/, examples/ and kubesim.testing of the first release import or name.
 PUBLIC = {
     "kubesim.api.errors": "ApiError NotFoundError TransportError",
@@ -95,9 +96,16 @@ def test_a_fault_keeps_its_released_name_as_an_alias() -> None:
     assert Connection.missing_events is Connection.missed_events
 
 
-@pytest.mark.parametrize("old", MOVED)
-def test_an_old_path_gives_the_module_at_the_new_path(old: str) -> None:
-    assert importlib.import_module(f"kubesim.{old}") is importlib.import_module(f"kubesim.{MOVED[old]}")
+def test_an_old_path_gives_the_module_at_the_new_path() -> None:
+    for old, new in MOVED.items():
+        assert importlib.import_module(f"kubesim.{old}") is importlib.import_module(f"kubesim.{new}"), old
+
+
+def test_only_an_old_path_makes_kubesim_read_the_table_of_moves() -> None:
+    count = "print(kubesim._moved.moved_paths.cache_info().currsize)"
+    code = f"import kubesim.cluster; from kubesim.testing import crd; {count}; import kubesim.cli.run; {count}"
+    printed = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout
+    assert printed.split() == ["0", "1"]
 
 
 def test_a_module_that_left_a_package_can_be_imported_from_it() -> None:
@@ -118,6 +126,10 @@ def test_a_submodule_moves_with_its_package() -> None:
     assert found is importlib.import_module("kubesim.kubectl").KubectlError
     with pytest.raises(ModuleNotFoundError, match=r"kubesim\.scenario\.missing"):
         importlib.import_module("kubesim.scenario.missing")
+
+
+def test_a_module_that_became_a_package_keeps_its_class() -> None:
+    assert importlib.import_module("kubesim.kubelet.server").KubeletServer.__name__ == "KubeletServer"
 
 
 def test_a_moved_package_keeps_its_exports() -> None:

@@ -132,7 +132,7 @@ def test_every_module_has_a_docstring() -> None:
 
 def test_every_module_is_used() -> None:
     used = {
-        "kubesim.cli.site_compiling",
+        "kubesim.cli.teach.site_compiling",
         "kubesim.cli.main",
         "kubesim.cli.pre_commit",
         "kubesim.cli.reference",

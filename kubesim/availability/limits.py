@@ -11,7 +11,7 @@ from kubesim.availability.demands import JOB_KINDS, MALFORMED, autoscaled_pods, 
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
 from kubesim.interop.importing.world import pod_specs
 from kubesim.kubectl.manifests import ManifestError
-from kubesim.kubelet.hooks import total_sleep_seconds
+from kubesim.kubelet.container.hooks import total_sleep_seconds
 
 OBJECTS_MAX = 2000
 PODS_MAX = 300

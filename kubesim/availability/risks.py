@@ -35,7 +35,7 @@ from kubesim.availability.workloads import (
     target_of,
 )
 from kubesim.cluster import SimCluster
-from kubesim.kubelet.hooks import total_sleep_seconds
+from kubesim.kubelet.container.hooks import total_sleep_seconds
 from kubesim.sim import subject_name
 
 CORDON = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")

@@ -7,7 +7,7 @@ from importlib import metadata
 import click
 
 from kubesim import KUBERNETES_VERSION
-from kubesim.cli.output import is_minikube, minikube_output_option, print_json
+from kubesim.cli.shared.output import is_minikube, minikube_output_option, print_json
 
 MINIKUBE_VERSION = "v1.38.1"  # The version whose behavior was recorded.
 

@@ -39,7 +39,7 @@ from kubesim.flags.command_line import flag_error, key_of, with_command
 from kubesim.flags.extra_config import DEFAULTS, ExtraConfig, similar_flag
 from kubesim.flags.table import FLAGS
 from kubesim.kubelet import Kubelet, NodeConfig
-from kubesim.kubelet.node_files import PKI, static_manifests, written_manifests
+from kubesim.kubelet.node.node_files import PKI, static_manifests, written_manifests
 from kubesim.kubelet.static_manifest import MANIFEST_ERRORS, parse_manifest
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.simulated_runtime import SimulatedRuntime

@@ -23,7 +23,7 @@ from kubesim.containers.shell.tools import Tool
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.terminal import Terminal
 from kubesim.kubelet import Kubelet, NodeConfig
-from kubesim.kubelet.node_files import PROGRAM, ignored_kubelet_settings, machine_environment, written_manifests
+from kubesim.kubelet.node.node_files import PROGRAM, ignored_kubelet_settings, machine_environment, written_manifests
 from kubesim.runtime.disks import shared_mounts
 from kubesim.runtime.machine_programs import NAMES, systemctl_of
 from kubesim.runtime.streaming import end, exit_status

@@ -7,17 +7,16 @@ client, and manages containers only through the CRI (`kubesim.runtime`).
 Reading order:
 
 1. `kubelet.py`: `Kubelet.run` starts all parts.
-2. `node_lease.py` and `node_status.py`: heartbeats and node conditions, where node failure detection begins.
+2. `node/node_lease.py` and `node/node_status.py`: heartbeats and node conditions, where node failure detection begins.
 3. `pod_workers.py`: the state machine of each Pod.
 4. `pod_actions.py` decides which containers to start or kill, and `pod_syncer.py` applies that.
-5. `pod_status.py` computes the Pod's phase and conditions, and `status_manager.py` sends them.
+5. `status/pod_status.py` computes the Pod's phase and conditions, and `status/status_manager.py` sends them.
 
-Next, read `probes.py`, `container_starter.py` (CrashLoopBackOff), `images.py` (ImagePullBackOff) and
-`eviction_manager.py`.
+Next, read `prober/`, `container/container_starter.py` (CrashLoopBackOff), `image/images.py` (ImagePullBackOff) and
+`eviction/`.
 
-Skip at first: what containers see (`container_environment.py`, `volume_files.py`, `node_files.py`,
-`downward_api.py`), the kubelet's API (`server.py`, `metrics.py`, `stats_summary.py`), `allocation.py` (in-place
-resize) and `static_pods.py`.
+Skip at first: what containers see (`volume/`, and the rest of `container/`), the kubelet's API (`server/`),
+`allocation.py` (in-place resize) and `static_pods.py`.
 
 Upstream: pkg/kubelet.
 """

@@ -9,7 +9,7 @@ from typing import Literal
 
 from kubesim.api.dependency_records import DEPENDENCY_READ
 from kubesim.kubelet.pod_state import PodState
-from kubesim.kubelet.volume_sources import TOKEN_VOLUME
+from kubesim.kubelet.volume.volume_sources import TOKEN_VOLUME
 from kubesim.sim import Trace
 
 

@@ -22,34 +22,34 @@ from kubesim.client.events import WARNING, EventRecorder
 from kubesim.client.informer import Informer, Informers
 from kubesim.kubelet.admission import Admission, check_app_armor
 from kubesim.kubelet.allocation import Resizer
-from kubesim.kubelet.container_environment import ContainerEnvironments
-from kubesim.kubelet.container_killer import ContainerKiller
-from kubesim.kubelet.container_starter import ContainerStarter
+from kubesim.kubelet.container.container_environment import ContainerEnvironments
+from kubesim.kubelet.container.container_killer import ContainerKiller
+from kubesim.kubelet.container.container_starter import ContainerStarter
+from kubesim.kubelet.container.hooks import HookRunner
 from kubesim.kubelet.decisions import KubeletDecisions
-from kubesim.kubelet.eviction_manager import EvictionManager
-from kubesim.kubelet.hooks import HookRunner
-from kubesim.kubelet.image_gc import ImageGarbageCollector
-from kubesim.kubelet.images import ImageManager
-from kubesim.kubelet.mounted_files import MountedFiles
+from kubesim.kubelet.eviction.eviction_manager import EvictionManager
+from kubesim.kubelet.image.image_gc import ImageGarbageCollector
+from kubesim.kubelet.image.images import ImageManager
+from kubesim.kubelet.image.pull_secrets import PullSecrets
+from kubesim.kubelet.node.node_files import static_manifests
+from kubesim.kubelet.node.node_lease import NodeLease
+from kubesim.kubelet.node.node_shutdown import NodeShutdown
+from kubesim.kubelet.node.node_status import NodeReporter
 from kubesim.kubelet.node_config import NodeConfig
-from kubesim.kubelet.node_files import static_manifests
-from kubesim.kubelet.node_lease import NodeLease
-from kubesim.kubelet.node_shutdown import NodeShutdown
-from kubesim.kubelet.node_status import NodeReporter
 from kubesim.kubelet.object_cache import ObjectCache
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState, Rejection
 from kubesim.kubelet.pod_syncer import PodSyncer
 from kubesim.kubelet.pod_workers import PodWorkers
-from kubesim.kubelet.probes import ProbeManager
-from kubesim.kubelet.pull_secrets import PullSecrets
+from kubesim.kubelet.prober.probes import ProbeManager
 from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.kubelet.server import KubeletServer
 from kubesim.kubelet.static_pods import StaticPods
-from kubesim.kubelet.status_manager import StatusManager
-from kubesim.kubelet.volume_files import VolumeFiles
-from kubesim.kubelet.volume_sources import VolumeSources
-from kubesim.kubelet.volumes import VolumeManager
+from kubesim.kubelet.status.status_manager import StatusManager
+from kubesim.kubelet.volume.mounted_files import MountedFiles
+from kubesim.kubelet.volume.volume_files import VolumeFiles
+from kubesim.kubelet.volume.volume_sources import VolumeSources
+from kubesim.kubelet.volume.volumes import VolumeManager
 from kubesim.runtime import ContainerRuntime, Profile, make_runtime
 from kubesim.sim import Simulation, Tasks
 

@@ -18,7 +18,7 @@ from kubesim.api.views import Pod, PodSpec
 from kubesim.kubelet.pod_resources import (
     allocated_status,
 )
-from kubesim.kubelet.pod_status import OWNED_CONDITIONS
+from kubesim.kubelet.status.pod_status import OWNED_CONDITIONS
 from kubesim.runtime.cri import Container, RuntimePod
 from kubesim.sim import Cause, Decision
 

@@ -17,17 +17,20 @@ from kubesim.api.views import Container as ContainerSpec
 from kubesim.kubelet import sync_rules
 from kubesim.kubelet.admission import REJECTED
 from kubesim.kubelet.allocation import RESIZE_CANCELLED
-from kubesim.kubelet.container_killer import MINIMUM_GRACE_SECONDS, ContainerKiller
-from kubesim.kubelet.container_starter import ContainerStarter
-from kubesim.kubelet.container_status import ContainerFacts
+from kubesim.kubelet.container.container_killer import MINIMUM_GRACE_SECONDS, ContainerKiller
+from kubesim.kubelet.container.container_starter import ContainerStarter
+from kubesim.kubelet.container.pod_names import hostname_of
+from kubesim.kubelet.container.restart_reasons import failure_decision, lost_files
 from kubesim.kubelet.decisions import KubeletDecisions
-from kubesim.kubelet.images import StartError
+from kubesim.kubelet.image.images import StartError
 from kubesim.kubelet.pod_actions import PodActions, compute_pod_actions, is_sidecar
 from kubesim.kubelet.pod_events import PodEvents
-from kubesim.kubelet.pod_names import hostname_of
 from kubesim.kubelet.pod_resources import cgroup_memory_bytes, pod_level_limits
 from kubesim.kubelet.pod_state import PodState, Stage
-from kubesim.kubelet.pod_status import (
+from kubesim.kubelet.prober.probes import ProbeManager
+from kubesim.kubelet.runtime_state import RuntimeState
+from kubesim.kubelet.status.container_status import ContainerFacts
+from kubesim.kubelet.status.pod_status import (
     SUCCEEDED,
     TERMINAL,
     PodFacts,
@@ -37,11 +40,8 @@ from kubesim.kubelet.pod_status import (
     rejected_status,
     with_phase_of,
 )
-from kubesim.kubelet.probes import ProbeManager
-from kubesim.kubelet.restart_reasons import failure_decision, lost_files
-from kubesim.kubelet.runtime_state import RuntimeState
-from kubesim.kubelet.status_manager import StatusManager
-from kubesim.kubelet.volumes import VolumeManager
+from kubesim.kubelet.status.status_manager import StatusManager
+from kubesim.kubelet.volume.volumes import VolumeManager
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ContainerState, CriError, SandboxConfig
 from kubesim.sim import NANOSECONDS_PER_SECOND, Decision, Simulation

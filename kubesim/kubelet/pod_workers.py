@@ -18,9 +18,9 @@ from kubesim.api.stored import Stored
 from kubesim.kubelet.admission import Admission
 from kubesim.kubelet.allocation import Resizer
 from kubesim.kubelet.pod_state import DEFAULT_GRACE_SECONDS, PodState, Rejection, Stage, new_pod_state
-from kubesim.kubelet.pod_status import TERMINAL
 from kubesim.kubelet.pod_syncer import PodSyncer
 from kubesim.kubelet.runtime_state import RuntimeState
+from kubesim.kubelet.status.pod_status import TERMINAL
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container
 from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Decision, Simulation, Tasks, because, merge_causes

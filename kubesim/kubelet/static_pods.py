@@ -27,12 +27,12 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
 from kubesim.client.client import Client
 from kubesim.kubelet.decisions import KubeletDecisions
+from kubesim.kubelet.eviction.pod_usage import STATIC_SOURCE
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_resources import qos_class
 from kubesim.kubelet.pod_state import PodState
-from kubesim.kubelet.pod_usage import STATIC_SOURCE
 from kubesim.kubelet.pod_workers import PodWorkers
-from kubesim.kubelet.status_manager import StatusManager
+from kubesim.kubelet.status.status_manager import StatusManager
 from kubesim.sim import Effect, Rule, Simulation, Tasks
 from kubesim.sim.tasks import wait_until_done
 

@@ -2,7 +2,7 @@
 
 A pull takes a short time for the manifest, plus the size of the missing layers divided by the registry's bandwidth.
 An image can be referenced by name, tag or digest. The kubelet removes unused images when the disk is full
-(`kubesim.kubelet.images`). Not supported: signatures and mirrors.
+(`kubesim.kubelet.image.images`). Not supported: signatures and mirrors.
 """
 
 from __future__ import annotations

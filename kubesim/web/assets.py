@@ -22,7 +22,7 @@ PADDING = re.compile(r"^ *(?:(?://.*|/\*(?:(?!\*/)[\s\S])*\*/)\n)?", re.MULTILIN
 
 def page_paths(suffix: str) -> list[str]:
     """The paths of the files with this suffix, except those in site/, ordered by file name."""
-    found = [path for path in PAGE.glob(f"*/*{suffix}") if path.parent != SITE]
+    found = [path for path in PAGE.glob(f"*/**/*{suffix}") if path.parent != SITE]
     return [path.relative_to(PAGE).as_posix() for path in sorted(found, key=lambda path: (path.name, path))]
 
 
@@ -35,9 +35,19 @@ def part_of(path: str) -> tuple[str, str] | None:
     for script in page_paths(".js"):
         if path == script:
             return text_of(script), "text/javascript"
-        if path == posixpath.basename(script):  # The script's URL in earlier releases.
-            return f'export * from "./{script}";\n', "text/javascript"
+        if path in _earlier_urls(script):
+            link = posixpath.relpath(script, posixpath.dirname(path) or ".")
+            return f'export * from "./{link}";\n', "text/javascript"
     return None
+
+
+def _earlier_urls(script: str) -> list[str]:
+    """Earlier releases served scripts without their directory, and those of the figures with the prefix `figure_`."""
+    directory, _, name = script.partition("/")
+    if directory != "figures":
+        return [name]
+    name = "figure_" + name.replace("/figure.js", ".js").replace("whole_cluster", "cluster").replace("/", "_")
+    return [name, f"figures/{name}"]
 
 
 def bundle_modules(entry: str, *, is_served: bool = False) -> str:

@@ -37,7 +37,7 @@ def with_commentary(rows: Sequence[Object], stops: Sequence[Stop], lines: Sequen
 
 
 def stop_row(stop: Stop) -> Object:
-    """Returns the data of one stop; see `Stop` in page/figures/figure_types.js."""
+    """Returns the data of one stop; see `Stop` in page/figures/types.js."""
     words = stop.words
     return {
         "seconds": stop.seconds,

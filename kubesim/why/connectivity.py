@@ -14,7 +14,7 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import TCP, UDP
 from kubesim.containers.environment import ContainerEnvironment
-from kubesim.kubelet.pod_names import resolver_of
+from kubesim.kubelet.container.pod_names import resolver_of
 from kubesim.proxy.endpoint import Endpoint, endpoints_of
 from kubesim.proxy.network_policy import (
     EGRESS,

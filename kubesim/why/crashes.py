@@ -19,7 +19,7 @@ from kubesim.containers.shell.errors import ScriptError
 from kubesim.containers.shell.parse import parse
 from kubesim.containers.shell.script_analysis import simple_commands
 from kubesim.history.decision_text import format_list
-from kubesim.kubelet.service_links import variables
+from kubesim.kubelet.container.service_links import variables
 from kubesim.sim import DecisionRecord
 from kubesim.why.past import History
 from kubesim.why.statement import Statement

@@ -12,7 +12,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.traffic import Addresses, Connection, Hop, Name
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.history.observed_cluster import ObservedCluster
-from kubesim.kubelet.pod_names import host_aliases_of, hostname_of, resolver_of
+from kubesim.kubelet.container.pod_names import host_aliases_of, hostname_of, resolver_of
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.proxy.packet import number_of
 

@@ -10,8 +10,8 @@ from pathlib import Path
 import click
 import msgspec
 
-from kubesim.cli.output import output_option
-from kubesim.cli.service_options import print_json
+from kubesim.cli.shared.output import output_option
+from kubesim.cli.shared.service_options import print_json
 from kubesim_fidelity.api.comparison import Category, Difference, compare, group
 from kubesim_fidelity.api.recording import RecordingError, read_recording
 

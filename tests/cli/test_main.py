@@ -17,8 +17,8 @@ import click
 import pytest
 from click.shell_completion import ShellComplete
 
-from kubesim.cli import run as run_module
 from kubesim.cli.in_tab import attempt
+from kubesim.cli.learn import run as run_module
 from kubesim.cli.main import COMMANDS, ESSENTIAL, SUMMARIES, kubesim
 from tests.cli.conftest import Call, Files
 

@@ -13,7 +13,7 @@ from click.testing import CliRunner, Result
 from kubesim.cli.main import kubesim
 from kubesim.cli.manual import find_page
 from kubesim.cli.manual_terminal import show
-from kubesim.cli.schema import KINDS, schema_text
+from kubesim.cli.teach.schema import KINDS, schema_text
 from kubesim.history.compare.findings import KNOWN
 from kubesim.lessons.exercise import find_exercise
 from kubesim.serve.manual import Page, read_pages

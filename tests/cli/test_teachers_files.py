@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from kubesim.cli.run import run
+from kubesim.cli.learn.run import run
 from kubesim.cluster import SimCluster
 from kubesim.interop.compose import convert, load_project
 from kubesim.testing.sweep import play

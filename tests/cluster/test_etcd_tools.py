@@ -12,7 +12,7 @@ from kubesim.cluster.control_plane_pods import ControlPlanePods, data_directory
 from kubesim.cluster.node_shell import run_shell
 from kubesim.cluster.single_etcd import switch_single_etcd
 from kubesim.kubelet import default_nodes
-from kubesim.kubelet.node_files import MANIFESTS
+from kubesim.kubelet.node.node_files import MANIFESTS
 
 
 @asynccontextmanager

@@ -19,9 +19,9 @@ from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 import click
 import pytest
 
+from kubesim.cli.inspect.top.app import Top
 from kubesim.cli.main import COMMANDS, main
 from kubesim.cli.main import kubesim as root_command
-from kubesim.cli.top.app import Top
 from kubesim.serve.control.client import ask
 from kubesim.serve.profiles.daemon import wait_until_gone
 from kubesim.serve.profiles.profile import Profile

@@ -18,10 +18,10 @@ from tests.serve.dashboard.test_live_figure import Viewer
 ROOMS = ((870, 470), (864, 376), (670, 470), (672, 376), (1200, 680), (382, 0))  # A phone's figure has any height.
 DRAW = """function draw({ state, now }, width, height, svg = document.querySelector("#figure")) {
   svg.style.cssText = `width: ${width}px; height: ${height ? `${height}px` : "auto"}`;
-  const canvas = new MODULES["figures/figure_render.js"].FigureCanvas(svg);
+  const canvas = new MODULES["figures/render.js"].FigureCanvas(svg);
   const scene = { now, messages: [], isNarrow: false, room: { width, height } };
   canvas.clear();
-  canvas.draw(MODULES["figures/figure_cluster.js"].drawCluster(state, scene), [], false);
+  canvas.draw(MODULES["figures/whole_cluster/figure.js"].drawCluster(state, scene), [], false);
 }"""
 CROWD = (
     "create deployment a-long-name-for-a-shop --image=nginx:1.27 --replicas=14",

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.cli.site import VISIT
+from kubesim.cli.teach.site import VISIT
 from kubesim.lessons.course import file_of
 from kubesim.serve.browser.site.bundle import write
 from kubesim.serve.browser.site.files import SiteHandler, build_site

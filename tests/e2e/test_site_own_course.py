@@ -9,7 +9,7 @@ from threading import Event
 
 import pytest
 
-from kubesim.cli.site import VISIT
+from kubesim.cli.teach.site import VISIT
 from kubesim.grading.journal_replay import decode_journal, replay
 from kubesim.lessons.course import Catalog
 from kubesim.serve.browser.site.files import build_site

@@ -4,12 +4,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { drawChart } from "../../kubesim/web/page/figures/figure_chart.js";
-import { allShapes } from "../../kubesim/web/page/figures/figure_shapes.js";
+import { drawChart } from "../../kubesim/web/page/figures/chart/figure.js";
+import { allShapes } from "../../kubesim/web/page/figures/shapes.js";
 import { clip, cornersOf, spread } from "../../kubesim/web/page/shared/chart_geometry.js";
 
-/** @import { Plot } from "../../kubesim/web/page/figures/figure_chart_types.js" */
-/** @import { Point } from "../../kubesim/web/page/figures/figure_types.js" */
+/** @import { Plot } from "../../kubesim/web/page/figures/chart/types.js" */
+/** @import { Point } from "../../kubesim/web/page/figures/types.js" */
 
 /** @param {Record<number, number>} values By time. @returns {Point[]} */
 const points = (values) => Object.entries(values).map(([time, value]) => [Number(time), value]);

@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { drawCluster } from "../../kubesim/web/page/figures/figure_cluster.js";
-import { liveLayoutOf } from "../../kubesim/web/page/figures/figure_cluster_live_layout.js";
-import { objectCard } from "../../kubesim/web/page/figures/figure_cluster_objects.js";
-import { allShapes, widthOf } from "../../kubesim/web/page/figures/figure_shapes.js";
+import { drawCluster } from "../../kubesim/web/page/figures/whole_cluster/figure.js";
+import { liveLayoutOf } from "../../kubesim/web/page/figures/whole_cluster/live_layout.js";
+import { objectCard } from "../../kubesim/web/page/figures/whole_cluster/objects.js";
+import { allShapes, widthOf } from "../../kubesim/web/page/figures/shapes.js";
 
 /** The room for each text of a card of two lines. @param {string} kind @param {string} name @param {any[]} facts */
 function textsOf(kind, name, facts = []) {

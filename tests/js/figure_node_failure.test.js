@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { drawNodeFailure } from "../../kubesim/web/page/figures/figure_node_failure.js";
-import { allShapes } from "../../kubesim/web/page/figures/figure_shapes.js";
+import { drawNodeFailure } from "../../kubesim/web/page/figures/node_failure.js";
+import { allShapes } from "../../kubesim/web/page/figures/shapes.js";
 
 /** @param {number} now @param {{period: number, until: number}} [skipped] */
 function leaseAt(now, skipped) {

@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { drawRaft } from "../../kubesim/web/page/figures/figure_raft.js";
-import { allShapes } from "../../kubesim/web/page/figures/figure_shapes.js";
+import { drawRaft } from "../../kubesim/web/page/figures/raft.js";
+import { allShapes } from "../../kubesim/web/page/figures/shapes.js";
 
-/** @import { Scene, SentMessage } from "../../kubesim/web/page/figures/figure_types.js" */
+/** @import { Scene, SentMessage } from "../../kubesim/web/page/figures/types.js" */
 
 /** @param {number} size @param {SentMessage[]} messages @param {string[]} [notice] */
 function wordsOf(size, messages, isNarrow = false, notice = []) {

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { FigureCanvas } from "../../kubesim/web/page/figures/figure_render.js";
-import { box, text } from "../../kubesim/web/page/figures/figure_shapes.js";
+import { FigureCanvas } from "../../kubesim/web/page/figures/render.js";
+import { box, text } from "../../kubesim/web/page/figures/shapes.js";
 
 /** A canvas for one shape, whose element is a mock. */
 function mockCanvas() {

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { FIGURES } from "../../kubesim/web/page/figures/figure_catalog.js";
-import { noteLine, timerNote } from "../../kubesim/web/page/figures/figure_cluster_notes.js";
-import { allShapes, flatten } from "../../kubesim/web/page/figures/figure_shapes.js";
+import { FIGURES } from "../../kubesim/web/page/figures/catalog.js";
+import { noteLine, timerNote } from "../../kubesim/web/page/figures/whole_cluster/notes.js";
+import { allShapes, flatten } from "../../kubesim/web/page/figures/shapes.js";
 
 const POD = { key: "Pod default/a", letter: "A", suffix: "a", state: "ready", caption: "Ready", colour: 1 };
 const LONG_NAMES = ["production-pool-west-1", "production-pool-west-2"];

@@ -4,16 +4,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { drawCluster } from "../../kubesim/web/page/figures/figure_cluster.js";
-import { drawControlLoop } from "../../kubesim/web/page/figures/figure_control_loop.js";
-import { drawDependencies } from "../../kubesim/web/page/figures/figure_dependencies.js";
-import { drawKubelet } from "../../kubesim/web/page/figures/figure_kubelet.js";
-import { drawRequest } from "../../kubesim/web/page/figures/figure_request.js";
-import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/web/page/figures/figure_shapes.js";
-import { messages, pod, timer } from "../../kubesim/web/page/figures/figure_symbols.js";
-import { phasesOf, sceneAt } from "../../kubesim/web/page/figures/figure_timing.js";
+import { drawCluster } from "../../kubesim/web/page/figures/whole_cluster/figure.js";
+import { drawControlLoop } from "../../kubesim/web/page/figures/control_loop.js";
+import { drawDependencies } from "../../kubesim/web/page/figures/dependencies/figure.js";
+import { drawKubelet } from "../../kubesim/web/page/figures/kubelet/figure.js";
+import { drawRequest } from "../../kubesim/web/page/figures/request.js";
+import { allShapes, arrow, flatten, pointAlong, text } from "../../kubesim/web/page/figures/shapes.js";
+import { messages, pod, timer } from "../../kubesim/web/page/figures/symbols.js";
+import { phasesOf, sceneAt } from "../../kubesim/web/page/figures/timing.js";
 
-/** @import { Frame, Message, Point, Shapes } from "../../kubesim/web/page/figures/figure_types.js" */
+/** @import { Frame, Message, Point, Shapes } from "../../kubesim/web/page/figures/types.js" */
 
 /** @type {(label: string, route?: string) => Message} */
 const request = (label, route = "up") => ({ route, kind: "request", label });

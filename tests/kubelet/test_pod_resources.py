@@ -12,9 +12,9 @@ import pytest
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Stored
 from kubesim.api.views import PodSpec
+from kubesim.kubelet.eviction.pod_usage import ContainerUsage, PodUsage, oom_score_adjustment, rank_for_eviction
 from kubesim.kubelet.pod_resources import allocated_status, qos_class
 from kubesim.kubelet.pod_state import PodState, new_pod_state
-from kubesim.kubelet.pod_usage import ContainerUsage, PodUsage, oom_score_adjustment, rank_for_eviction
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]

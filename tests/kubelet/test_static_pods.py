@@ -14,7 +14,7 @@ from kubesim.api.views import PodSpec
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import Kubelet, KubeletConfiguration, default_nodes
 from kubesim.kubelet.static_pods import static_pod
-from kubesim.kubelet.status_manager import readiness
+from kubesim.kubelet.status.status_manager import readiness
 from kubesim.runtime.cri import File
 from kubesim.sim import Simulation
 

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.cli import lab_check, trust
+from kubesim.cli.learn import lab_check
+from kubesim.cli.shared import trust
 from kubesim.extras import install_advice
 from kubesim.labs import checker
 from tests.cli.conftest import Call, call

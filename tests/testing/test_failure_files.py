@@ -11,7 +11,7 @@ import pytest
 from click.testing import CliRunner
 from hypothesis import strategies as st
 
-from kubesim.cli.replay_test import replay_test
+from kubesim.cli.test.replay_test import replay_test
 from kubesim.testing import crd, simulate
 from kubesim.testing.fault_search.failure_file import DIFFERENCE, REPLAY, FailureFile, read_failure
 from tests.testing import mistakes

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from kubesim.cli.sweep import parse_vary, sweep
+from kubesim.cli.test.sweep import parse_vary, sweep
 from kubesim.testing.sweep import play
 from kubesim.testing.sweep_plot import plot
 from kubesim.testing.sweep_results import causes_of, read_results, summaries_of

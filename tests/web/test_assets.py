@@ -15,9 +15,9 @@ def test_every_import_of_our_own_modules_resolves_in_the_source_tree():
     assert unresolved == set()
 
 
-def test_every_file_is_directly_in_the_directory_of_its_role():
-    """A file at another depth would not be served."""
-    assert {len(path.relative_to(PAGE).parts) for path in PAGE.rglob("*.*")} == {2}
+def test_every_script_outside_the_site_is_served():
+    scripts = [path.relative_to(PAGE).as_posix() for path in PAGE.rglob("*.js")]
+    assert [path for path in scripts if not path.startswith("site/") and part_of(path) is None] == []
 
 
 @pytest.mark.parametrize("entry", ["lesson/main.js", "compare/compare.js"])
@@ -33,8 +33,18 @@ def test_a_report_contains_the_inspector_and_a_site_loads_it_on_demand():
     assert ['import("./details/inspector.js")' in each for each in bundles] == [False, True]
 
 
-def test_the_earlier_url_of_a_script_leads_to_it():
-    assert part_of("timeline.js") == ('export * from "./details/timeline.js";\n', "text/javascript")
+@pytest.mark.parametrize(
+    ("earlier", "link"),
+    [
+        ("timeline.js", "./details/timeline.js"),
+        ("figure_raft.js", "./figures/raft.js"),
+        ("figures/figure_request_check.js", "./request_check.js"),
+        ("figures/figure_request_path.js", "./request_path/figure.js"),
+        ("figures/figure_cluster_live_layout.js", "./whole_cluster/live_layout.js"),
+    ],
+)
+def test_the_earlier_url_of_a_script_leads_to_it(earlier, link):
+    assert part_of(earlier) == (f'export * from "{link}";\n', "text/javascript")
 
 
 @pytest.mark.parametrize("path", ["../assets.py", "live/../live/live.js", "shared/index.html", "site/tab.js", "live"])

@@ -15,7 +15,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubesim.api import json_codec
-from kubesim.cli.recording_file import record_scenario
+from kubesim.cli.shared.recording_file import record_scenario
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.history.rule_catalog import sources_of_rules
 from kubesim.lessons.scenario import load_scenario, run_scenario

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubesim.cli.why import add_profile
+from kubesim.cli.inspect.why import add_profile
 from kubesim.why.answer_text import sections_of
 from tests.explained import ask
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from kubesim.api.resources import DEPLOYMENTS, NODES, PODS
-from kubesim.cli.top.story import Story
+from kubesim.cli.inspect.top.story import Story
 from kubesim.history.narration import words
 from kubesim.history.narration.events import TYPE_OF_STYLE, What, Why
 from kubesim.history.recording import decode_lines

@@ -10,8 +10,8 @@ from pydantic import Field, model_validator
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.kubelet import KubeletConfiguration, PriorityGrace
+from kubesim.kubelet.eviction.thresholds import RESOURCES, amount_is_valid
 from kubesim.kubelet.static_manifest import MANIFEST_ERRORS, decode_pod
-from kubesim.kubelet.thresholds import RESOURCES, amount_is_valid
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.values import Quantity, Seconds
 

@@ -50,7 +50,7 @@ class Frame(View, frozen=True):
 class Figure(ABC):
     """Computes the state of one figure. It observes every moment, but is asked for its state only near its stops."""
 
-    name: ClassVar[str]  # In scenarios, and in web/page/figures/figure_catalog.js.
+    name: ClassVar[str]  # In scenarios, and in web/page/figures/catalog.js.
     events: ClassVar[tuple[str, ...]] = ()  # The trace records that it needs. A stop can select them, too.
     marks: ClassVar[tuple[str, ...]] = ()  # The parts that a stop can highlight.
     panels: ClassVar[tuple[str, ...]] = PANELS  # What a stop's `show` can name besides objects.

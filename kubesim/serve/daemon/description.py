@@ -13,7 +13,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.etcd.balancer import Balancer
 from kubesim.flags.extra_config import ExtraConfig, FlagError, notices_for
-from kubesim.kubelet.node_files import MANIFESTS
+from kubesim.kubelet.node.node_files import MANIFESTS
 from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
 from kubesim.scheduler.config.file import read_configuration
 from kubesim.serve.control.images import change_registry

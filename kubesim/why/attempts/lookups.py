@@ -7,7 +7,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.services import balancer_addresses
 from kubesim.api.stored import Stored
-from kubesim.kubelet.pod_names import DOMAIN, hostname_of, resolver_of
+from kubesim.kubelet.container.pod_names import DOMAIN, hostname_of, resolver_of
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.why.attempts.case import Cause, named
 from kubesim.why.attempts.ingresses import has_host

@@ -10,7 +10,7 @@ from kubesim.api.resources import CONFIG_MAPS, SERVICES
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import manifest_error
 from kubesim.containers.corefile import is_address
-from kubesim.kubelet.node_files import MANIFESTS, written_manifests
+from kubesim.kubelet.node.node_files import MANIFESTS, written_manifests
 from kubesim.why.attempts.lookups import labels_of_name
 from kubesim.why.findings import Finding
 

@@ -8,7 +8,7 @@ import pytest
 from msgspec import structs
 
 from kubesim.api.stored import Object
-from kubesim.cli.recording_file import record_scenario
+from kubesim.cli.shared.recording_file import record_scenario
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import delay_of, read_run, run_of
 from kubesim.history.compare.runs import Report, compare_runs

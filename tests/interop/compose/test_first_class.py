@@ -6,7 +6,7 @@ import pytest
 
 from kubesim.addons import Addons
 from kubesim.api.resources import DEPLOYMENTS, PODS
-from kubesim.cli.compose_up import apply_all, bring_up
+from kubesim.cli.cluster.compose_up import apply_all, bring_up
 from kubesim.interop.compose import convert, load_project
 
 FILE = Path(__file__).parents[3] / "examples" / "compose" / "docker-compose.yml"

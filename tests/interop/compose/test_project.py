@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubesim.cli.compose import convert_files
+from kubesim.cli.cluster.compose import convert_files
 from kubesim.interop.compose import ComposeError, default_files, load_project
 
 

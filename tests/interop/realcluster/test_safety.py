@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from kubesim.api.errors import ApiError, ForbiddenError, TransportError
 from kubesim.api.resources import NAMESPACES, NODES
 from kubesim.api.wire import ClientCertificate, Request
-from kubesim.cli import replay
+from kubesim.cli.comparison import replay
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import ADMIN
 from kubesim.interop.realcluster import cleanup, namespace_recording, session

@@ -11,8 +11,8 @@ import pytest
 
 from kubesim.api.views import PodSpec
 from kubesim.kubelet import KubeletConfiguration, NodeConfig
-from kubesim.kubelet.eviction_manager import local_storage_message
-from kubesim.kubelet.pod_usage import ContainerUsage, PodUsage
+from kubesim.kubelet.eviction.eviction_manager import local_storage_message
+from kubesim.kubelet.eviction.pod_usage import ContainerUsage, PodUsage
 from kubesim.sim import Simulation
 
 NewWorld = Callable[..., Any]

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.cli.timeline import Timeline
+from kubesim.cli.shared.timeline import Timeline
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.scenario import Line, RunResult, find_scenario, load_scenario
 from kubesim.lessons.scenario.commentary import OrderedCommentary

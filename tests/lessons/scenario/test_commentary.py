@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from kubesim.cli.narrate import narrate
-from kubesim.cli.run import run
+from kubesim.cli.inspect.narrate import narrate
+from kubesim.cli.learn.run import run
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.scenario import load_scenario

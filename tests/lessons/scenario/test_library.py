@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from kubesim.cli.run import run
+from kubesim.cli.learn.run import run
 from kubesim.history.recording import ordered_outcome
 from kubesim.lessons.scenario import library, load_library, load_scenario
 from kubesim.lessons.scenario.questions import Question

@@ -3,7 +3,7 @@
 import pytest
 
 from kubesim.api.consent import TRUSTED
-from kubesim.cli.new_templates import EXERCISE, HEAD, START
+from kubesim.cli.teach.new_templates import EXERCISE, HEAD, START
 from kubesim.lessons.exercise.load import load_exercise
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 

@@ -10,7 +10,7 @@ import pytest
 
 from kubesim.api.errors import NotFoundError
 from kubesim.api.resources import PODS
-from kubesim.cli.scheduling_table import attempt_in_lines
+from kubesim.cli.shared.scheduling_table import attempt_in_lines
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import ATTEMPT
 from kubesim.scheduler.config.file import parse_configuration

@@ -8,7 +8,7 @@ import pytest
 from rich.console import Console
 
 from kubesim.api import json_codec
-from kubesim.cli.classroom import table_of
+from kubesim.cli.teach.classroom import table_of
 from kubesim.serve.bridge import classroom_listener
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.roster import Roster

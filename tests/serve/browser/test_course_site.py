@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
-from kubesim.cli.site import choose_directories, print_phase
+from kubesim.cli.teach.site import choose_directories, print_phase
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.links import files_of

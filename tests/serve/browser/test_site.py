@@ -27,7 +27,7 @@ IMPORTS = """
 import importlib, pkgutil, sys
 sys.modules["yaml._yaml"] = None
 before = set(sys.modules)
-from kubesim.cli.site_compiling import try_tabs
+from kubesim.cli.teach.site_compiling import try_tabs
 from kubesim.cli import in_tab, main
 import kubesim.kubectl as verbs, kubesim.interop.compose, kubesim.serve.control.saved_scenario
 import kubesim.serve.browser.experiment_runs, kubesim.web.lesson_data
@@ -68,8 +68,8 @@ def test_only_the_options_for_sockets_can_reach_a_subsystem_that_is_left_out() -
     left_out = {name for name in reachable if not is_shipped(f"{name.replace('.', '/')}/")}
     importers = set().union(*map(graph.find_modules_that_directly_import, left_out)) & reachable - left_out
     assert {name for name in importers if not name.startswith("kubesim.serve.daemon.")} == {
-        "kubesim.cli.bus_options",  # --mqtt
-        "kubesim.cli.etcd",  # `etcd serve`, and snapshots
+        "kubesim.cli.shared.bus_options",  # --mqtt
+        "kubesim.cli.inspect.etcd",  # `etcd serve`, and snapshots
     }
 
 

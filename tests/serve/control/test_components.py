@@ -14,7 +14,7 @@ from kubesim.api.wire import Options
 from kubesim.apiserver.admission.pod_security import evaluate_pods_in_namespace
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.apiserver.pod_security import policy_to_evaluate
-from kubesim.cli.status import show_nodes
+from kubesim.cli.cluster.status import show_nodes
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubelet import default_nodes

@@ -11,7 +11,7 @@ import aiohttp
 import pytest
 
 from kubesim.api.session import STDIN, session_pair
-from kubesim.cli.service_tunnel import listen
+from kubesim.cli.cluster.service_tunnel import listen
 from kubesim.cluster import SimCluster
 from kubesim.serve.control.client import PREFIX, admin_context
 from kubesim.serve.control.service_tunnel import serve_connection

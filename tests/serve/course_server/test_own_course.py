@@ -18,7 +18,7 @@ import click
 import pytest
 
 from kubesim.api.errors import BadRequestError
-from kubesim.cli import trust
+from kubesim.cli.shared import trust
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.site.outcome_cache import directory_hash
@@ -29,7 +29,7 @@ from kubesim.serve.courses.course import go_to_step
 from kubesim.serve.courses.step_files import checked_settings, current_version
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
-from tests.cli.test_trust import PLUGIN, SCHEDULER
+from tests.cli.shared.test_trust import PLUGIN, SCHEDULER
 from tests.serve.tiny_experiment import SCENARIO as EXPERIMENT
 
 COURSE = """\

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 import pytest
 
-from kubesim.cli.exercise import confirm_replacement
+from kubesim.cli.learn.exercise import confirm_replacement
 from kubesim.lessons.course import CourseProgress, courses, read_course
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles

@@ -12,8 +12,8 @@ import msgspec
 import pytest
 
 from kubesim.api.errors import ConflictError, ServiceUnavailableError
+from kubesim.cli.cluster.start import with_new_defaults
 from kubesim.cli.in_tab import attempt
-from kubesim.cli.start import with_new_defaults
 from kubesim.lessons.course import file_of
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.files import resolve_values, write_given_files

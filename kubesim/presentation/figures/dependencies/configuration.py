@@ -156,7 +156,7 @@ def _shown_value(use: Reference, data: Data, name: str) -> str:
 
 def _copy_times(now: float, pod: PodHistory, use: Reference) -> tuple[float | None, Timer | None]:
     """Returns when a copy was taken, and the timer of its next update."""
-    from kubesim.kubelet.mounted_files import SYNC_SECONDS
+    from kubesim.kubelet.volume.mounted_files import SYNC_SECONDS
 
     created = reads.done if (reads := pod.reads.get(("environment", use.container))) else None
     if use.use == VARIABLE:

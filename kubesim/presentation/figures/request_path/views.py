@@ -1,4 +1,4 @@
-"""The state of the figure, as web/page/figures/figure_request_path_types.js receives it."""
+"""The state of the figure, as web/page/figures/request_path/types.js receives it."""
 
 from __future__ import annotations
 

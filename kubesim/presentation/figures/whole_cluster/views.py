@@ -1,4 +1,4 @@
-"""What the whole-cluster figure sends to the page. See web/page/figures/figure_cluster_types.js."""
+"""What the whole-cluster figure sends to the page. See web/page/figures/whole_cluster/types.js."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 // @ts-check
 // Leads through the stops of a lesson: the text beside the figure, and Back, Replay and Next. Nothing advances by itself.
 
-/** @import { Stop } from "../figures/figure_types.js" */
+/** @import { Stop } from "../figures/types.js" */
 /** @import { Stage } from "./lesson_stage.js" */
 
 import { $, make, whole } from "../shared/dom.js";

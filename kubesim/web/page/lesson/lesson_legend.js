@@ -1,12 +1,12 @@
 // @ts-check
 // The legend below a figure. It explains the symbols that a stop uses, and names its Pods beside kubectl's output.
 
-/** @import { MessageKind, Pod, PodState, Shape } from "../figures/figure_types.js" */
+/** @import { MessageKind, Pod, PodState, Shape } from "../figures/types.js" */
 
 import { make } from "../shared/dom.js";
-import { FigureCanvas } from "../figures/figure_render.js";
-import { group } from "../figures/figure_shapes.js";
-import { badge, pod, token } from "../figures/figure_symbols.js";
+import { FigureCanvas } from "../figures/render.js";
+import { group } from "../figures/shapes.js";
+import { badge, pod, token } from "../figures/symbols.js";
 
 /** @type {Record<PodState, string>} */
 const POD_STATES = {

@@ -1,14 +1,14 @@
 // @ts-check
 // Shows a figure, and animates its frames.
 
-/** @import { Sequence } from "../figures/figure_types.js" */
+/** @import { Sequence } from "../figures/types.js" */
 /** @import { Past } from "../time/time_types.js" */
 
 import { $, isStill } from "../shared/dom.js";
-import { FIGURES } from "../figures/figure_catalog.js";
-import { FigureCanvas } from "../figures/figure_render.js";
-import { allShapes } from "../figures/figure_shapes.js";
-import { phasesOf, sceneAt } from "../figures/figure_timing.js";
+import { FIGURES } from "../figures/catalog.js";
+import { FigureCanvas } from "../figures/render.js";
+import { allShapes } from "../figures/shapes.js";
+import { phasesOf, sceneAt } from "../figures/timing.js";
 import { legendOf, podNamesOf } from "./lesson_legend.js";
 
 const NARROW = matchMedia("(max-width: 40rem), (max-width: 56rem) and (max-height: 32rem)");

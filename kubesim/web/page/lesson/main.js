@@ -2,7 +2,7 @@
 // The page of a recorded run. It shows the stops of a lesson. The panel and the time between the stops load on demand.
 
 /** @import { Inspector } from "../details/inspector.js" */
-/** @import { Stop } from "../figures/figure_types.js" */
+/** @import { Stop } from "../figures/types.js" */
 
 import { $, enlarge, make, theme, unpacked } from "../shared/dom.js";
 import { Lesson } from "./lesson.js";

@@ -1,7 +1,7 @@
 // @ts-check
 // The figure of a running cluster. It plays what has happened, and then shows the present, unless it is rewound.
 
-/** @import { Frame } from "../figures/figure_types.js" */
+/** @import { Frame } from "../figures/types.js" */
 /** @import { Stage } from "../lesson/lesson_stage.js" */
 /** @import { Mark, Past } from "../time/time_types.js" */
 

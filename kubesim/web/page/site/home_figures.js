@@ -1,13 +1,13 @@
 // @ts-check
 // The home page's drawings: a recording of the control loop, and a small picture for each chapter.
 
-/** @import { Frame, Point, PodState, Scene, Shapes } from "../figures/figure_types.js" */
+/** @import { Frame, Point, PodState, Scene, Shapes } from "../figures/types.js" */
 
 import { isStill, make } from "../shared/dom.js";
-import { FigureCanvas } from "../figures/figure_render.js";
-import { arrow, box, card, END, label, MIDDLE, path, title } from "../figures/figure_shapes.js";
-import { messages, pod, timer, token } from "../figures/figure_symbols.js";
-import { phasesOf, sceneAt } from "../figures/figure_timing.js";
+import { FigureCanvas } from "../figures/render.js";
+import { arrow, box, card, END, label, MIDDLE, path, title } from "../figures/shapes.js";
+import { messages, pod, timer, token } from "../figures/symbols.js";
+import { phasesOf, sceneAt } from "../figures/timing.js";
 
 const CAPTION = "A controller replaces a deleted Pod.";
 const REST_MILLISECONDS = 2500; // At the end of the recording, before it repeats.

@@ -1,7 +1,7 @@
 // @ts-check
 // The figure of a recorded run at any position. web/past_data.py describes the format of the rows.
 
-/** @import { Frame } from "../figures/figure_types.js" */
+/** @import { Frame } from "../figures/types.js" */
 
 /** @typedef {{seconds: number, revision?: number}} Position Without a revision, it is the end of that instant. */
 /** @typedef {Position & {figure: string, description: string, frame: Frame}} Past */

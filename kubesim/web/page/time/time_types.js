@@ -1,7 +1,7 @@
 // @ts-check
 // The types with which a page rewinds its figure.
 
-/** @import { Frame } from "../figures/figure_types.js" */
+/** @import { Frame } from "../figures/types.js" */
 
 /** @typedef {{seconds: number, revision?: number}} Position Without a revision, it is the end of that instant. */
 /** @typedef {Position & {kind: "fault" | "command", text: string}} Mark */

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubesim.cli.timeline import lay_out_line
+from kubesim.cli.shared.timeline import lay_out_line
 from kubesim.history.narration.events import Because, Event, Fact, What, Why, reason
 from kubesim.history.narration.obvious_causes import has_obvious_cause
 from kubesim.history.narration.old_recordings import add_line_types

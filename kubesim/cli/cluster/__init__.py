@@ -1,0 +1,1 @@
+"""The commands under Run a cluster and Control time."""

@@ -1,0 +1,114 @@
+"""`kubesim list`, and the minikube-style commands `kubesim profile` and `kubesim ip`."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import click
+
+from kubesim import KUBERNETES_VERSION
+from kubesim.cli.shared.completion_items import names_in
+from kubesim.cli.shared.default_profile import default_name
+from kubesim.cli.shared.output import is_minikube, minikube_output_option, print_json
+from kubesim.cli.shared.service_options import data_dir_option, print_table, profile_options
+from kubesim.serve.control.client import ask
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.home import home_of_environment
+from kubesim.serve.profiles.minikube_nodes import is_named
+from kubesim.serve.profiles.profile import Profile, all_profiles, existing_profile
+
+UNREACHABLE = (
+    "This address is simulated: Pods can reach it, but this machine cannot. Use `kubesim service NAME` for a NodePort, "
+    "or `kubesim tunnel` for a LoadBalancer or an Ingress."
+)
+
+
+@click.group(
+    short_help="Print the active profile, or list all profiles.",
+    invoke_without_command=True,
+    context_settings={"help_option_names": ["-h", "--help"]},
+)
+def profile() -> None:
+    """Print the active profile. A profile is a named cluster; select one with -p NAME or $KUBESIM_PROFILE.
+
+    \b
+    Example:
+      kubesim profile list
+    """
+    if click.get_current_context().invoked_subcommand is None:
+        name = active_name(home_of_environment())
+        click.echo(f"* {name}" if is_minikube() else name)
+
+
+def active_name(home: Path) -> str:
+    """The profile that is used without -p."""
+    return os.environ.get("KUBESIM_PROFILE") or default_name(home)
+
+
+@click.command(short_help="Print a node's IP address.")
+@click.option("-n", "--node", metavar="NODE", shell_complete=names_in("nodes"), help="The node [default: the first].")
+@profile_options
+def ip(node: str | None, profile_name: str, home: Path) -> None:
+    """Print a node's IP address in the simulated network.
+
+    Only Pods can reach it. To connect from this machine, use `kubesim service` or `kubesim tunnel`.
+
+    \b
+    Example:
+      kubectl exec web-0 -- curl http://$(kubesim ip):30080
+    """
+    addresses = {
+        one["name"]: one["address"] for one in ask(existing_profile(home, profile_name), "GET", "nodes")["nodes"]
+    }
+    name = node if node in addresses else next((each for each in addresses if not node or is_named(each, node)), None)
+    if name is None:
+        what = "there are no nodes" if node is None else f'there is no node "{node}"'
+        raise ServiceError(f"{what}; `kubesim node list` lists the nodes")
+    click.echo(addresses[name])
+    click.echo(UNREACHABLE, err=True)
+
+
+@click.command("list", short_help="List the clusters.")
+@data_dir_option
+@minikube_output_option
+def list_profiles(home: Path, output: str) -> None:
+    """List the clusters, running or stopped.
+
+    \b
+    Example:
+      kubesim list --output json
+    """
+    if output == "json" and is_minikube():
+        print_json({"invalid": [], "valid": [as_minikube(each) for each in all_profiles(home)]})
+        return
+    rows = []
+    for found in all_profiles(home):
+        settings = found.readable_settings()
+        pid = found.pid()
+        server = f"https://127.0.0.1:{settings.port}" if pid is not None else ""
+        state = "Stopped" if pid is None else "Running"
+        rows.append({"name": found.name, "status": state, "nodes": len(settings.nodes), "server": server})
+    if output == "json":
+        print_json(rows)
+    elif rows:
+        cells = [(str(row["name"]), str(row["status"]), str(row["nodes"]), str(row["server"])) for row in rows]
+        print_table(("PROFILE", "STATUS", "NODES", "SERVER"), cells)
+    else:
+        click.echo("There are no clusters yet; `kubesim start` creates one.", err=True)
+
+
+def as_minikube(found: Profile) -> dict[str, object]:
+    """A profile in minikube's format, with the fields that apply to kubesim."""
+    settings = found.readable_settings()
+    software = {"KubernetesVersion": KUBERNETES_VERSION, "ContainerRuntime": settings.container_runtime}
+    nodes = [
+        {"Name": name, "Port": settings.port, **software, "ControlPlane": not place, "Worker": True}
+        for place, name in enumerate(settings.nodes)
+    ]
+    config = {"Name": found.name, "Driver": "kubesim", "KubernetesConfig": software, "Nodes": nodes}
+    state = "Stopped" if found.pid() is None else "OK"
+    return {"Name": found.name, "Status": state, "Config": config, "Active": found.name == active_name(found.home)}
+
+
+profile.add_command(list_profiles)

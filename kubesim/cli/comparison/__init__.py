@@ -1,0 +1,1 @@
+"""The commands that import, record and compare real clusters."""

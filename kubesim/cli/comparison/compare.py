@@ -1,0 +1,259 @@
+"""`kubesim compare`: kubesim beside a real cluster, or two recordings side by side."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from difflib import get_close_matches
+from typing import Any
+
+import click
+from click.shell_completion import CompletionItem
+from typing_extensions import override
+
+from kubesim.cli.comparison.options import CLUSTER, RULES, comparison_rules, options, real_runs
+from kubesim.cli.shared.completion_items import scenario_names
+from kubesim.cli.shared.output import output_option
+from kubesim.cli.shared.output_files import YAML_SUFFIXES
+from kubesim.interop.comparison.errors import ComparisonError
+
+NEED_A_CLUSTER = ("context", "kubeconfig", "keep", "allowed", "allow_disruption", "skip_impossible", "recorded")
+
+
+class CompareGroup(click.Group):
+    """A group that is also a command: without a subcommand, its arguments are recordings.
+
+    `make_context` hands over to a subcommand, so the group itself always parses and runs as a plain command.
+    """
+
+    allow_extra_args = False
+    allow_interspersed_args = True
+
+    @override
+    def make_context(
+        self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
+    ) -> click.Context:
+        at = self._find_subcommand(args)
+        if at is None:
+            return super().make_context(info_name, args, parent, **extra)
+        rest = [*args[:at], *args[at + 1 :]]
+        return self.commands[args[at]].make_context(f"{info_name} {args[at]}", rest, parent, **extra)
+
+    def _find_subcommand(self, args: list[str]) -> int | None:
+        """The position of the subcommand, which options may precede. None if the arguments are recordings."""
+        for at, word in enumerate(args):
+            if word in self.commands and self._parse(args[: at + 1])["a"] == word:
+                return None if os.path.exists(word) and self._has_side_b(args) else at
+        return None
+
+    def _has_side_b(self, args: list[str]) -> bool:
+        """Whether B names recordings, as in `kubesim compare lessons other-lessons` with two directories."""
+        given = self._parse(args)
+        return any(place and _has_recordings(place) for place in (given["b"], *(given["more_b"] or ())))
+
+    def _parse(self, args: list[str]) -> dict[str, Any]:
+        return super().make_context(self.name, list(args), resilient_parsing=True).params
+
+    @override
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        return click.Command.parse_args(self, ctx, args)
+
+    @override
+    def invoke(self, ctx: click.Context) -> Any:
+        return click.Command.invoke(self, ctx)
+
+    @override
+    def format_usage(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        formatter.write_usage(ctx.command_path, "COMMAND [OPTIONS]")
+        formatter.write_usage(ctx.command_path, "[OPTIONS] A B", prefix="   or: ")
+
+    @override
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        return list(self.commands)
+
+
+def _has_recordings(place: str) -> bool:
+    from kubesim.history.compare.recorded_run import RecordingError, recordings_in
+
+    try:
+        return any(path.is_file() and path.suffix not in YAML_SUFFIXES for path in recordings_in(place))
+    except RecordingError:
+        return False
+
+
+def subcommands_or_files(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Completes the first argument."""
+    commands = [CompletionItem(name) for name in compare.list_commands(ctx) if name.startswith(incomplete)]
+    return commands or [CompletionItem(incomplete, type="file")]
+
+
+@contextmanager
+def reporting_errors() -> Iterator[None]:
+    """Turns the errors of a comparison into exit codes."""
+    from kubesim.interop.realcluster.interruption import InterruptedRunError
+
+    try:
+        yield
+    except ComparisonError as error:
+        raise click.ClickException(str(error)) from None
+    except InterruptedRunError:
+        raise click.Abort from None
+
+
+@click.group(
+    cls=CompareGroup, no_args_is_help=False, short_help="Compare kubesim with a real cluster, or two recordings."
+)
+@click.argument("a", metavar="A", required=False, shell_complete=subcommands_or_files)
+@click.argument("b", metavar="B", required=False)
+@click.option(
+    "-a", "--more-a", "more_a", metavar="A", multiple=True, help="More runs of A: files, directories or glob patterns."
+)
+@click.option("-b", "--more-b", "more_b", metavar="B", multiple=True, help="More runs of B, as for --more-a.")
+@options(*RULES, "everything")
+@output_option
+# Released scripts select a subcommand with an option.
+@click.option("--scenario", "name", hidden=True, shell_complete=scenario_names)
+@click.option("--selftest", is_flag=True, hidden=True)
+@click.option("--all-lessons", is_flag=True, hidden=True)
+@click.option("--lessons", hidden=True)
+@click.option("--random", "count", type=click.IntRange(1), hidden=True)
+@options(*CLUSTER, "recorded", "runs", "parallel", "keep", "seed", hidden=True)
+@reporting_errors()
+def compare(a: str | None, b: str | None, more_a: tuple[str, ...], more_b: tuple[str, ...], **given: Any) -> int:
+    """Compare kubesim with a real cluster, or compare two recordings of one scenario.
+
+    A replay on a real cluster is compared by the scenario's expectations, their times, and the state after each step.
+    Other recordings are compared event by event, ignoring absolute times and random names. A and B are files
+    (*.jsonl, *.jsonl.gz), directories or glob patterns. With several runs, a difference counts only if every pair of
+    runs shows it. The exit code is 0 if nothing differs, 1 if something does, and 2 if a file is not a recording.
+
+    \b
+    Example:
+      kubesim compare scenario rolling-update --recorded
+      kubesim compare real.jsonl.gz run.jsonl.gz --report report.html
+      kubesim compare 'minikube/*.jsonl.gz' simulated/ --tolerance 3s,5%
+    """
+    from kubesim.cli.comparison.recordings import show
+    from kubesim.interop.comparison.recordings import compared
+
+    if a and (near := get_close_matches(a, compare.commands, n=1, cutoff=0.8)) and not _has_recordings(a):
+        raise click.UsageError(f'"{a}" is neither a recording nor a subcommand; did you mean "{near[0]}"?')
+    side_a = tuple(place for place in (a, *more_a) if place)
+    side_b = tuple(place for place in (b, *more_b) if place)
+    if (subcommand := selected_by_option(given)) is not None:
+        if side_a or side_b:
+            raise click.UsageError("specify either recordings or --scenario, not both")
+        assert subcommand.callback is not None
+        code: int = subcommand.callback(names=[given["lessons"]] if given["lessons"] else [], **given)
+        return code
+    if not side_a or not side_b:
+        raise click.UsageError(f"specify two recordings, or a subcommand: {', '.join(compare.commands)}")
+    result = compared(side_a, side_b, comparison_rules(given, side_a + side_b))
+    return show(result, everything=given["everything"], report=given["report"], output=given["output"])
+
+
+def selected_by_option(given: dict[str, Any]) -> click.Command | None:
+    """The subcommand that a hidden option selects, after checking that the options fit together."""
+    has_lessons = given["all_lessons"] or given["lessons"]
+    if given["seed"] is not None and not given["count"]:
+        raise click.UsageError("--seed requires `kubesim compare random N`")
+    if given["count"]:
+        if given["name"] or given["selftest"] or has_lessons or given["recorded"]:
+            raise click.UsageError(
+                "--random generates its scenarios; omit --scenario, --selftest, --recorded and the lessons"
+            )
+        if given["report"]:
+            raise click.UsageError("--random saves the scenarios that differ, and writes no report; omit --report")
+        return random
+    if given["selftest"]:
+        if given["name"] or given["keep"] or has_lessons or given["recorded"]:
+            raise click.UsageError(
+                "--selftest uses its own scenarios and output file; omit --scenario, --keep, --recorded and the lessons"
+            )
+        return selftest
+    if given["name"] and has_lessons:
+        raise click.UsageError("specify either --scenario or --all-lessons or --lessons")
+    if given["name"]:
+        return scenario
+    if has_lessons:
+        return lessons
+    if any(given[name] for name in NEED_A_CLUSTER):
+        raise click.UsageError(
+            "--context, --kubeconfig, --keep and --recorded need a subcommand, such as `kubesim compare lessons`"
+        )
+    return None
+
+
+@compare.command(short_help="Run one scenario on a real and a simulated cluster.")
+@click.argument("name", metavar="FILE_OR_NAME", shell_complete=scenario_names)
+@click.option("--set", "overrides", metavar="K=V", multiple=True, help="Change a parameter or a field, as for `run`.")
+@options("recorded", *CLUSTER, "runs", "keep", *RULES, "everything")
+@output_option
+@reporting_errors()
+def scenario(name: str, output: str, overrides: tuple[str, ...] = (), **given: Any) -> int:
+    """Run a scenario on a real cluster and in kubesim, and compare when each meets its expectations.
+
+    \b
+    Example:
+      kubesim compare scenario rolling-update --recorded --report report.html
+      kubesim compare scenario node-failure --recorded --set grace=20s --set toleration=30
+      kubesim compare scenario scale-up-and-down --context minikube --runs 3
+    """
+    from kubesim.cli.comparison.lessons import compare_scenario
+
+    shown = {"everything": given["everything"], "report": given["report"], "output": output}
+    return compare_scenario(real_runs(given), name, overrides, comparison_rules(given, [name]), **shown)
+
+
+@compare.command(short_help="Compare several lessons, in one table.")
+@click.argument("names", metavar="[NAME]...", nargs=-1, shell_complete=scenario_names)
+@options("recorded", *CLUSTER, "runs", "parallel", "keep", *RULES)
+@output_option
+@reporting_errors()
+def lessons(names: tuple[str, ...], output: str, **given: Any) -> int:
+    """Compare the named lessons, or every lesson that the cluster can run.
+
+    \b
+    Example:
+      kubesim compare lessons --context minikube --report lessons.html
+      kubesim compare lessons drain quota --recorded
+    """
+    from kubesim.cli.comparison.lessons import compare_lessons
+
+    chosen = [name for word in names for name in word.removesuffix(",").split(",")]
+    return compare_lessons(real_runs(given), chosen, comparison_rules(given), report=given["report"], output=output)
+
+
+@compare.command(short_help="Search for differences with generated scenarios.")
+@click.argument("count", metavar="N", type=click.IntRange(1))
+@options("seed", *CLUSTER)
+@options("keep", help="Save the scenarios that differ in this directory [default: kubesim-differences].")
+@output_option
+@reporting_errors()
+def random(count: int, seed: int | None, output: str, **given: Any) -> int:
+    """Compare N generated scenarios, and save the smallest form of each that differs.
+
+    \b
+    Example:
+      kubesim compare random 20 --context minikube --allow-disruption
+    """
+    from kubesim.cli.comparison.random_scenarios import compare_random
+
+    return compare_random(real_runs(given), count, seed, output=output)
+
+
+@compare.command(short_help="Check that the comparison works with your cluster.")
+@options(*CLUSTER, "runs", "parallel", *RULES)
+@output_option
+@reporting_errors()
+def selftest(output: str, **given: Any) -> int:
+    """Compare three lessons, and write the results and recordings to kubesim-selftest-CONTEXT.zip.
+
+    \b
+    Example:
+      kubesim compare selftest --context minikube --allow-disruption
+    """
+    from kubesim.cli.comparison import lessons as compare_lessons
+
+    return compare_lessons.selftest(real_runs(given), comparison_rules(given), report=given["report"], output=output)

@@ -1,0 +1,107 @@
+"""`kubesim compare scenario`, `lessons` and `selftest`: runs lessons on both sides, and prints the results."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import click
+
+from kubesim.cli.comparison.real_options import print_message
+from kubesim.cli.comparison.recordings import show
+from kubesim.cli.comparison.replay import load
+from kubesim.cli.comparison.table import print_table
+from kubesim.cli.inspect.report import write_page
+from kubesim.cli.main import FAILED
+from kubesim.cli.shared.output_files import check_can_write
+from kubesim.cli.shared.service_options import print_json
+from kubesim.history.compare.lesson_results import MARKS, LessonResult, is_success, verdict_of
+from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.runs import Report
+from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.lessons import LessonComparison, comparable_lessons, lesson_results
+from kubesim.interop.comparison.recordings import output_directory
+from kubesim.interop.comparison.request import RealRuns
+from kubesim.interop.comparison.selftest import run_selftest
+
+API_VERSION = "kubesim.dev/lessons-comparison/v1"
+
+
+def compare_scenario(
+    request: RealRuns, scenario: str, overrides: Sequence[str], rules: Rules, *,
+    everything: bool, report: Path | None, output: str,
+) -> int:  # fmt: skip
+    """Compares one scenario. Returns 1 if it differs. Without --keep, the recordings are deleted afterwards."""
+    loaded = load(scenario, overrides, force=request.recorded)
+    name = loaded.scenario.metadata.name
+    with output_directory(request.keep) as directory:
+        comparison = LessonComparison(request, {name: loaded}, rules, {name: directory}, print_message)
+        (result,) = comparison.run()
+    if result.report is not None:
+        return show(result.report, everything=everything, report=report, output=output)
+    if not result.has_run:
+        raise ComparisonError(comparison.replayed[name].refusal or result.problem)
+    show_results([result], report=report, output=output)
+    return FAILED
+
+
+def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, report: Path | None, output: str) -> int:
+    """Compares these lessons, or all. Returns 1 if one differs without a known reason."""
+    chosen = [load(name.strip(), force=request.recorded) for name in names]
+    lessons = {each.scenario.metadata.name: each for each in chosen} or comparable_lessons(recorded=request.recorded)
+    for each in chosen:
+        name = each.scenario.metadata.name
+        if not each.path.samefile(lessons[name].path):
+            raise ComparisonError(f'{each.path} and {lessons[name].path} are both named "{name}"; rename one of them')
+    with output_directory(request.keep) as directory:
+        results = lesson_results(request, lessons, rules, directory, print_message)
+    show_results(results, report=report, output=output)
+    return 0 if is_success(results) else FAILED
+
+
+def selftest(request: RealRuns, rules: Rules, *, report: Path | None, output: str) -> int:
+    """Runs the self-test. Returns 1 if a lesson differs or fails with an error."""
+    file = Path(f"kubesim-selftest-{request.context or 'current'}.zip".replace("/", "-"))
+    check_can_write(file, "results")
+    results = run_selftest(request, rules, file, print_message)
+    show_results(results, report=report, output=output)
+    click.echo(
+        f"{file} contains the results and the recordings of both sides; review it before you share it.",
+        err=output == "json",
+    )
+    return 0 if is_success(results) else FAILED
+
+
+def show_results(results: Sequence[LessonResult], *, report: Path | None, output: str) -> None:
+    """Outputs the results in all requested formats."""
+    clusters = dict.fromkeys(result.report.a[0].description for result in results if result.report is not None)
+    cluster = ", and ".join(clusters) or "a real cluster"
+    if report is not None:
+        from kubesim.web.compared_lessons import lessons_page
+
+        write_page(report, lessons_page(results, cluster))
+    if output == "json":
+        print_json({"apiVersion": API_VERSION, "lessons": {result.name: result.as_object() for result in results}})
+        return
+    print_results(results, cluster)
+    if report is not None:
+        click.echo(f"HTML report with the table of every lesson: {report}")
+
+
+def print_results(results: Sequence[LessonResult], cluster: str) -> None:
+    """Prints the table of each lesson that needs an explanation, then one line for every lesson, and the verdict."""
+    for result in results:
+        if result.report is not None and (len(results) == 1 or needs_explanation(result.report)):
+            click.secho(f"\n{result.name}", bold=True)
+            print_table(result.report)
+    if any(result.report for result in results):
+        click.echo(f"\nCompared with {cluster}:")
+    width = max(len(result.name) for result in results)
+    for result in results:
+        click.echo(f"{MARKS[result.status]} {result.name:<{width}}  {result.status}: {result.summary}")
+    click.secho(f"\n{verdict_of(results)}", bold=True)
+
+
+def needs_explanation(report: Report) -> bool:
+    """Whether anything differs, even for a known reason or in one run only."""
+    return bool(report.differences) or any(row.status in ("explained", "varies") for row in report.expectations or ())

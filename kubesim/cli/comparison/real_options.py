@@ -1,0 +1,107 @@
+"""Shared by `kubesim replay` and `kubesim record`: the options for a real cluster, and Ctrl-C handling."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine, Iterator
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from kubesim.cli.main import INTERRUPTED
+from kubesim.cli.shared.context_options import kubeconfig_options
+from kubesim.cli.shared.service_options import Number
+from kubesim.cli.visible import visible
+
+if TYPE_CHECKING:
+    from kubesim.interop.realcluster.plan import Plan
+    from kubesim.interop.realcluster.session import Session
+    from kubesim.sim import Simulation
+
+Command = Callable[..., Any]
+
+
+def real_options(command: Command) -> Command:
+    """Adds the permission and driver options, passed as one parameter `options`."""
+    import functools
+
+    @functools.wraps(command)
+    def wrapper(
+        *args: Any, driver: str, allowed: tuple[str, ...], allow_disruption: bool, skip_impossible: bool,
+        any_version: bool, slack: float, **rest: Any,
+    ) -> Any:  # fmt: skip
+        from kubesim.interop.realcluster.session import Options
+
+        options = Options(
+            driver=driver, allowed_contexts=allowed, allow_disruption=allow_disruption,
+            skip_impossible=skip_impossible, any_version=any_version, slack_seconds=slack,
+        )  # fmt: skip
+        return command(*args, options=options, **rest)
+
+    decorators = (
+        click.option("--driver", default="auto", show_default=True, metavar="NAME",
+                     help="The driver for node faults: minikube, kind, k3d, kubesim, exec:FILE or none."),
+        click.option("--allow-context", "allowed", multiple=True, metavar="NAME",
+                     help="Allow this context even if it does not look like a test cluster."),
+        click.option("--allow-disruption", is_flag=True, help="Allow steps that affect the whole cluster."),
+        click.option("--skip-impossible", is_flag=True, help="Skip the steps that the driver does not support."),
+        click.option("--any-version", is_flag=True, help="Accept any Kubernetes version."),
+        click.option("--slack", type=Number(0), default=0.0, metavar="SECONDS",
+                     help="Allow every expected change to happen this much later (default 0)."),
+    )  # fmt: skip
+    for decorate in reversed(decorators):
+        wrapper = decorate(wrapper)
+    return kubeconfig_options(wrapper)
+
+
+def until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, int]]) -> int:
+    """Runs in real time, and returns the exit code of `main`, or that for Ctrl-C."""
+    from kubesim.interop.realcluster.interruption import InterruptedRunError, run_until_interrupted
+
+    try:
+        return run_until_interrupted(main)
+    except InterruptedRunError:
+        return INTERRUPTED
+
+
+def print_message(text: str) -> None:
+    """Prints a message about the run to standard error."""
+    click.echo(visible(text), err=True)
+
+
+def show_plan(session: Session, plan: Plan, title: str) -> None:
+    """Prints the steps of a dry run."""
+    click.echo(visible("\n".join(plan_lines(session, plan, title))))
+
+
+def plan_lines(session: Session, plan: Plan, title: str) -> Iterator[str]:
+    """Describes what a run would do."""
+    import shlex
+
+    yield f"{title}, on context {session.access.context} ({session.access.server}, {session.version.text})"
+    yield f"driver {session.driver.name}; everything runs in a temporary namespace that is deleted at the end"
+    yield "volumes that are provisioned for that namespace are deleted too, even with the policy Retain"
+    renamed = [f"{ours} is {theirs}" for ours, theirs in plan.nodes.items() if ours != theirs]
+    if renamed:
+        yield f"nodes: {', '.join(renamed)}"
+    for warning in plan.warnings:
+        yield f"warning: {warning}"
+    for adaptation in plan.adaptations:
+        yield f"adapted: {adaptation}"
+    for need in filter(None, (plan.too_few_nodes, *plan.lacks)):
+        yield f"impossible: this scenario {need}"
+    for why in plan.impossible_setup:
+        yield f"impossible: {why}"
+    for pod in plan.static_pods:
+        yield f"written before the clock starts, as root and without admission control: {pod.text}"
+    if plan.images:
+        yield f"pulled before the clock starts, unless a node has them: {', '.join(plan.images)}"
+    for step in plan.steps:
+        lines = [f"kubectl {line}" for line in step.kubectl]
+        for act in step.acts:
+            lines += [f"{act.operation.text}: {shlex.join(command)}" for command in act.commands]
+        lines += [f"impossible: {why}" for why in step.impossible]
+        yield f"step {step.number}, {step.when}:"
+        for line in lines or ["(narration only)"]:
+            yield f"  {line}"
+    if plan.disrupts and not session.options.allow_disruption:
+        yield "needs --allow-disruption"

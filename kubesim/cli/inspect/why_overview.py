@@ -1,0 +1,66 @@
+"""Prints the answer of `kubesim why` without an object: what is wrong in a namespace."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+import click
+
+NAMES_MAX = 6
+
+
+def show_overview(overview: dict[str, Any]) -> None:
+    """Prints each root cause in bold, and below it what it affects and the command for the details."""
+    from kubesim.cli.shared.terminal import Terminal, prose_width, wrapped
+    from kubesim.plurals import pluralize
+
+    width = prose_width(Terminal(file=sys.stdout))
+
+    def say(text: str, first: str = "", *, bold: bool = False) -> None:
+        click.secho("\n".join(wrapped(text, width, first, " " * len(first))), bold=bold or None)
+
+    problems = overview["problems"]
+    notes = list(_notes(overview))
+    where = f"in the namespace {overview['namespace']}"
+    if problems:
+        say(f"{pluralize(len(problems), 'problem')} {where}:")
+    else:
+        verdict = "No problem was found" if notes else "Nothing is wrong"
+        say(f"{verdict} {where}, which has {pluralize(overview['pods'], 'Pod')}.", bold=True)
+    for problem in problems:
+        click.echo()
+        say(problem["cause"], "- ", bold=True)
+        others = problem["objects"][1:]
+        state = problem["now"] * (problem["now"] != problem["cause"])
+        if effects := f"{state} {f'This also affects {_some_of(others)}.' * bool(others)}".strip():
+            say(effects, "  ")
+        if problem.get("remedy"):
+            say(problem["remedy"], "  ")
+        if problem["command"]:
+            click.echo(f"  {problem['command']}")
+    if problems and notes:
+        click.echo()
+    for note in notes:
+        say(note)
+
+
+def _notes(overview: dict[str, Any]) -> Iterator[str]:
+    """Yields the lines below the problems. A cluster that an earlier release started sends only some of the keys."""
+    lists = {
+        "unexplained": "Also in trouble: {}.",
+        "progressing": "Still starting or stopping: {}.",
+        "otherNamespaces": "Other namespaces have problems: {}. Select one with -n.",
+    }
+    yield from (text.format(_some_of(overview[key])) for key, text in lists.items() if overview.get(key))
+    yield from (f"Possibly intended: {text}" for text in overview.get("possiblyIntended", ()))
+    limits = list(overview.get("limits", ()))
+    if overview["unchecked"]:
+        limits.append(f"the kinds that were not recorded or read ({_some_of(overview['unchecked'])})")
+    if limits:
+        yield f"Not checked: {'; '.join(limits)}."
+
+
+def _some_of(names: list[str]) -> str:
+    return ", ".join(names[:NAMES_MAX]) + f" and {len(names) - NAMES_MAX} more" * (len(names) > NAMES_MAX)

@@ -1,0 +1,89 @@
+"""The end of `kubesim run` for an experiment: its settings, measurements and goals."""
+
+from __future__ import annotations
+
+import shlex
+
+import click
+
+from kubesim.cli.learn.run_progress import mark_run_done
+from kubesim.cli.shared.timeline import Timeline
+from kubesim.cli.visible import visible
+from kubesim.lessons.scenario import Loaded, RunResult, ScenarioError
+from kubesim.lessons.scenario.experiment.measurements import goal_text
+from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of, run_experiment
+from kubesim.lessons.scenario.experiment.settings import settings_in
+from kubesim.lessons.scenario.parameters import CASE
+from kubesim.sim import SimulationError
+from kubesim.system.processes import quote_path
+
+
+def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, timeline: Timeline) -> None:
+    """Runs the cases that were not narrated, and prints the outcome. Marks a solved experiment as done."""
+    assert narrated.readings is not None, "the run of an experiment has a meter"
+    try:
+        outcome = run_experiment(loaded, seed=narrated.seed, known={loaded.case: narrated.readings})
+    except ScenarioError as error:
+        raise click.UsageError(str(error)) from None
+    except SimulationError as error:
+        raise click.ClickException(str(error)) from None
+    if outcome.rejection:
+        raise click.UsageError(f"Kubernetes rejects these settings in another case: {outcome.rejection}")
+    for warning in outcome.warnings:
+        click.echo(f"Warning: {visible(warning)}", err=True)
+    print_settings(loaded)
+    print_measurements(loaded, outcome)
+    experiment = experiment_of(loaded)
+    timeline.paragraph()
+    if not outcome.is_solution:
+        met = sum(each.is_met for each in outcome.results)
+        timeline.paragraph(f"Goals met: {met} of {len(outcome.results)}. Change one setting at a time, as in:", "bold")
+        click.echo(visible(f"  {example_command(argument, loaded)}"))
+        return
+    timeline.paragraph("All goals are met.", "bold green")
+    timeline.prose(" ".join(experiment.conclusion.split()))
+    mark_run_done("experiment", loaded.path)
+
+
+def print_settings(loaded: Loaded) -> None:
+    """Prints each setting with its value and its choices."""
+    settings = {f"{name}={loaded.choices[name]}": each for name, each in settings_in(loaded.parameters).items()}
+    width = max(map(len, settings))
+    click.secho("\nSettings", bold=True)
+    for text, setting in settings.items():
+        field = f" ({setting.field})" if setting.field else ""
+        click.echo(visible(f"  {text:<{width}}  {setting.title}{field}: {', '.join(setting.choices)}"))
+
+
+def print_measurements(loaded: Loaded, outcome: Outcome) -> None:
+    """Prints the results with their goals, grouped by case."""
+    experiment = experiment_of(loaded)
+    title_width = max(len(each.title) for each in experiment.measurements)
+    value_width = max(len(each.text) for each in outcome.results)
+    for case, heading in (experiment.cases or {"": "Measurements"}).items():
+        note = "" if case == loaded.case else f" (--set {CASE}={case} narrates this case)"
+        click.echo(f"\n{click.style(visible(heading), bold=True)}{click.style(note, dim=True)}")
+        for measurement, result in zip(experiment.measurements, outcome.results, strict=True):
+            if measurement.case == case:
+                mark = click.style("✔", fg="green") if result.is_met else click.style("✘", fg="red")
+                title = visible(measurement.title)
+                click.echo(
+                    f"  {mark} {title:<{title_width}}  {result.text:>{value_width}}  goal: {goal_text(measurement)}"
+                )
+
+
+def example_command(argument: str, loaded: Loaded) -> str:
+    """A command that keeps the user's changes, and changes one more setting, or else the last one."""
+    settings = settings_in(loaded.parameters)
+    changed = {name: loaded.choices[name] for name, each in settings.items() if loaded.choices[name] != each.initial}
+    name = next((each for each in settings if each not in changed), list(settings)[-1])
+    choices = settings[name].choices
+    index = choices.index(loaded.choices[name]) if loaded.choices[name] in choices else 0
+    changed[name] = choices[(index + 1) % len(choices)]
+    texts = [text for text in loaded.overrides if _name_in(text) not in settings]
+    texts += [f"{key}={value}" for key, value in changed.items()]
+    return " ".join(["kubesim run", quote_path(argument), *(f"--set {shlex.quote(text)}" for text in texts)])
+
+
+def _name_in(override: str) -> str:
+    return override.partition("=")[0].removeprefix("spec.").removeprefix("parameters.")

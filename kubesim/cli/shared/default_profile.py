@@ -1,0 +1,39 @@
+"""The profile that a command uses without -p, and how it differs from the one that minikube tutorials assume."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+from click.core import ParameterSource
+
+from kubesim.cli.shared.output import MINIKUBE, is_minikube
+from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile
+
+
+def default_name(home: Path) -> str:
+    """`kubesim`, or the cluster of `minikube start -p minikube` if there is no such profile.
+
+    A profile from `kubesim start -p minikube` is never the default, so `kubesim delete` cannot remove it by accident.
+    """
+    if Profile(home, DEFAULT_NAME).exists() or not Profile(home, MINIKUBE).readable_settings().minikube_node:
+        return DEFAULT_NAME
+    return MINIKUBE
+
+
+def uses_default(ctx: click.Context) -> bool:
+    """Whether neither -p nor $KUBESIM_PROFILE names a profile."""
+    return ctx.get_parameter_source("profile_name") is ParameterSource.DEFAULT
+
+
+def print_minikube_notes(profile: Profile) -> None:
+    """Under the name minikube, prints the names and paths that differ from those in tutorials."""
+    if not is_minikube():
+        return
+    if profile.name != MINIKUBE and uses_default(click.get_current_context()):
+        click.echo(
+            f'kubesim: the context, cluster and user in the kubeconfig are named "{profile.name}", not "{MINIKUBE}". '
+            f"For a cluster with that name, set KUBESIM_PROFILE={MINIKUBE}.",
+            err=True,
+        )
+    click.echo(f"kubesim: the CA files ca.crt and ca.key are in {profile.folder}, not in ~/.minikube.", err=True)

@@ -1,0 +1,1 @@
+"""Starts and stops one container. Upstream: pkg/kubelet/kuberuntime."""

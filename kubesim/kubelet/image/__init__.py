@@ -1,0 +1,1 @@
+"""Pulls and removes images. Upstream: pkg/kubelet/images."""

@@ -1,0 +1,1 @@
+"""The Node object, its heartbeat and its machine. Upstream: pkg/kubelet/nodestatus."""

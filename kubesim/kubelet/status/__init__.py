@@ -1,0 +1,1 @@
+"""Computes and sends the status of Pods. Upstream: pkg/kubelet/status."""

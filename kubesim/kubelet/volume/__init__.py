@@ -1,0 +1,1 @@
+"""Mounts a Pod's volumes. Upstream: pkg/kubelet/volumemanager."""

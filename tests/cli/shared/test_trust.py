@@ -1,0 +1,175 @@
+"""A third-party scenario can run Python and read files outside its directory, so the user is warned first."""
+
+from __future__ import annotations
+
+import json
+import socket
+from pathlib import Path
+
+import pytest
+
+from kubesim.cli.shared import trust
+from kubesim.lessons.scenario import ScenarioError
+from tests.cli.conftest import Call, Files
+from tests.serve.daemon.test_host_webhooks import webhook
+
+PLUGIN = """\
+from kubesim.scheduler.framework.interface import Plugin
+
+print("I run")
+
+
+class Mine(Plugin):
+    name = "Mine"
+"""
+SCHEDULER = """\
+apiVersion: kubescheduler.config.k8s.io/v1
+kind: KubeSchedulerConfiguration
+profiles: [{plugins: {multiPoint: {enabled: [{name: mine.py:Mine}]}}}]
+"""
+PRIVATE = "{apiVersion: v1, kind: Pod, metadata: {name: secret}, spec: {containers: [{name: a, image: nginx}]}}"
+SCENARIO = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {{name: lesson}}
+spec:
+  title: A scenario from a stranger
+  until: 1s
+  cluster: {{nodes: 1, {cluster}}}
+  steps:
+    - at: 0s
+      kubectl: {command}
+"""
+
+
+@pytest.fixture
+def foreign(files: Files, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Files:
+    """A scenario with a scheduler plugin of its own."""
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
+    files.change("scenario.yaml", "    nodes: 1\n", "    nodes: 1\n    schedulerConfig: scheduler.yaml\n")
+    (tmp_path / "scheduler.yaml").write_text(SCHEDULER)
+    (tmp_path / "mine.py").write_text(PLUGIN)
+    return files
+
+
+def test_without_a_terminal_the_scenario_runs_with_a_warning(foreign: Files, call: Call) -> None:
+    code, out, err = call("run", foreign.scenario)
+    assert (code, "I run" in out) == (0, True)
+    assert err == f"Warning: {foreign.scenario} runs Python on this machine (mine.py:Mine)\n"
+
+
+def test_untrusted_refuses_python_and_show_never_runs_it(foreign: Files, call: Call) -> None:
+    code, out, err = call("run", foreign.scenario, "--untrusted")
+    assert (code, out) == (2, "")
+    assert err.endswith("runs Python on this machine (mine.py:Mine); --untrusted forbids that\n")
+    code, out, _ = call("scenarios", "show", foreign.scenario)
+    assert (code, "I run" in out, "schedulerConfig" in out) == (0, False, True)
+
+
+def test_on_a_terminal_trust_is_requested_once_per_directory(foreign: Files, monkeypatch: pytest.MonkeyPatch) -> None:
+    answers = [False, True]
+    monkeypatch.setattr(trust, "has_terminal", lambda: True)
+    monkeypatch.setattr(trust.click, "confirm", lambda *_, **__: answers.pop(0))
+    with pytest.raises(ScenarioError, match="you do not trust it"):
+        trust.load_with_consent(foreign.scenario)
+    for _ in range(2):
+        assert trust.load_with_consent(foreign.scenario).path == Path(foreign.scenario)
+    assert answers == []
+
+
+def scenario_with(directory: Path, cluster: str = "", command: str = "get nodes") -> str:
+    """Writes DIRECTORY/lesson, with links to a private manifest and a private directory beside it."""
+    lesson = directory / "lesson"
+    for name in ("lesson/m", "lesson/deep/er", "lesson/k", "lesson/lib:", "private"):
+        (directory / name).mkdir(parents=True)
+    (directory / "private" / "pod.yaml").write_text(PRIVATE)
+    for link in ("m/pod.yaml", "deep/er/pod.yaml", "k/pod.yaml", "pod.yaml"):
+        (lesson / link).symlink_to(directory / "private" / "pod.yaml")
+    (lesson / "linked").symlink_to(directory / "private")
+    (lesson / "k" / "kustomization.yaml").write_text("resources: [pod.yaml]")
+    for name in ("mine.py", "lib:/mine.py"):
+        (lesson / name).write_text(PLUGIN)
+    (lesson / "scheduler.yaml").write_text(SCHEDULER)
+    (lesson / "like-a-url.yaml").write_text(SCHEDULER.replace("mine.py:Mine", '"lib://mine.py:Mine"'))
+    (lesson / "extender.yaml").write_text(SCHEDULER.partition("profiles")[0] + "extenders: [{urlPrefix: 'mine.py:f'}]")
+    (lesson / "scenario.yaml").write_text(SCENARIO.format(cluster=cluster, command=command))
+    return str(lesson)
+
+
+@pytest.mark.parametrize(
+    "cluster",
+    ["scheduler_config: scheduler.yaml", "schedulerConfig: like-a-url.yaml", "schedulerConfig: extender.yaml"],
+)
+@pytest.mark.parametrize("command", ["run", "sweep"])
+def test_untrusted_python_is_refused_however_it_is_named(
+    tmp_path: Path, call: Call, command: str, cluster: str
+) -> None:
+    code, out, err = call(command, scenario_with(tmp_path, cluster), "--untrusted")
+    assert (code, out) == (2, "")
+    assert "runs Python on this machine" in err
+
+
+@pytest.mark.parametrize(
+    ("cluster", "command"),
+    [
+        ("", "apply -f m"),
+        ("", "apply -f linked"),
+        ("", "apply -R -f deep"),
+        ("", "apply -R -f .."),
+        ("", "create -f linked/../private/pod.yaml"),
+        ("", "apply -k k"),
+        ("", "apply -k linked"),
+        ("", "create configmap a --from-file=m"),
+        ("", "create configmap a --from-file=linked"),
+        ("", "create configmap a --from-env-file=pod.yaml"),
+        ("", "patch node node-1 --patch-file=pod.yaml"),
+        ("schedulerConfig: pod.yaml", "get nodes"),
+        ("kubelet: {staticPods: [pod.yaml]}", "get nodes"),
+    ],
+)
+def test_an_untrusted_scenario_reads_no_outside_file(tmp_path: Path, call: Call, cluster: str, command: str) -> None:
+    code, out, err = call("run", scenario_with(tmp_path, cluster, command), "--untrusted")
+    assert (code, "secret" in out + err) == (2, False)
+    assert "reads files outside its directory" in err or "can only read files in its own directory" in err
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "sweep LESSON --seeds 1 --results RESULTS",
+        "what-if drain node-1 --on LESSON",
+        "report LESSON --output markdown",
+        "start --scenario LESSON",
+        "scheduler compare LESSON default scheduler.yaml",
+    ],
+)
+def test_every_command_asks_for_trust_before_it_imports_python(
+    tmp_path: Path, call: Call, monkeypatch: pytest.MonkeyPatch, command: str
+) -> None:
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
+    monkeypatch.setattr(trust, "has_terminal", lambda: True)
+    monkeypatch.setattr(trust.click, "confirm", lambda *_, **__: False)
+    places = {"LESSON": scenario_with(tmp_path, "schedulerConfig: scheduler.yaml"), "RESULTS": str(tmp_path / "out")}
+    code, out, err = call(*(places.get(word, word) for word in command.split()))
+    assert (code, "I run" in out) == (2, False)
+    assert "runs Python on this machine (mine.py:Mine), and you do not trust it" in err
+
+
+def test_an_untrusted_scenario_calls_no_webhook_url(tmp_path: Path, call: Call) -> None:
+    """With --speed the event loop can use sockets, so the URL needs consent."""
+    lesson = Path(scenario_with(tmp_path, command="[apply -f hook.json, create configmap a]"))
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        (lesson / "hook.json").write_text(json.dumps(webhook(f"https://127.0.0.1:{server.getsockname()[1]}/")))
+        code, _, err = call("run", str(lesson), "--untrusted", "--speed", "1000")
+    assert code == 2
+    assert "kubesim blocks this call to the network of your machine" in err
+
+
+def test_control_sequences_in_a_scenario_are_escaped(files: Files, call: Call) -> None:
+    files.change("scenario.yaml", "title: Mine", 'title: "Mine \\e[2J"')
+    files.change("scenario.yaml", "say: the Pod runs", 'say: "the \\e]0;x\\a Pod runs"')
+    (files.folder / "lesson.md").write_text("# \x1b[31mred\n")
+    for arguments in (("run", files.scenario), ("scenarios", "show", files.scenario)):
+        code, out, _ = call(*arguments)
+        assert (code, "\x1b" in out, "^[" in out) == (0, False, True)
