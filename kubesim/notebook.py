@@ -85,12 +85,11 @@ class Cluster:
                 "profiles": [{"plugins": {"multiPoint": {"enabled": enabled}}}],
             }
             options["scheduler"] = parse_configuration(file, classes=list(plugins))
+        options.setdefault("writes_policy", True)
         self._loop_thread = LoopThread()
         self._close = weakref.finalize(self, self._loop_thread.close)  # A cell that runs again leaves no thread behind.
         try:
-            self.simulated: SimCluster = self._loop_thread.call(
-                lambda: SimCluster(nodes, **{"writes_policy": True} | options)
-            )
+            self.simulated: SimCluster = self._loop_thread.call(lambda: SimCluster(nodes, **options))
             self._story = Story(self.simulated)
             self.run(self.simulated.start)
             self._loop_thread.on_close = self.simulated.stop

@@ -79,7 +79,7 @@ class PortableParser(Reader, Scanner, Parser, Composer, BaseResolver):
                     break
             raise
 
-    def compose_node(self, parent: yaml.Node | None, index: int) -> yaml.Node | None:
+    def compose_node(self, parent: yaml.Node | None, index: yaml.Node | int | None) -> yaml.Node:
         """An anchor may be defined again; an alias refers to its latest definition."""
         event: Any = self.peek_event()
         if isinstance(event, yaml.ScalarEvent) and event.tag == "!":
@@ -95,7 +95,8 @@ class PortableParser(Reader, Scanner, Parser, Composer, BaseResolver):
         """Only %YAML and %TAG exist."""
         token = self.peek_token()
         if isinstance(token, yaml.DirectiveToken) and token.name not in ("YAML", "TAG"):
-            raise ParserError(None, None, "found unknown directive name", token.start_mark)
+            mark: Any = token.start_mark
+            raise ParserError(None, None, "found unknown directive name", mark)
         return Parser.process_directives(self)
 
     def scan_to_next_token(self) -> None:

@@ -97,15 +97,18 @@ class Balancer(EtcdClient):
 
     async def put(self, request: PutRequest) -> PutResponse:
         """Writes one key."""
-        return await self._call(lambda member: member.serve_write(request))
+        response: PutResponse = await self._call(lambda member: member.serve_write(request))
+        return response
 
     async def delete_range(self, request: DeleteRangeRequest) -> DeleteRangeResponse:
         """Deletes a key or a range of keys."""
-        return await self._call(lambda member: member.serve_write(request))
+        response: DeleteRangeResponse = await self._call(lambda member: member.serve_write(request))
+        return response
 
     async def txn(self, request: TxnRequest) -> TxnResponse:
         """Runs a transaction atomically."""
-        return await self._call(lambda member: member.serve_write(request))
+        response: TxnResponse = await self._call(lambda member: member.serve_write(request))
+        return response
 
     async def compact(self, revision: int) -> None:
         """Discards all values that were overwritten at or before `revision`."""

@@ -317,4 +317,4 @@ def _probe_seconds(container: Object) -> float:
     seconds: float = startup.get("initialDelaySeconds", 0) + readiness.get("initialDelaySeconds", 0)
     seconds += startup.get("periodSeconds", 0) * startup.get("failureThreshold", 0)
     passing: float = readiness.get("periodSeconds", 0) * readiness.get("successThreshold", 1)
-    return seconds + max(0, passing - PROBE_PERIOD_SECONDS)
+    return float(seconds + max(0, passing - PROBE_PERIOD_SECONDS))

@@ -302,7 +302,7 @@ def _of_decisions(news: News, now: float) -> str:
     if record.until_ns is not None:
         fields["wait"] = format_seconds(max(0.0, record.until_ns / 1e9 - now))
     fields |= record.values
-    known = fields | {"subjects": _named(news.objects), "count": len(news.objects)}
+    known: dict[str, Any] = fields | {"subjects": _named(news.objects), "count": len(news.objects)}
     created = [each.object for each in news.written if each.what is What.CREATED and each.kind == "Pod"]
     if created and len(news.objects) == 1:  # The sentences name one owner.
         known["created"] = _named(created)

@@ -85,8 +85,8 @@ class WorkerRuns:
         """Imports the test, and sets up the process for it."""
         os.environ[WORKERS] = "1"
         self._guard = EffectGuard() if self._is_guarded else None
-        self._subject, filters = pickle.loads(self._pickled_test)
-        assert self._subject is not None
+        loaded: tuple[OperatorTest, Any] = pickle.loads(self._pickled_test)
+        self._subject, filters = loaded
         if state_of(self._subject) != self._state:
             raise UnsuitableTestError("its variables have been changed since they were imported")
         use_warning_filters(filters)
