@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 import kubesim
+from tests.private_names import OF_THE_STANDARD_LIBRARY, definitions, foreign_names, inherited_private_names
 
 pytestmark = pytest.mark.timeout(600)  # They read or import everything there is, which takes a busy machine minutes.
 
@@ -84,6 +85,24 @@ def test_only_the_sim_package_uses_real_clocks_and_randomness() -> None:
             if f"{owner}.{node.attr}" in FORBIDDEN_OUTSIDE_SIM or node.attr in FORBIDDEN_METHODS:
                 found.append(f"{path.relative_to(ROOT)}:{node.lineno}: {owner}.{node.attr}")
     assert not found
+
+
+def test_only_one_package_uses_private_names_of_libraries() -> None:
+    files = [path for path in FILES if not path.is_relative_to(ROOT / "private_names")]
+    known = {name for path in files for name in definitions(nodes_of(path))} | set(OF_THE_STANDARD_LIBRARY.split())
+    found = {(str(path.relative_to(ROOT)), name) for path in files for name in foreign_names(nodes_of(path), known)}
+    assert sorted(found) == []
+
+
+@pytest.mark.full("programs")
+def test_no_class_uses_a_private_name_that_it_inherits_from_a_library() -> None:
+    classes = [
+        each
+        for name in modules()
+        for each in vars(importlib.import_module(name)).values()
+        if isinstance(each, type) and each.__module__ == name and "private_names" not in name
+    ]
+    assert {each: names for each in classes if (names := inherited_private_names(each))} == {}
 
 
 def comprehensions(scope: symtable.SymbolTable) -> Iterator[symtable.SymbolTable]:
@@ -186,7 +205,7 @@ def test_there_are_no_import_cycles() -> None:
 def test_a_virtual_run_imports_nothing_heavy() -> None:
     """This keeps startup fast. Only served clusters need HTTP, metrics and certificates."""
     code = (
-        "import sys; from kubesim.cli import run; from kubesim.cluster import SimCluster; "
+        "import sys; from kubesim.cli.learn import run; from kubesim.cluster import SimCluster; "
         f"print(sorted(set(sys.modules) & set({NOT_IN_A_VIRTUAL_RUN!r})))"
     )
     printed = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout

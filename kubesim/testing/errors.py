@@ -5,6 +5,8 @@ from __future__ import annotations
 import sys
 import traceback
 
+from kubesim.private_names import UnsupportedVersionError
+
 BROKEN_INVARIANTS = "broken invariants:"
 
 
@@ -60,7 +62,9 @@ class PanicError(ExitError):
 def is_finding(error: BaseException) -> bool:
     """Whether an error fails a property, unlike a mistake in the test, a skip or an example that was discarded."""
     kind = type(error)
-    if isinstance(error, MistakeError) or kind.__module__.startswith(("hypothesis.", "unittest.")):
+    if isinstance(error, MistakeError | UnsupportedVersionError):
+        return False
+    if kind.__module__.startswith(("hypothesis.", "unittest.")):
         return False
     return isinstance(error, Exception) or kind.__name__ == "Failed"  # That of `pytest.fail`.
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar
-from functools import partial, wraps
+from functools import wraps
 from hashlib import shake_256
 from typing import Any, NamedTuple
 from unittest import SkipTest
@@ -16,8 +16,9 @@ from unittest import SkipTest
 from hypothesis import HealthCheck, Phase, reject, settings
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.errors import Unsatisfiable
-from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test
+from hypothesis.stateful import RuleBasedStateMachine
 
+from kubesim.private_names.hypothesis import as_given_test, wrap_integer_draws
 from kubesim.testing.errors import MistakeError, is_finding
 from kubesim.testing.sweep_runs import is_sweep_worker
 
@@ -66,7 +67,7 @@ def run_seed(machine: type[RuleBasedStateMachine], seed: int, *, shrink: bool) -
 
 def _shrink(machine: type[RuleBasedStateMachine], options: settings, kind: type[BaseException]) -> None:
     """Raises the failure of the smallest run that fails with this `kind` of error."""
-    test: Any = get_state_machine_test(machine, settings=options)
+    test = as_given_test(machine, options, has_full_length=False)
     inner = test.hypothesis.inner_test
 
     @wraps(inner)
@@ -93,13 +94,12 @@ def _draw_integer(
 
 def _failure_of(machine: type[RuleBasedStateMachine], seed: int, options: settings) -> BaseException | None:
     """A run that Hypothesis discards is replaced with the next one of the same seed."""
-    test: Any = get_state_machine_test(machine, settings=options, _min_steps=options.stateful_step_count)
+    test = as_given_test(machine, options, has_full_length=True)
     inner = test.hypothesis.inner_test
 
     @wraps(inner)
     def run(data: Any) -> None:
-        provider = data.conjecture_data.provider
-        provider.draw_integer = partial(_draw_integer, provider.draw_integer)
+        wrap_integer_draws(data, _draw_integer)
         inner(data)
 
     test.hypothesis.inner_test = run

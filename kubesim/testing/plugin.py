@@ -24,6 +24,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:  # At run time only where a test needs it: the plugin is loaded in every run of an environment.
+    from hypothesis import settings
+
     from kubesim.cluster import SimCluster
     from kubesim.sim import Simulation
     from kubesim.testing.server import Server
@@ -256,11 +258,10 @@ def reject_dependent_fixtures(item: pytest.Function) -> None:
 @contextmanager
 def world_per_example(item: pytest.Function) -> Iterator[None]:
     """Gives every example of a `@given` test a new environment, and disables the deadline."""
-    from hypothesis import HealthCheck, settings
+    from kubesim.private_names.hypothesis import changed_settings
 
     test = getattr(item.obj, "__func__", item.obj)
     inner = test.hypothesis.inner_test
-    before = test._hypothesis_internal_use_settings
 
     @wraps(inner)
     def example(*arguments: Any, **named: Any) -> None:
@@ -278,11 +279,17 @@ def world_per_example(item: pytest.Function) -> Iterator[None]:
             world.close()
 
     test.hypothesis.inner_test = example
-    checks = {*before.suppress_health_check, HealthCheck.function_scoped_fixture, HealthCheck.too_slow}
-    checks.add(HealthCheck.differing_executors)  # Each pytest session of a sweep has a new instance of a test class.
-    test._hypothesis_internal_use_settings = settings(before, deadline=None, suppress_health_check=checks)
     try:
-        yield
+        with changed_settings(test, settings_for_clusters):
+            yield
     finally:
         test.hypothesis.inner_test = inner
-        test._hypothesis_internal_use_settings = before
+
+
+def settings_for_clusters(own: settings) -> settings:
+    """A test's settings, without the deadline and the health checks that do not apply to a cluster per example."""
+    from hypothesis import HealthCheck, settings
+
+    checks = {*own.suppress_health_check, HealthCheck.function_scoped_fixture, HealthCheck.too_slow}
+    checks.add(HealthCheck.differing_executors)  # Each pytest session of a sweep has a new instance of a test class.
+    return settings(own, deadline=None, suppress_health_check=checks)

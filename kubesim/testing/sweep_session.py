@@ -8,8 +8,8 @@ from numbers import Real
 from typing import Any
 
 import pytest
-from _pytest.runner import runtestprotocol
 
+from kubesim.private_names.pytest import unreported_runner
 from kubesim.testing.sweep_runs import SWEEP, SWEEP_WORKER, Outcome, Planned, as_environment
 
 
@@ -20,6 +20,7 @@ class Session:
         self.outcomes: list[Outcome] = []
         self.is_interrupted = False
         self._runs = runs
+        self._run_test = unreported_runner()
         self._failed_subtests: list[pytest.TestReport] = []
 
     @pytest.hookimpl(wrapper=True)
@@ -56,14 +57,13 @@ class Session:
         """Executes the next planned run."""
         planned = self._runs[len(self.outcomes)]
         item.user_properties.clear()
-        item._initrequest()  # New fixtures for every run.
         if type(item) is pytest.Function and item.instance is not None:  # unittest creates a new instance.
             vars(item.instance).clear()
         self._failed_subtests.clear()
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv(SWEEP_WORKER, "1")
             patch.setenv(SWEEP, as_environment(planned.seed, planned.settings))
-            reports = runtestprotocol(item, log=False, nextitem=None)
+            reports = self._run_test(item)
         self.outcomes.append(outcome_of(planned, [*self._failed_subtests, *reports]))
         return True
 

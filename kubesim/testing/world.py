@@ -11,6 +11,7 @@ from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubesim.cluster import SimCluster
+from kubesim.private_names import UnsupportedVersionError
 from kubesim.sim import Simulation, collecting_rarely, resume, virtual_loop
 from kubesim.testing.clusters import Invariants
 from kubesim.testing.conditions import PRESENT, SCOPE
@@ -41,6 +42,7 @@ class World:
         self._invariants: Invariants | None = None
         self._story: Story | None = None
         self._final_run: FinalRun | None = None
+        self._why_not_recorded = ""
         self._sim: Simulation | None = None
 
     def run(self, work: Coroutine[Any, Any, Result]) -> Result:
@@ -101,6 +103,8 @@ class World:
         if self._final_run is not None:
             saved = self._final_run.save(error, machine=machine, case=case)  # First, because the story runs the loop.
             error.add_note(f"\n{self.story()}\n\n{saved}\n")
+        elif self._why_not_recorded:
+            error.add_note(f"\n{self.story()}\n\n{self._why_not_recorded}\n")
         elif is_reported:
             error.add_note(self.story())
 
@@ -116,7 +120,10 @@ class World:
         self._invariants = Invariants(self._cluster)
         self._story = Story(self._cluster)
         await self._cluster.start()
-        self._final_run = record_if_final(self._cluster)
+        try:
+            self._final_run = record_if_final(self._cluster)
+        except UnsupportedVersionError as error:
+            self._why_not_recorded = str(error)
         if self._final_run is not None:
             self._final_run.is_permuted = self._permute_seed is not None
         return self._cluster

@@ -28,6 +28,7 @@ from kubesim.apiserver.http.listener import NO_TIMEOUT_SECONDS, Listener, SlowRe
 from kubesim.apiserver.http.metrics import Metrics
 from kubesim.apiserver.http.response_writer import Revise, unchanged
 from kubesim.apiserver.server import ApiServer
+from kubesim.private_names.aiohttp import ApiRequest
 from kubesim.sim.wall_timers import WallTimers, wall_time
 
 LOOPBACK = "127.0.0.1"
@@ -128,13 +129,6 @@ class HttpServer:
         assert self._connections is not None, "the server has started"
         found = (connection.transport for connection in self._connections.connections)
         return [transport for transport in found if transport is not None]
-
-
-class ApiRequest(web.BaseRequest):
-    """A request whose response has no Server header, like those of the real API server."""
-
-    async def _prepare_hook(self, response: web.StreamResponse) -> None:
-        response.headers.popall("Server", None)
 
 
 class ConnectionLog(logging.LoggerAdapter[logging.Logger]):

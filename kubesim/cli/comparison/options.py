@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
-from click.core import ParameterSource
+from click import ParameterSource
 
 from kubesim.cli.shared.output_files import check_page_path
 from kubesim.interop.comparison.request import PARALLEL, RUNS_MAX, RealRuns

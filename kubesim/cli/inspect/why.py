@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import click
-from click.core import ParameterSource
+from click import ParameterSource
 
 from kubesim.cli.inspect.why_overview import show_overview
 from kubesim.cli.inspect.why_printer import show

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import click
-from click.core import ParameterSource
+from click import ParameterSource
 
 from kubesim.cli.shared.output import MINIKUBE, is_minikube
 from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile

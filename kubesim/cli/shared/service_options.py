@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import click
-from click.core import ParameterSource
+from click import ParameterSource
 
 from kubesim.cli.shared.completion_items import profile_names
 from kubesim.cli.shared.default_profile import default_name, uses_default

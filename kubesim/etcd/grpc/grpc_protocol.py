@@ -15,60 +15,25 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextvars import ContextVar
 from typing import Any, NamedTuple
 
-from grpclib.config import Configuration
 from grpclib.const import Cardinality, Status
 from grpclib.const import Handler as Route
-from grpclib.encoding.proto import ProtoCodec
-from grpclib.events import _DispatchServerEvents
 from grpclib.exceptions import GRPCError
-from grpclib.protocol import H2Protocol
-from grpclib.server import Handler
-from h2.config import H2Configuration
-from h2.settings import SettingCodes
 
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.grpc.errors import UNIMPLEMENTED, error_class
 from kubesim.etcd.grpc.messages import METHODS, Method
+from kubesim.private_names.grpclib import protocol_factory
 
-NO_PINGS = Configuration(_keepalive_time=None).__for_server__()
-SERVER_SIDE = H2Configuration(client_side=False, header_encoding="ascii")
-STREAMS_MAX = 2**31 - 1
 CARDINALITIES = {kind.value: kind for kind in Cardinality}
 
 Functions = Mapping[str, Callable[..., Any]]  # By the route of their method.
 
 
-class CallHandler(Handler):  # type: ignore[misc]  # grpclib may be missing during type checks.
-    """The calls of one connection."""
-
-    def accept(self, stream: Any, headers: Any, release_stream: Any) -> None:
-        """Starts a call, without its deadline."""
-        super().accept(stream, [pair for pair in headers if pair[0] != "grpc-timeout"], release_stream)
-
-
-class ServerProtocol(H2Protocol):  # type: ignore[misc]  # grpclib may be missing during type checks.
-    """An HTTP/2 connection with any number of concurrent calls. The default of 100 is too low for watches and locks."""
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Sends the server's settings."""
-        super().connection_made(transport)
-        self.connection._connection.update_settings({SettingCodes.MAX_CONCURRENT_STREAMS: STREAMS_MAX})
-        self.connection.flush()
-
-
-class GrpcProtocols:
+def grpc_protocols(functions: Functions) -> Callable[[], asyncio.Protocol]:
     """The protocol factory for HTTP/2 connections."""
-
-    def __init__(self, functions: Functions) -> None:
-        self._routes = {
-            method.route: route(method, functions.get(method.route) or unimplemented(method)) for method in METHODS
-        }
-        self._codec = ProtoCodec()
-
-    def __call__(self) -> H2Protocol:
-        """Creates the protocol for a new connection."""
-        calls = CallHandler(self._routes, self._codec, None, _DispatchServerEvents())
-        return ServerProtocol(calls, NO_PINGS, SERVER_SIDE)
+    return protocol_factory(
+        {method.route: route(method, functions.get(method.route) or unimplemented(method)) for method in METHODS}
+    )
 
 
 def unimplemented(method: Method) -> Callable[..., Any]:

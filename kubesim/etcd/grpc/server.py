@@ -20,7 +20,7 @@ from kubesim.etcd.grpc.auth import Auth
 from kubesim.etcd.grpc.concurrency import Election, Lock
 from kubesim.etcd.grpc.errors import MEMBER_WITHOUT_LEADER
 from kubesim.etcd.grpc.gateway import Gateway
-from kubesim.etcd.grpc.grpc_protocol import CALLER, GrpcProtocols, function_name
+from kubesim.etcd.grpc.grpc_protocol import CALLER, function_name, grpc_protocols
 from kubesim.etcd.grpc.kv import KV
 from kubesim.etcd.grpc.lease import Lease
 from kubesim.etcd.grpc.maintenance import Maintenance
@@ -56,7 +56,7 @@ class EtcdServer:
             for method in METHODS
             if (function := getattr(services.get(method.service), function_name(method.name), None)) is not None
         }
-        self._grpc = GrpcProtocols(self._functions)
+        self._grpc = grpc_protocols(self._functions)
         self._gateway = Gateway(served, self._functions, metrics).server()
         self._server: asyncio.Server | None = None
         self._connections: dict[asyncio.BaseTransport, None] = {}

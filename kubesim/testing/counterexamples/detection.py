@@ -14,12 +14,13 @@ def record_if_final(cluster: TestedCluster) -> FinalRun | None:
     """Starts recording a booted cluster if Hypothesis would report a failure of the current example."""
     if "hypothesis" not in sys.modules:
         return None
-    from hypothesis.control import current_build_context, currently_in_test_context
+    from hypothesis import currently_in_test_context
 
+    from kubesim.private_names.hypothesis import final_test
     from kubesim.testing.sweep_runs import is_sweep_worker
 
-    if not currently_in_test_context() or not current_build_context().is_final or is_sweep_worker():
+    if not currently_in_test_context() or is_sweep_worker() or (test := final_test()) is None:
         return None
     from kubesim.testing.counterexamples.saving import FinalRun
 
-    return FinalRun(cluster, current_build_context().wrapped_test)
+    return FinalRun(cluster, test)

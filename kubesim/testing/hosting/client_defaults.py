@@ -5,9 +5,8 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
 
-OFFICIAL_CLIENTS = ("kubernetes", "kubernetes_asyncio")
+from kubesim.private_names.operator_libraries import default_configurations, set_default_configurations
 
 
 class ClientDefaults:
@@ -16,7 +15,7 @@ class ClientDefaults:
     def __init__(self) -> None:
         self._own: dict[str, object] = {}
         self._is_installed = False
-        self._loaded_outside = [name for name, each in configurations().items() if each._default is not None]
+        self._loaded_outside = [name for name, each in default_configurations().items() if each is not None]
 
     def inherit(self) -> None:
         """Loads the simulated cluster's configuration for each client that had one before the program started."""
@@ -30,21 +29,11 @@ class ClientDefaults:
             yield
             return
         self._is_installed = True
-        outer = {name: each._default for name, each in configurations().items()}
-        for name, each in configurations().items():
-            each._default = self._own.get(name)
+        outer = default_configurations()
+        set_default_configurations(self._own)
         try:
             yield
         finally:
             self._is_installed = False
-            for name, each in configurations().items():
-                self._own[name] = each._default
-                each._default = outer.get(name)
-
-
-def configurations() -> dict[str, Any]:
-    """The class `Configuration` of each client that has been imported."""
-    modules = {name: sys.modules.get(f"{name}.client.configuration") for name in OFFICIAL_CLIENTS}
-    return {
-        name: module.Configuration for name, module in modules.items() if module and "Configuration" in vars(module)
-    }
+            self._own |= default_configurations()
+            set_default_configurations(outer)

@@ -23,7 +23,7 @@ import threading
 import traceback
 import warnings
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, MutableMapping, Sequence
-from contextlib import ExitStack, asynccontextmanager, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, asynccontextmanager, contextmanager, nullcontext
 from contextvars import copy_context
 from functools import cache, cached_property, partial, wraps
 from pathlib import Path
@@ -33,6 +33,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
+from kubesim.private_names.operator_libraries import drop_cached_threads
 from kubesim.sim import threads
 from kubesim.sim.loop import OWNER
 from kubesim.sim.threads import BlockedError, Call, Threads, owner, running
@@ -204,15 +205,6 @@ def account_folder() -> Path:
     for name, text in files.items():
         (folder / name).write_text(text, encoding="utf-8")
     return folder
-
-
-def drop_cached_threads(loop: asyncio.AbstractEventLoop) -> None:
-    """Drops the threads that kr8s and anyio cache, which a new process would not have."""
-    with suppress(KeyError, AttributeError):
-        sys.modules["kr8s._api"].Api._instances.clear()
-        del sys.modules["kr8s._async_utils"].Portal._instance
-    with suppress(KeyError, AttributeError):
-        del sys.modules["anyio.lowlevel"]._run_vars[loop]
 
 
 @contextmanager

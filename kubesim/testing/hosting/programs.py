@@ -18,7 +18,7 @@ import runpy
 import sys
 import textwrap
 from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache, partial
 from importlib.metadata import EntryPoint, entry_points
@@ -32,6 +32,7 @@ from typing import TYPE_CHECKING, Any
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.history.recording.moments import PROGRAM
+from kubesim.private_names.operator_libraries import kopf_functions, mark_closed
 from kubesim.sim import Simulation
 from kubesim.sim.threads import Call
 from kubesim.system.worker_main import RECIPE
@@ -356,8 +357,8 @@ class KopfHandlers:
         try:
             result = await real(**named)
         except Exception as error:
-            # kopf's own errors, such as TemporaryError and PermanentError, are how a handler answers.
-            is_answer = any(kind.__module__.startswith("kopf._core") for kind in type(error).__mro__)
+            kopf = sys.modules["kopf"]
+            is_answer = isinstance(error, kopf.TemporaryError | kopf.PermanentError)  # A handler answers with these.
             if not is_answer and name not in self._answered:
                 self.failing[name] = error
             raise
@@ -369,13 +370,17 @@ class KopfHandlers:
 def connector(container: Container, real: Call, made: object, *arguments: Any, **named: Any) -> None:
     """Closes an aiohttp pool with its process, so that it does not cause a warning in a later test."""
     real(made, *arguments, **named)
-    container.at_end.callback(setattr, made, "_closed", True)
+    container.at_end.callback(mark_closed, made)
 
 
 def register(container: Container, real: Call, registry: Any, metric: object) -> None:
     """Unregisters a metric with its process, because the next start defines it again."""
     real(registry, metric)
-    container.at_end.callback(lambda: metric in registry._collector_to_names and registry.unregister(metric))
+
+    @container.at_end.callback
+    def unregister() -> None:
+        with suppress(KeyError):  # The program has unregistered it.
+            registry.unregister(metric)
 
 
 def register_at_exit(_: Container, real: Call, function: Any, /, *arguments: Any, **named: Any) -> Any:
@@ -399,12 +404,7 @@ def spawn(container: Container, real: Call, scheduler: object, coro: Coroutine[A
 
 def kopf_patches() -> dict[str, Call]:
     """The patches for the internals of kopf that the imported version has."""
-    found = {}
-    for name, patch in OF_KOPF.items():
-        module, _, path = name.partition(":")
-        if hasattr(sys.modules.get(module), path.partition(".")[0]):
-            found[name] = patch
-    return found
+    return {place: OF_KOPF[name] for name, place in kopf_functions().items()}
 
 
 OF_LIBRARIES: dict[str, Call] = {
@@ -414,7 +414,7 @@ OF_LIBRARIES: dict[str, Call] = {
 }
 HANDLERS: ContextVar[KopfHandlers] = ContextVar("kubesim_kopf_handlers")
 OF_KOPF: dict[str, Call] = {
-    "kopf._core.actions.execution:invoke_handler": lambda _, real, **named: HANDLERS.get().invoke(real, **named),
-    "kopf._core.reactor.running:spawn_tasks": start_kopf,
-    "kopf._cogs.aiokits.aiotasks:Scheduler.spawn": spawn,
+    "invoke_handler": lambda _, real, **named: HANDLERS.get().invoke(real, **named),
+    "spawn_tasks": start_kopf,
+    "spawn": spawn,
 }

@@ -1,0 +1,77 @@
+"""The private names of Hypothesis, for `@given` tests, state machines and counterexamples."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from typing import Any
+
+import hypothesis
+from hypothesis import settings
+
+from kubesim.private_names import needed_to, wanted_to
+
+LIBRARY = "hypothesis"
+
+
+def allow_own_settings(machine: Any) -> None:
+    """Before version 6.179, `@settings` rejects a state machine whose base class has `@settings`."""
+    if hypothesis.__version_info__ < (6, 179):
+        machine._hypothesis_internal_settings_applied = False
+
+
+@contextmanager
+def changed_settings(test: Any, change: Callable[[settings], settings]) -> Iterator[None]:
+    """Changes the settings of one `@given` test. A profile would change those of all tests."""
+    with ExitStack() as undoing:
+        with wanted_to("disable the deadline and the health check function_scoped_fixture of a test", LIBRARY):
+            before = test._hypothesis_internal_use_settings
+            test._hypothesis_internal_use_settings = change(before)
+            undoing.callback(setattr, test, "_hypothesis_internal_use_settings", before)
+        yield
+
+
+def final_test() -> Callable[..., object] | None:
+    """The running test if Hypothesis would report a failure of the current example, and otherwise None."""
+    with needed_to("save a counterexample", LIBRARY):
+        from hypothesis.control import current_build_context
+
+        context = current_build_context()
+        return context.wrapped_test if context.is_final else None
+
+
+def functions_of_steps(machine: Any) -> list[Callable[..., object]]:
+    """The rules and invariants of a state machine, unlike its other methods."""
+    functions: list[Callable[..., object]] = []
+    with wanted_to("check that no rule or invariant is async", LIBRARY):
+        steps = [*machine.rules, *machine.invariants, *machine.setup_state().initializers]
+        functions += [step.function for step in steps]
+    return functions
+
+
+def postpone_initializers(machine: Any, *, first: str) -> Callable[[], None]:
+    """Holds back the `@initialize` rules except the `first`, until the returned function is called."""
+    pending: list[Any] = []
+    later = []
+    with wanted_to(f"run other @initialize rules after {first}", LIBRARY):
+        pending = machine._initialize_rules_to_run
+        later = [rule for rule in pending if rule.function.__name__ != first]
+        pending[:] = [rule for rule in pending if rule not in later]
+    return partial(pending.extend, later)
+
+
+def as_given_test(machine: type, options: settings, *, has_full_length: bool) -> Any:
+    """The `@given` test that runs a state machine. Its only argument comes from `st.data()`."""
+    with needed_to("run a state machine with a fixed seed", LIBRARY):
+        from hypothesis.stateful import get_state_machine_test
+
+        steps = options.stateful_step_count if has_full_length else 0
+        return get_state_machine_test(machine, settings=options, _min_steps=steps)
+
+
+def wrap_integer_draws(data: Any, wrapper: Callable[..., int]) -> None:
+    """Replaces each draw of an integer in an example with a call of `wrapper(draw, min_value, max_value, ...)`."""
+    with needed_to("run a state machine with a fixed seed", LIBRARY):
+        provider = data.conjecture_data.provider
+        provider.draw_integer = partial(wrapper, provider.draw_integer)
