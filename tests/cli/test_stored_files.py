@@ -1,6 +1,6 @@
 """Files of earlier releases, in tests/golden/stored, must still load and keep their meaning.
 
-Never regenerate them. The stored cluster state is tested in tests/serve/daemon/test_state.py.
+Never regenerate them. Stored clusters are tested in tests/serve/daemon/test_state.py and test_stored_profiles.py.
 """
 
 from __future__ import annotations
@@ -12,13 +12,18 @@ from pathlib import Path
 import pytest
 
 from kubesim.history.recording import read_recording
+from kubesim.history.recording.outages import OutageReader
+from kubesim.lessons.scenario import load_scenario
 from kubesim.presentation.picture.entries import clock_of
 from kubesim.presentation.picture.overview import Picture
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.serve.browser.links import unpack
+from kubesim.testing.sweep_results import read_results
 from kubesim.web import data_of
+from kubesim.web.rule_sources import rule_modules, rule_sources
 from tests.cli.conftest import Call
+from tests.stored import STORED
 
-STORED = Path(__file__).parent.parent / "golden" / "stored"
 RECORDING = str(STORED / "run.jsonl.gz")
 
 
@@ -143,3 +148,77 @@ def test_a_stored_baseline_still_accepts_its_findings(call: Call) -> None:
     done = call("test", "app", str(directory / "app.yaml"), "--depth=1", "--baseline", str(directory / "baseline.yaml"))
     assert done.code == 0
     assert "1 finding and 1 warning, accepted by the baseline" in done.out
+
+
+def test_a_stored_recording_keeps_its_outages(call: Call) -> None:
+    file = STORED / "0.4.0/outages.jsonl.gz"
+    changes = filter(None, map(OutageReader().read, read_recording(file)))
+    assert [(each.time_ns / 1e9, each.states, list(each.cut)) for each in changes] == [
+        (0, {}, []),
+        (10, {"node-1": "stopped"}, []),
+        (10, {}, [("control-plane", "node-2")]),
+        (45, {"node-1": "running"}, []),
+    ]
+    text = " ".join(call("why", "node/node-2", "--trace", str(file), "--at", "40").out.split())
+    assert "A network partition between node-2 and control-plane began 30 s ago." in text
+
+
+def test_the_kubelet_rules_of_a_stored_recording_find_their_moved_source() -> None:
+    modules = rule_modules(read_recording(STORED / "0.4.0/outages.jsonl.gz"))
+    of_kubelet = {rule: module for rule, module in modules.items() if module.startswith("kubesim.kubelet.")}
+    sources = rule_sources(of_kubelet)["rules"]
+    assert (len(sources), list(sources)) == (4, list(of_kubelet))
+    assert all(source["applied_by"] for source in sources.values())
+    files = {f"{module.replace('.', '/')}.py" for module in of_kubelet.values()}
+    assert {source["path"] for source in sources.values()} - files, "at least one of the modules has moved"
+
+
+def test_a_stored_counterexample_recording_ends_with_its_property() -> None:
+    stops, omitted = stops_of(read_recording(STORED / "0.4.0/counterexample.jsonl.gz"), draws=False)
+    assert not omitted
+    assert "This does not hold: **No Pod exists**." in stops[-1].words.say
+
+
+@pytest.mark.full("programs")
+def test_stored_parameters_change_a_manifest_a_flag_and_an_expectation(call: Call) -> None:
+    command = ("run", str(STORED / "0.4.0/parameters"), "--no-ask")
+    assert "2 of 2 expectations met" in call(*command).out
+    done = call(*command, "--set=replicas=3", "--set=grace=50s", "--set=delay=5")
+    assert (done.code, done.err) == (0, "")
+    text = " ".join(done.out.split())
+    assert "0:06.000 All replicas available" in text
+    assert "web has 3 of 3 replicas" in text
+    assert 'where it checks "node-1 is marked Ready=Unknown" Same result as the lesson in 1 of 2 checks' in text
+
+
+@pytest.mark.full("programs")
+def test_a_stored_course_passes_its_check(call: Call) -> None:
+    done = call("course", "check", str(STORED / "0.4.0/class-8"))
+    assert done.code == 0
+    for step in ("lesson/deleted-pods", "exercise/too-few-replicas", "experiment/drain-budget"):
+        assert f"✔ {step}" in done.out
+
+
+@pytest.mark.full("programs")
+def test_a_stored_download_solves_the_exercise_of_its_course(call: Call) -> None:
+    done = call("run", str(STORED / "0.4.0/too-few-replicas.tab.json"), "--course", str(STORED / "0.4.0/class-8"))
+    assert (done.code, done.err) == (0, "")
+    assert "✔ Four web Pods are available" in done.out
+    assert "Solved; hints used: 0." in done.out
+
+
+def test_a_stored_sweep_of_an_experiment_is_resumed_without_a_run(call: Call, tmp_path: Path) -> None:
+    stored = STORED / "0.4.0/drain-budget.sweep.jsonl"
+    results = Path(shutil.copy(stored, tmp_path))
+    done = call("sweep", str(STORED / "0.4.0/class-8/drain-budget"), "--resume", "--results", str(results))
+    assert (done.code, read_results(results)) == (0, read_results(stored))
+    assert "6 1 ✔ 5 ✘ 40 s 6 2 ✔ 4 ✔ 20 s yes 6 4 ✘ 3 ✔ 200 ms" in " ".join(done.out.split())
+
+
+def test_a_stored_link_contains_its_experiment(tmp_path: Path) -> None:
+    """tests/js/experiment.test.js reads the results in this link."""
+    link = (STORED / "0.4.0/drain-budget.link.txt").read_text("utf-8")
+    file = unpack(link.partition("#shared=")[2].partition("&")[0], tmp_path)
+    assert file.read_bytes() == (STORED / "0.4.0/class-8/drain-budget/scenario.yaml").read_bytes()
+    loaded = load_scenario(file)
+    assert (list(loaded.parameters), len(loaded.experiment.measurements)) == (["replicas", "budget"], 2)

@@ -4,6 +4,7 @@
 /** @import { Chart, Layer, Outcome, Setting } from "../../kubesim/web/page/experiment/experiment_types.js" */
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
@@ -13,7 +14,7 @@ import { blend, pathOf, stack } from "../../kubesim/web/page/experiment/chart_st
 import { chartText } from "../../kubesim/web/page/experiment/chart_text.js";
 import { readQuery, withSettings } from "../../kubesim/web/page/experiment/combinations.js";
 import { sharedTrials } from "../../kubesim/web/page/experiment/shared_experiment.js";
-import { Trials } from "../../kubesim/web/page/experiment/trials.js";
+import { isSolution, Trials } from "../../kubesim/web/page/experiment/trials.js";
 import { timeTicks } from "../../kubesim/web/page/shared/chart_geometry.js";
 
 const PERIOD = { from: 0, until: 100 };
@@ -103,6 +104,22 @@ test("a shared link keeps strikethrough, headings and email links", async () => 
   const data = { experiment: { settings, about, hint: [], conclusion: [] }, outcomes: {} };
   const packed = gzipSync(JSON.stringify(data)).toString("base64url");
   assert.deepEqual((await sharedTrials(packed)).experiment.about, about);
+});
+
+test("a stored link keeps its settings and all its results", async () => {
+  const link = new URL(readFileSync(new URL("../golden/stored/0.4.0/drain-budget.link.txt", import.meta.url), "utf8"));
+  const trials = await sharedTrials(new URLSearchParams(link.hash.slice(1)).get("results") ?? "");
+  assert.equal(trials.keys.length, 6);
+  assert.deepEqual([...trials.outcomes.keys()].sort(), trials.keys);
+  await trials.select(trials.keys.find((key) => isSolution(trials.outcomes.get(key))) ?? "");
+  assert.equal(
+    withSettings(link.origin, trials.experiment.settings, trials.key).search,
+    "?set.replicas=6&set.budget=2",
+  );
+  assert.deepEqual(
+    trials.outcome?.results?.map(({ text }) => text),
+    ["4", "20 s"],
+  );
 });
 
 test("bars are stacked, and a line is not", () => {

@@ -22,7 +22,7 @@ from kubesim.sim import run
 from kubesim.testing import ClusterMachine, checked_cluster, never
 from kubesim.testing.counterexamples.scenario import NoScenarioError, node_spec
 
-STORED = Path(__file__).parents[1] / "golden/stored/counterexample"
+STORED = Path(__file__).parents[1] / "golden/stored/0.4.0/counterexample"
 SAVED = Path(".kubesim/test_counterexamples")
 
 

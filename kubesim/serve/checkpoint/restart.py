@@ -12,6 +12,7 @@ from kubesim.flags.delays import extra_delays
 from kubesim.flags.extra_config import DEFAULTS
 from kubesim.serve.checkpoint.faults import active_faults, inject_again, may_prevent_boot, stops_its_target, targets_of
 from kubesim.serve.checkpoint.files import load_folder, save_folder
+from kubesim.serve.checkpoint.local_volumes import create_local_directories
 from kubesim.serve.checkpoint.nodes import SavedNode, load_node, save_node
 from kubesim.serve.checkpoint.state import Checkpoint, SavedExercise
 from kubesim.serve.control.components import ELECTED, lease_seconds
@@ -69,7 +70,8 @@ class Restart:
             if fault not in stops:
                 await inject_again(cluster, fault)
         with suppress(NotReachedError):
-            await cluster.start(off=[*self._stays_off(), *(targets_of(fault)[0] for fault in stops)])
+            off = [*self._stays_off(), *(targets_of(fault)[0] for fault in stops)]
+            await cluster.start(off=off, prepare=None if self._saved.nodes else self._replace_lost_directories)
         for fault in stops:  # Their targets are already off; `why` and the figures read the trace.
             await inject_again(cluster, fault)
         for name in self._new_addons():
@@ -101,6 +103,9 @@ class Restart:
             pods.apply_edited_flags()
             for component in saved.removed_manifests:
                 pods.switch(component, is_on=False)
+
+    async def _replace_lost_directories(self) -> None:
+        create_local_directories(self._cluster)
 
     def _stays_off(self) -> list[str]:
         """The powered-off nodes, and the components that wait for the container of their edited manifest."""

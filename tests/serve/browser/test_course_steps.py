@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 from pathlib import Path
 
 import click
@@ -13,6 +14,7 @@ from kubesim.serve.browser.tab import UPDATED
 from tests.serve.browser.own_course import edit, write_course
 from tests.serve.browser.page import Page
 from tests.serve.browser.test_replay import Visit, call
+from tests.stored import STORED
 
 STEP = "exercise/wrong-port"
 SOLUTION = "kubectl delete service api; kubectl expose deployment api --port=80"
@@ -57,3 +59,18 @@ def test_a_stored_cluster_gets_an_edit_only_if_it_leads_to_the_same_state(visit:
     assert (page.ask("about")["title"].split()[0], page.tab.notice) == ("Second", UPDATED)
     assert "grading uses the new version" in page.tab.notice
     assert page.type("kubectl get configmap mine -o name") == "configmap/mine"
+
+
+@pytest.mark.full("programs")
+@pytest.mark.parametrize("from_snapshot", [False, True])
+def test_a_stored_session_keeps_its_files_containers_and_goals(
+    visit: Visit, monkeypatch: pytest.MonkeyPatch, from_snapshot: bool
+) -> None:
+    if from_snapshot:
+        monkeypatch.setattr("kubesim.serve.browser.tab.REPLAYED_REVISIONS_MAX", 0)
+    file = STORED / "0.4.0/class-8/too-few-replicas/exercise.yaml"
+    kept = gzip.decompress((STORED / "0.4.0/too-few-replicas.kept.gz").read_bytes())
+    page = visit("exercise/too-few-replicas", kept, course="class-8", shared=pack_step(file))
+    script = "cat note; for pod in $(kubectl get po -o name); do kubectl exec $pod -- cat /tmp/note 2> /dev/null; done"
+    assert page.type(script).split() == ["hi", "mine"]
+    assert replay(decode_journal(page.ask("journal").encode(), ""), file).sheet["solved"]

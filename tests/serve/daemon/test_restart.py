@@ -6,7 +6,6 @@ import asyncio
 import io
 import shutil
 from datetime import timedelta
-from pathlib import Path
 
 import msgspec
 import pytest
@@ -29,9 +28,9 @@ from kubesim.sim import Mode, run
 from kubesim.sim.clock import wall_now
 from kubesim.system.processes import Signal
 from tests.serve.daemon.service import Running, serve
+from tests.stored import unpack_state
 from tests.tiers import full_cases
 
-STORED = Path(__file__).parents[2] / "golden/stored"
 STEPS = [
     *(f"exercise/{name}" for name in exercises()),
     *(f"practice/{path.stem}" for path in sorted(file_of("practice/pod").parent.glob("*.yaml"))),
@@ -311,14 +310,6 @@ def test_after_a_crash_the_last_checkpoint_is_restored_with_a_message(profile, t
         serve(profile, check)
 
 
-@pytest.mark.parametrize("name", ["0.3.0/profile.tar.gz", "checkpoint-1/profile.tar.gz"])
-def test_a_stored_profile_has_its_volume_and_its_changed_addon(profile, name):
-    shutil.unpack_archive(STORED / name, profile.folder, filter="data")
-    script = "kubectl exec app -- cat /claim/note; kubectl get storageclass -o yaml | grep -o 'class: .*'"
-    assert output_of(profile, script) == 'claim\nclass: "false"'
-    assert not profile.volumes_file.exists()
-
-
 def test_the_control_plane_stops_with_minikubes_first_node_and_other_pods_keep_serving(profile):
     profile.save(MINIKUBE)
 
@@ -399,7 +390,7 @@ def test_a_failed_start_discards_only_a_new_cluster(profile, tmp_path):
     with pytest.raises(ServiceError, match="audit log"):
         serve(profile, stopped_components)
     assert not profile.has_state()
-    shutil.unpack_archive(STORED / "checkpoint-1/profile.tar.gz", profile.folder, filter="data")
+    unpack_state("0.4.0/profile.tar.gz", profile.folder, tmp_path)
     profile.save(msgspec.structs.replace(profile.settings(), audit_log=str(tmp_path)))
     with pytest.raises(ServiceError, match="audit log"):
         serve(profile, stopped_components)

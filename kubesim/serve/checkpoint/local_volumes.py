@@ -1,0 +1,31 @@
+"""Creates the directories of `local` volumes in a cluster that was stored without the files of its nodes.
+
+The kubelet mounts such a volume only if its directory exists, so the Pods that ran before would not start again.
+"""
+
+from __future__ import annotations
+
+import msgspec
+
+from kubesim.api.meta import field
+from kubesim.api.resources import NODES, PERSISTENT_VOLUMES
+from kubesim.api.scheduling import compile_terms
+from kubesim.api.views import Node, NodeSelector
+from kubesim.cluster import SimCluster
+from kubesim.containers.environment import DIRECTORY
+from kubesim.kubelet.volume.volume_files import clean_path
+from kubesim.runtime.disks import make_directory
+
+
+def create_local_directories(cluster: SimCluster) -> None:
+    """Creates the empty directory of each `local` PersistentVolume, on the nodes that its node affinity selects."""
+    nodes = [node for node in cluster.all(NODES) if node.name in cluster.runtimes]
+    for volume in cluster.all(PERSISTENT_VOLUMES):
+        path = clean_path(field(volume.object, "spec.local.path") or "")
+        if not path or path.startswith("dev/"):  # Every device is assumed to exist.
+            continue
+        required = field(volume.object, "spec.nodeAffinity.required")
+        matches = compile_terms(msgspec.convert(required or {}, NodeSelector).node_selector_terms)
+        for node in nodes:
+            if not required or matches(node.view(Node)):
+                make_directory(cluster.runtimes[node.name].written_files, path, DIRECTORY)

@@ -1,0 +1,74 @@
+"""Profiles that earlier releases have stored. Never regenerate them."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+
+from kubesim.api.resources import EVENTS
+from kubesim.serve.courses.progress import current_catalog, load_progress, loaded_step
+from kubesim.serve.profiles.profile import Profile
+from tests.serve.daemon.service import serve
+from tests.stored import STORED, unpack_state
+
+
+def test_a_profile_keeps_its_flags_files_images_logs_and_changed_addon(profile, home):
+    unpack_state("0.4.0/profile.tar.gz", profile.folder, home)
+    script = """kubectl exec app -- cat /claim/note /host/note /empty/note; kubesim ssh node-1 cat /opt/note
+        kubectl logs job/once; kubectl get storageclass -o yaml | grep -o 'class: .*'
+        kubectl run shop --image=shop:dev --image-pull-policy=Never > /dev/null; sleep 5
+        kubectl get pod shop -o jsonpath={.status.phase}"""
+
+    async def check(running):
+        assert running.notes == []
+        assert running.cluster.extra_config.flags == {"controller-manager.node-monitor-grace-period": "20s"}
+        assert " ".join((await running.type(script)).split()) == 'claim host empty node finished class: "false" Running'
+
+    serve(profile, check)
+
+
+@pytest.mark.full("programs")
+def test_a_course_keeps_its_progress_and_the_containers_faults_and_goals_of_its_exercise(home):
+    shutil.copytree(STORED / "0.4.0/class-8", home / "class-8")
+    profile = Profile(home / "state", "exercise")
+    unpack_state("0.4.0/course-state.tar.gz", profile.home, home)
+    progress = load_progress(profile.home, current_catalog(profile.home))
+    assert (progress.course, progress.done) == ("class-8", ("experiment/drain-budget",))
+    assert progress.at == loaded_step(profile) == "exercise/too-few-replicas"
+
+    async def solve(running):
+        assert await running.type("kubectl exec deploy/web -- cat /tmp/note") == "mine"
+        await running.type("kubectl scale deployment/web --replicas=4; sleep 30")
+        assert list((await running.verdicts()).values()) == [(False, False, False), (True, False, True)]
+        await running.ask("POST components/scheduler/start")
+        await running.cluster.run_for(60)
+        assert [holds for holds, _, _ in (await running.verdicts()).values()] == [True, True]
+
+    serve(profile, solve)
+
+
+def test_a_profile_without_a_checkpoint_keeps_its_shared_volume_and_its_changed_addon(profile, home):
+    unpack_state("0.3.0/profile.tar.gz", profile.folder, home)
+    script = "kubectl exec app -- cat /claim/note; kubectl get storageclass -o yaml | grep -o 'class: .*'"
+    assert serve(profile, lambda running: running.type(script)) == 'claim\nclass: "false"'
+    assert not profile.volumes_file.exists()
+
+
+def test_a_profile_without_a_checkpoint_gets_the_directories_of_its_local_volumes(profile, home):
+    unpack_state("0.3.0/local-volume.tar.gz", profile.folder, home)
+
+    async def check(running):
+        await running.type("kubectl exec keeper -- sh -c 'echo kept > /data/note'")
+        assert await running.type("kubesim ssh node-1 'cd /mnt/disks && cat ssd1/note'") == "kept"
+        await running.type("! kubesim ssh node-2 ls /mnt/disks/ssd1")
+        assert "FailedMount" not in {event.object["reason"] for event in running.cluster.all(EVENTS)}
+
+    serve(profile, check)
+
+
+@pytest.mark.full("programs")
+def test_a_later_start_does_not_create_the_directory_of_a_local_volume_again(profile, home):
+    unpack_state("0.3.0/local-volume.tar.gz", profile.folder, home)
+    serve(profile, lambda running: running.type("kubectl delete pod keeper --now; kubesim ssh node-1 rm -r /mnt/disks"))
+    serve(profile, lambda running: running.type("! kubesim ssh node-1 ls /mnt/disks/ssd1"))
