@@ -39,6 +39,17 @@ def storage_version(spec: Object) -> str:
     return ""
 
 
+def may_have_status(definition: Object) -> bool:
+    """Whether the storage version has the status subresource, or a schema that does not prune `status`."""
+    version = next(each for each in definition["spec"]["versions"] if each.get("storage"))
+    schema = field(version, "schema.openAPIV3Schema") or {}
+    return (
+        "status" in (version.get("subresources") or {})
+        or "status" in (schema.get("properties") or {})
+        or bool(schema.get("x-kubernetes-preserve-unknown-fields"))
+    )
+
+
 def has_invalid_ca_bundle(definition: Object) -> bool:
     """Whether the conversion webhook has a caBundle without a PEM certificate, such as the placeholder `Cg==`.
 

@@ -9,12 +9,13 @@ from collections.abc import Collection
 from typing import Any
 
 from kubesim.api.conditions import condition
-from kubesim.api.resources import PODS, Resource
+from kubesim.api.custom_resources import may_have_status
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, PODS, Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import Options
 from kubesim.apiserver import ApiServer
 from kubesim.client.client import Client, ListResult
-from kubesim.client.observer import BUILT_IN_KINDS, Observer, kind_name
+from kubesim.client.observer import Observer, kind_name
 
 READY_CONDITIONS = ("Ready", "Available", "Complete")
 
@@ -76,11 +77,17 @@ class ClusterReader:
 
         An object is ready if its Ready, Available or Complete condition is True. Without such a condition,
         `status.readyReplicas` must equal `spec.replicas`, and a DaemonSet needs all its Pods to be ready.
-        Pods, Nodes and Jobs need the condition. Any other object is ready unless its phase is Pending or Failed, or it
-        is a custom resource without a status. `status.observedGeneration`, if set, must be current.
+        Pods, Nodes and Jobs need the condition. Any other object is ready unless its phase is Pending or Failed.
+        `status.observedGeneration`, if set, must be current. A custom resource is not ready until it has a status,
+        unless its CustomResourceDefinition allows none.
         """
-        found = self.all(resource)
-        return bool(found) and all(is_ready(stored.object) for stored in found)
+        found = [stored.object for stored in self.all(resource)]
+        if not found:
+            return False
+        definition = self.get(CUSTOM_RESOURCE_DEFINITIONS, resource.qualified)
+        if definition is not None and not may_have_status(definition.object):
+            return True
+        return all(is_ready(obj, is_custom=resource.custom or definition is not None) for obj in found)
 
     async def at(self, revision: int, resource: Resource, namespace: str = "") -> ListResult:
         """Lists objects as they were at an earlier etcd revision.
@@ -117,7 +124,7 @@ class ClusterReader:
         return server.all_latest(resource)
 
 
-def is_ready(obj: Object) -> bool:
+def is_ready(obj: Object, *, is_custom: bool = False) -> bool:
     """Whether an object's status reports it as ready; see `ClusterReader.all_ready`."""
     status = obj.get("status") or {}
     generation = obj["metadata"].get("generation")
@@ -131,6 +138,6 @@ def is_ready(obj: Object) -> bool:
     replicas = (obj.get("spec") or {}).get("replicas")
     if replicas is not None or "readyReplicas" in status:
         return bool(status.get("readyReplicas", 0) == replicas)
-    if obj.get("kind") in ("Pod", "Node", "Job") or status.get("phase") in ("Pending", "Failed"):
+    if status.get("phase") in ("Pending", "Failed"):
         return False
-    return bool(status) or obj.get("kind") in BUILT_IN_KINDS
+    return bool(status) if is_custom else obj.get("kind") not in ("Pod", "Node", "Job")

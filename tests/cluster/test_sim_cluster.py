@@ -7,8 +7,21 @@ from types import SimpleNamespace
 
 import pytest
 
+from kubesim.api.custom_resources import storage_row
 from kubesim.api.errors import ExpiredError
-from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, JOBS, LEASES, NODES, PODS
+from kubesim.api.resources import (
+    CONFIG_MAPS,
+    CUSTOM_RESOURCE_DEFINITIONS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    JOBS,
+    LEASES,
+    NODES,
+    PODS,
+    ROLES,
+    SECRETS,
+    SERVICE_ACCOUNTS,
+)
 from kubesim.api.stored import Object
 from kubesim.client.informer import Informers
 from kubesim.cluster import NotReachedError, SimCluster
@@ -274,7 +287,40 @@ def test_a_custom_resource_can_be_ready_without_a_condition() -> None:
         ({"readyReplicas": 0}, False),
         (None, False),
     ):
-        assert is_ready({"kind": "Database", "metadata": {"generation": 2}, "status": status}) is expected, status
+        obj = {"kind": "Database", "metadata": {"generation": 2}, "status": status}
+        assert is_ready(obj, is_custom=True) is expected, status
+
+
+async def test_an_object_without_a_status_is_ready_only_if_its_kind_never_has_one() -> None:
+    plain = {"type": "object"}
+    rows = [
+        ("Note", plain, {}, True),
+        ("Job", plain, {}, True),
+        ("Site", plain, {"status": {}}, False),
+        ("Service", plain | {"properties": {"status": plain}}, {}, False),
+        ("Anything", plain | {"x-kubernetes-preserve-unknown-fields": True}, {}, False),
+    ]
+    expected = dict.fromkeys((CONFIG_MAPS, SERVICE_ACCOUNTS, SECRETS, ROLES), True)
+    async with SimCluster(0) as cluster:
+        await cluster.kubectl.run("create secret generic a")
+        await cluster.kubectl.run("create role a --verb=get --resource=pods")
+        for kind, schema, subresources, is_ready_at_once in rows:
+            plural = f"{kind.lower()}s"
+            version = {"name": "v1", "served": True, "storage": True, "subresources": subresources}
+            spec = {"group": "example.com", "scope": "Cluster", "names": {"kind": kind, "plural": plural}}
+            spec["versions"] = [version | {"schema": {"openAPIV3Schema": schema}}]
+            definition = {"metadata": {"name": f"{plural}.example.com"}, "spec": spec}
+            await cluster.client.create(CUSTOM_RESOURCE_DEFINITIONS, definition)
+            await cluster.run_for(1)
+            resource = storage_row(definition)
+            assert not cluster.all_ready(resource), "there is none"
+            await cluster.apply({"apiVersion": "example.com/v1", "kind": kind, "metadata": {"name": "a"}})
+            expected[resource] = is_ready_at_once
+        await cluster.run_for(1)
+        assert {resource: cluster.all_ready(resource) for resource in expected} == expected
+        cluster.faults.crash("apiserver")
+        await cluster.run_for(1)
+        assert {resource: cluster.all_ready(resource) for resource in expected} == expected
 
 
 async def test_owners_can_be_cluster_scoped_and_form_a_cycle() -> None:
