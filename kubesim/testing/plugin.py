@@ -54,7 +54,6 @@ def pytest_configure(config: pytest.Config) -> None:
 def _kubesim_world(request: pytest.FixtureRequest) -> Iterator[World | None]:
     """The test's loop and cluster; None with `@given`, where every example has its own."""
     if is_given(request.node):
-        reject_dependent_fixtures(request.node)
         yield None
         return
     world = request.node.stash[WORLD] = make_world(request.node)
@@ -244,15 +243,31 @@ def inner_of(item: pytest.Function) -> Callable[..., Any]:
     return inner
 
 
-def reject_dependent_fixtures(item: pytest.Function) -> None:
-    """Rejects fixtures that depend on the cluster: they are created once, but each example has a new cluster."""
-    for name, definitions in item._fixtureinfo.name2fixturedefs.items():
-        if set(ON_LOOP) & set(definitions[-1].argnames):
-            pytest.fail(
-                f"with @given every example gets a new cluster, so the fixture {name} cannot depend on it: "
-                "move its code into the test",
-                pytrace=False,
-            )
+@pytest.hookimpl(specname="pytest_fixture_setup", wrapper=True, tryfirst=True)
+def pytest_dependent_fixture_setup(
+    fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
+) -> Generator[None, object, object]:
+    """Checks a fixture that depends on the cluster: it is created once, but each example has a new cluster."""
+    item = request.node
+    name = fixturedef.argname
+    is_dependent = not set(ON_LOOP).isdisjoint(fixturedef.argnames)
+    if not (is_dependent and is_given(item) and has_world(item) and name in item.fixturenames):
+        return (yield)
+    reason = f"with @given every example gets a new cluster, so the fixture {name} cannot"
+    if name not in ON_LOOP:
+        # The fixture itself has to fail: after an error in this hook, pytest could not set it up for another test.
+        failure = f"{reason} depend on it: move its code into the test"
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(fixturedef, "func", lambda *_, **__: pytest.fail(failure, pytrace=False))
+            return (yield)
+    try:
+        value = yield
+    except AttributeError as error:
+        error.add_note(f"{reason} use it, and gets None: move that code into the test")
+        raise
+    if value is not None:  # A fixture that only passes its argument on works, so it must not fail under `-W error`.
+        item.warn(pytest.PytestWarning(f"{reason} replace it: its result is ignored"))
+    return value
 
 
 @contextmanager

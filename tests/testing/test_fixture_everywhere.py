@@ -110,13 +110,70 @@ def test_every_hypothesis_example_gets_a_new_cluster(pytester: pytest.Pytester) 
         def prepared(cluster):
             return cluster
 
-        @given(st.integers())
-        def test_prepared(prepared, number):
+        @pytest.mark.parametrize("case", [1, 2])
+        @given(number=st.integers())
+        def test_prepared(prepared, case, number):
             pass
     """
     found, printed = outcomes(pytester, text, "-p", "hypothesispytest")
-    assert found == {"passed": 2, "errors": 1}
-    assert "so the fixture prepared cannot depend on it" in printed
+    assert found == {"passed": 2, "errors": 2}
+    assert printed.count("so the fixture prepared cannot depend on it: move its code into the test") >= 2
+    assert "AssertionError" not in printed
+
+
+def test_under_given_a_fixture_may_extend_the_cluster_if_it_neither_uses_nor_replaces_it(
+    pytester: pytest.Pytester,
+) -> None:
+    text = """
+        import os
+        import pytest
+        from hypothesis import given, strategies as st
+
+        pytestmark = pytest.mark.cluster(nodes=0, settle=False)
+
+        @pytest.fixture
+        def cluster(cluster, monkeypatch):
+            monkeypatch.setenv("LEVEL", "debug")
+            return cluster
+
+        @pytest.mark.filterwarnings("error")
+        @given(value=st.none())
+        async def test_extended(cluster, value):
+            assert (os.environ["LEVEL"], len(cluster.nodes)) == ("debug", 0)
+
+        class Example:
+            @given(value=st.none())
+            def test_it(self, sim, value):
+                assert sim.clock.now() == 0
+
+        @pytest.mark.filterwarnings("default")
+        class TestReplaced(Example):
+            @pytest.fixture
+            def sim(self, sim):
+                return "another"
+
+        class TestUsed(Example):
+            @pytest.fixture
+            def sim(self, sim):
+                return sim.clock
+
+        class TestUnrelated:
+            @pytest.fixture
+            def cluster(self):
+                return "mine"
+
+            @pytest.fixture(autouse=True)
+            def prepared(self, cluster):
+                assert cluster == "mine"
+
+            @given(value=st.none())
+            def test_it(self, value):
+                pass
+    """
+    found, printed = outcomes(pytester, text)
+    assert found == {"passed": 3, "errors": 1}
+    assert "so the fixture sim cannot replace it: its result is ignored" in printed
+    assert "so the fixture sim cannot use it, and gets None" in printed
 
 
 def test_anyio_tests_and_virtual_time_tests_can_be_mixed(pytester: pytest.Pytester) -> None:

@@ -176,9 +176,9 @@ def test_late_fixture(request):
 def test_positional(sim):
     pass
 
-class TestOverride:
-    @pytest.fixture
-    def sim(self, sim):
+class TestDependent:
+    @pytest.fixture(autouse=True)
+    def prepared(self, sim):
         pass
 
     @given(value=strategies.none())
@@ -262,7 +262,7 @@ def test_ctrl_c_interrupts_a_sweep(play_form):
     [
         ("test_late_fixture", "not within 1 s"),
         ("test_positional", "PytestWarning: @pytest.mark.cluster ignores"),
-        ("TestOverride", "cannot depend on it"),
+        ("TestDependent", "cannot depend on it"),
         ("Case::test_subtest", "in a subtest"),
     ],
 )
