@@ -30,7 +30,7 @@ from kubesim.labs.run_log import RunLog
 from kubesim.labs.submission import Submission
 from kubesim.labs.watchdog import MESSAGE as ENDLESS_LOOP_MESSAGE
 from kubesim.testing.errors import ExitError, MistakeError, PanicError
-from kubesim.testing.hosting.programs import Program, isolated_imports, program
+from kubesim.testing.hosting.programs import Program, isolated_imports, program_factory
 
 if TYPE_CHECKING:
     from kubesim.labs.student_executable import StudentExecutable
@@ -275,7 +275,7 @@ class Run:
     def _make_python(self, definition: StudentProgram, client: Client) -> Program:
         directory = self.submission.directory / definition.directory
         environment = {"PYTHONPATH": str(directory), "NODE_NAME": definition.host, **definition.env}
-        made = program(self.submission.commands[definition.name], env=environment)(client)
+        made = program_factory(self.submission.commands[definition.name], environment)(client)
         made.has_terminal = False
         made.may_use_kopf = False
         made.on_send = self.connection.note_sender

@@ -14,7 +14,8 @@ from kubesim.api.resources import SERVICES
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line
 from kubesim.sim import run
-from kubesim.testing import program
+from kubesim.system.worker_main import RECIPE
+from kubesim.testing import executable, program
 from kubesim.testing.conditions import PRESENT
 from kubesim.testing.errors import MistakeError, ThreadCrashError
 from kubesim.testing.fault import MISS, Fault
@@ -26,14 +27,14 @@ from kubesim.testing.story import Story, last_lines
 PROGRAMS = Path(__file__).with_name("programs")
 
 
-def lines_of(operator: object, seconds: float = 5) -> list[tuple[float, str, str]]:
+def lines_of(operator: object, seconds: float = 5, **options: object) -> list[tuple[float, str, str]]:
     """The narration of a program that runs as `mine`."""
 
     async def main() -> list[Line]:
         async with SimCluster(0, without=["controller-manager", "scheduler"]) as cluster:
             PRESENT.set(cluster)
             story = Story(cluster)
-            cluster.add("mine", program(operator))
+            cluster.add("mine", program(operator, **options))
             await cluster.run_for(seconds)
             await story.catch_up()
             if shop := cluster.get(SERVICES, "default/shop"):  # Its field manager is the same as on a real cluster.
@@ -269,6 +270,21 @@ def test_a_command_cannot_name_another_cluster(main_file: Path, command: str) ->
     main_file.with_name("other.yaml").touch()
     with pytest.raises(MistakeError, match="could connect the operator to a real cluster"):
         program(command)
+
+
+def test_only_the_allowed_values_may_name_another_system(main_file: Path) -> None:
+    main_file.write_text(f"{CONNECT}print(*sys.argv[1:])")
+    main_file.with_name("other.yaml").touch()
+    flags = "--master=http://127.0.0.1:7077 --remote-kubeconfig other.yaml"
+    command = f"python mine.py {flags}"
+    for make in (program, executable):
+        with pytest.raises(MistakeError, match=r"--remote-kubeconfig=other\.yaml could .* `allow_external`"):
+            make(command, allow_external="http://127.0.0.1:7077")
+    allowed = ["http://127.0.0.1:7077", "other.yaml"]
+    assert executable([sys.executable, *flags.split()], allow_external=allowed, speed=1).words[1:] == flags.split()
+    assert [text for _, _, text in lines_of(command, allow_external=allowed)] == [flags, "exits"]
+    create_in_worker = getattr(program(command, allow_external=allowed), RECIPE)
+    assert create_in_worker().__name__ == "mine"
 
 
 def test_a_functions_variables_cannot_name_another_cluster(main_file: Path) -> None:

@@ -41,13 +41,14 @@ if TYPE_CHECKING:
     "--draft", metavar="FOLDER", type=click.Path(file_okay=False, path_type=Path),
     help="With --attach: write a draft scenario to this directory.",
 )  # fmt: skip
+@click.option("--replace", "replaces", is_flag=True, help="With --draft: overwrite the files of an earlier draft.")
 @click.option(
     "-o", "--output", "file", required=True, type=click.Path(dir_okay=False, path_type=Path),
     help="The output file (.gz is compressed).",
 )  # fmt: skip
 def record(
     access: Access, options: Options, scenario: str | None, attaches: bool, namespace: str, seconds: float | None,
-    draft: Path | None, file: Path,
+    draft: Path | None, file: Path, *, replaces: bool,
 ) -> int:  # fmt: skip
     """Record a scenario that runs on a real cluster, or the activity in one of its namespaces.
 
@@ -63,9 +64,13 @@ def record(
         raise click.UsageError("specify either --scenario FILE_OR_NAME or --attach")
     if not attaches and (namespace or seconds is not None or draft is not None):
         raise click.UsageError("-n, --for and --draft require --attach; a scenario runs in a temporary namespace")
+    if replaces and draft is None:
+        raise click.UsageError("--replace requires --draft")
     check_trace_path(file)
-    if draft is not None and any((draft / name).exists() for name in ("scenario.yaml", "manifests")):
-        raise click.UsageError(f"{draft} already contains a scenario or manifests; choose another directory")
+    if draft is not None and not replaces and any((draft / name).exists() for name in ("scenario.yaml", "manifests")):
+        raise click.UsageError(
+            f"{draft} already contains a scenario or manifests; choose another directory, or add --replace"
+        )
     if attaches:
         return attach(access, options, namespace or access.namespace, seconds, file, draft)
     loaded = replay.load(scenario or "", force=False)

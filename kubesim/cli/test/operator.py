@@ -97,6 +97,12 @@ class ReplayableCommand(click.Command):
     help="Disable these built-in components, as for `kubesim start`.",
 )
 @click.option("--speed", type=SPEED, metavar="N", help="Run the operator as a child process, at N times real time.")
+@click.option(
+    "--allow-external",
+    metavar="VALUE",
+    multiple=True,
+    help="Allow this URL or kubeconfig in COMMAND, because it names a mock or another system.",
+)
 @output_option
 @click.argument("command", nargs=-1, required=True)
 @click.pass_context

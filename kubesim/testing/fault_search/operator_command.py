@@ -21,6 +21,7 @@ from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault_search.life_cycle import STEP_SECONDS
 from kubesim.testing.fault_search.play import Make, OperatorTest
 from kubesim.testing.fault_search.simulated import CLUSTER_OPTIONS, kind_named, rules_in
+from kubesim.testing.hosting.commands import HOW_TO_ALLOW
 from kubesim.testing.hosting.executables import (
     executable,
     is_python,
@@ -43,6 +44,7 @@ OPTION_NAMES = {
     "`speed`": "--speed",
     "`webhook_port`": "--webhook-port",
     "`seconds` or `runs`": "--seconds or --runs",
+    HOW_TO_ALLOW: "add --allow-external VALUE before the command",
 }
 PREFIX_LENGTH_MAX = 58  # The API server cuts `generateName`, so that the name is a DNS label.
 FAILING_FAMILIES: dict[str, Callable[[], faults.Exploration]] = {
@@ -66,6 +68,7 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
     nodes: int
     without: Sequence[str] | None
     speed: float | None
+    allow_external: Sequence[str] = ()
 
     def subject(self) -> OperatorTest:
         """Reads the files and checks the command."""
@@ -102,13 +105,14 @@ class OperatorCommand(msgspec.Struct, frozen=True, kw_only=True):
         return chosen
 
     def _operator(self) -> Make:
+        allowed = self.allow_external
         if not is_python(self.command):
-            return executable(self.command, speed=self.speed)
+            return executable(self.command, speed=self.speed, allow_external=allowed)
         if self.speed is not None:
-            return executable(self.command, env={"PYTHONUNBUFFERED": "1"}, speed=self.speed)
+            return executable(self.command, env={"PYTHONUNBUFFERED": "1"}, speed=self.speed, allow_external=allowed)
         if find_spec("time_machine") is None:
             raise MistakeError('a Python program needs the extra "testing": pip install ".[testing]" in the checkout')
-        return WithoutTerminal(program(self.command))
+        return WithoutTerminal(program(self.command, allow_external=allowed))
 
 
 def with_name(sample: Object, chance: Chance) -> Object:

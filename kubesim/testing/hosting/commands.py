@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from importlib.metadata import entry_points
 from itertools import pairwise
 from pathlib import Path
@@ -13,6 +13,7 @@ from kubesim.system.processes import split_command
 from kubesim.testing.errors import MistakeError
 
 KUBECONFIG = "{kubeconfig}"
+HOW_TO_ALLOW = "pass the value to program() or executable() in `allow_external`"
 ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
 INTERPRETER = re.compile(r"python[\d.]*[dtw]?(\.exe)?", re.IGNORECASE)
 CLUSTER_FLAG = re.compile(r"--?([\w-]*kube-?config(-path|-file)?|master)")
@@ -58,9 +59,16 @@ def is_file_or_url(value: str) -> bool:
 
 
 def check_cluster_access(
-    words: Sequence[str], variables: Mapping[str, str], may_name_cluster: Callable[[str], bool] = lambda _: True
+    words: Sequence[str],
+    variables: Mapping[str, str],
+    may_name_cluster: Callable[[str], bool] = lambda _: True,
+    allowed: Collection[str] | None = None,
 ) -> None:
-    """Rejects a command that points the program at another cluster: it would be crashed there hundreds of times."""
+    """Rejects a command that points the program at another cluster: it would be crashed there hundreds of times.
+
+    `allowed` has the values that the test's author accepts. It is None in a lab, which cannot allow any.
+    """
+    accepted = {KUBECONFIG, *([allowed] if isinstance(allowed, str) else map(str, allowed or ()))}
     settings = [(name, value) for name, value in variables.items() if CLUSTER_VARIABLE.fullmatch(name)]
     for word, following in pairwise([*words, ""]):
         flag, equals, value = word.partition("=")
@@ -68,8 +76,9 @@ def check_cluster_access(
             settings.append((flag, value if equals else following))
     for name, value in settings:
         is_switch = value.lower() in ("", "true", "false") or value.startswith("-")
-        if value != KUBECONFIG and not is_switch and may_name_cluster(value):
+        if value not in accepted and not is_switch and may_name_cluster(value):
+            advice = "" if allowed is None else f". If it names a mock or another system, {HOW_TO_ALLOW}"
             raise MistakeError(
                 f"{name}={value} could connect the operator to a real cluster: remove it, because kubesim sets "
-                f"$KUBECONFIG, or write {KUBECONFIG} where the program needs the path of a kubeconfig"
+                f"$KUBECONFIG, or write {KUBECONFIG} where the program needs the path of a kubeconfig{advice}"
             )

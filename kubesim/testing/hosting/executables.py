@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -72,18 +72,23 @@ class Executable:
 
 
 def executable(
-    command: str | Sequence[str], *, env: Mapping[str, str] | None = None, speed: float | None = None
+    command: str | Sequence[str],
+    *,
+    env: Mapping[str, str] | None = None,
+    speed: float | None = None,
+    allow_external: Collection[str] = (),
 ) -> Executable:
     """Creates an operator from a command. `{kubeconfig}` in it is replaced with the path of the simulated cluster's.
 
     A Go binary runs in virtual time where the system allows it. Any other program runs in paced time, as does every
     program if `speed` sets the virtual seconds per real second. `env` adds environment variables.
+    `allow_external` lists the values that may name another system, such as a mock's URL in `--master=URL`.
     """
     from kubesim.system.child_clock import why_unavailable
 
     assigned, words = parse_command(command)
     variables = {**(env or {}), **assigned}
-    check_cluster_access(words, variables)
+    check_cluster_access(words, variables, allowed=allow_external)
     if Path(words[0]).stem == "go" and words[1:2] == ["run"]:
         raise MistakeError("`go run` would compile at every start: run `go build -o operator`, and test ./operator")
     path = find_executable(words[0])

@@ -17,7 +17,7 @@ import re
 import runpy
 import sys
 import textwrap
-from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Coroutine, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache, partial
@@ -65,21 +65,32 @@ PYTHON_OPTIONS = re.compile(r"-[bBEIOPqsu]*(?P<last>m|[WX].*|)")
 Make = Callable[..., "Program"]
 
 
-def program(command: str | Sequence[str] | Callable[[], object], *, env: Mapping[str, str] | None = None) -> Make:
+def program(
+    command: str | Sequence[str] | Callable[[], object],
+    *,
+    env: Mapping[str, str] | None = None,
+    allow_external: Collection[str] = (),
+) -> Make:
     """Creates an operator from a command or from a function without parameters. `env` adds environment variables.
 
     A command is `python FILE`, `python -m MODULE`, or the script of an installed package, such as `kopf run`. It
-    runs in this interpreter, whichever one it names.
+    runs in this interpreter, whichever one it names. `allow_external` lists the values that may name another system,
+    such as a mock's URL in `--master=URL`.
     """
-    return with_recipe(program_factory(command, dict(env or {})), partial(program, command, env=env))
+    made = program_factory(command, dict(env or {}), allow_external)
+    return with_recipe(made, partial(program, command, env=env, allow_external=allow_external))
 
 
-def program_factory(command: str | Sequence[str] | Callable[[], object], variables: dict[str, str]) -> Make:
+def program_factory(
+    command: str | Sequence[str] | Callable[[], object],
+    variables: dict[str, str],
+    allowed: Collection[str] | None = None,
+) -> Make:
     """Parses a command. Its leading assignments are added to `variables`."""
     assigned, words = ({}, []) if callable(command) else parse_command(command)
     words = [with_placeholder(word) for word in words]
     variables = {name: with_placeholder(value) for name, value in (variables | assigned).items()}
-    check_cluster_access(words, variables, is_file_or_url)
+    check_cluster_access(words, variables, is_file_or_url, allowed)
     if callable(command):
         name = getattr(command, "__name__", "operator")
         return operator_factory(name, command, [name], variables)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import signal
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -113,7 +114,22 @@ def test_ctrl_c_ends_a_recording_that_has_not_begun(call: Call, file: str, tmp_p
 @pytest.mark.usefixtures("ctrl_c_while_connecting")
 def test_a_draft_does_not_overwrite_a_scenario(call: Call, file: str, files: Files) -> None:
     options = ("--draft", str(files.folder), "-o", str(files.folder / "a.jsonl"), "--kubeconfig", file)
-    assert "already contains a scenario" in call("record", "--attach", *options).err
+    assert (
+        "already contains a scenario or manifests; choose another directory, or add --replace"
+        in call("record", "--attach", *options).err
+    )
+
+
+def test_replace_overwrites_a_draft(call: Call, file: str, files: Files, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def attach(*_: object, **__: object) -> SimpleNamespace:
+        return SimpleNamespace(lines=[{"t": 0.0, "end": True}])
+
+    monkeypatch.setattr("kubesim.interop.realcluster.namespace_recording.attach", attach)
+    command = ("record", "--attach", "--replace", "-o", str(files.folder / "a.jsonl"), "--kubeconfig", file)
+    assert "--replace requires --draft" in call(*command).err
+    assert call(*command, "--draft", str(files.folder)).code == 0
+    assert "What happened in default" in Path(files.scenario).read_text()
+    assert (files.folder / "pod.yaml").exists()
 
 
 def test_a_scenario_cannot_erase_a_warning_with_escape_codes(capsys: pytest.CaptureFixture[str]) -> None:
