@@ -311,7 +311,7 @@ class IngressController(Controller):
             for port in view.ports
             if port.name in names and port.port
             for endpoint in view.endpoints
-            if endpoint.conditions is None or endpoint.conditions.ready is not False
+            if endpoint.is_ready
             for address in endpoint.addresses
         ]
         if not found:

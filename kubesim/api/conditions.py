@@ -1,7 +1,8 @@
-"""Reads the conditions in an object's status."""
+"""Reads the conditions in an object's status, and the phase of a Pod."""
 
 from __future__ import annotations
 
+from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 
 
@@ -21,3 +22,13 @@ def condition(obj: Object, type_: str) -> Object:
 def is_ready(obj: Object) -> bool:
     """Whether an object, such as a Pod or a Node, has the condition Ready=True."""
     return condition(obj, "Ready").get("status") == "True"
+
+
+def is_active(pod: Object) -> bool:
+    """Whether a Pod counts as a replica: it is neither terminating nor terminated."""
+    return not has_terminated(pod) and not pod["metadata"].get("deletionTimestamp")
+
+
+def has_terminated(pod: Object) -> bool:
+    """Whether a Pod's phase is Succeeded or Failed."""
+    return (pod.get("status") or {}).get("phase") in TERMINAL_PHASES

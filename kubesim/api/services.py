@@ -7,6 +7,25 @@ from collections.abc import Mapping
 from kubesim.api.stored import Object, Stored
 
 
+def selects(service: Object, namespace: str, labels: Mapping[str, str] | None) -> bool:
+    """Whether a Service selects the Pods in `namespace` that have these labels, whatever their state."""
+    selector = selector_of(service)
+    if not selector or service["metadata"].get("namespace") != namespace:
+        return False
+    return selector.items() <= (labels or {}).items()
+
+
+def selector_of(service: Object) -> Mapping[str, str]:
+    """A Service's selector; empty if it selects nothing. Kubernetes ignores that of an ExternalName Service."""
+    spec = service.get("spec") or {}
+    return {} if spec.get("type") == "ExternalName" else spec.get("selector") or {}
+
+
+def is_endpoint_ready(endpoint: Object) -> bool:
+    """Whether an endpoint of an EndpointSlice is ready. An absent condition means true."""
+    return (endpoint.get("conditions") or {}).get("ready") is not False
+
+
 def service_of_slice(endpoint_slice: Stored) -> tuple[str, ...]:
     """The index key of the Service that an EndpointSlice belongs to; none if the slice has no such label."""
     name = (endpoint_slice.object["metadata"].get("labels") or {}).get(SERVICE_NAME)

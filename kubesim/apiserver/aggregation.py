@@ -37,6 +37,7 @@ from kubesim.api.http_answers import decode, error_of, response_of
 from kubesim.api.http_requests import METHODS, http_request
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import API_SERVICES, ENDPOINT_SLICES, PODS, SERVICES, Resource
+from kubesim.api.services import is_endpoint_ready
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import ANSWERED, LOST, HttpCall, Reply
 from kubesim.api.wire import Request, Response
@@ -275,7 +276,7 @@ class Aggregation:
                 ready += [
                     endpoint.get("targetRef") or {}
                     for endpoint in found.get("endpoints") or ()
-                    if (endpoint.get("conditions") or {}).get("ready") is not False
+                    if is_endpoint_ready(endpoint)
                 ]
         pods = [self._server.latest(PODS, each.get("name", ""), namespace) for each in ready]
         return [pod for pod in pods if pod is not None] if ready else None

@@ -10,6 +10,7 @@ from __future__ import annotations
 import msgspec
 
 from kubesim.api.resources import ENDPOINT_SLICES
+from kubesim.api.services import is_endpoint_ready
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import Connection, HttpCall, Reply, kernel_of
 from kubesim.apiserver.admission.plugin import LookupAll
@@ -38,7 +39,7 @@ def endpoint_of(lookup_all: LookupAll, service: Stored, number: int) -> Endpoint
             continue
         numbers = [each["port"] for each in found.object.get("ports") or () if each.get("name", "") == wanted]
         for endpoint in found.object.get("endpoints") or ():
-            if numbers and (endpoint.get("conditions") or {}).get("ready") is not False and endpoint.get("nodeName"):
+            if numbers and is_endpoint_ready(endpoint) and endpoint.get("nodeName"):
                 return Endpoint(endpoint["nodeName"], endpoint["addresses"][0], numbers[0])
     return None
 

@@ -8,7 +8,7 @@ import msgspec
 
 from kubesim.addons.catalogue import SYSTEM_NAMESPACES
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, INGRESSES, POD_DISRUPTION_BUDGETS, SERVICES, Resource
-from kubesim.api.selectors import equality_selector
+from kubesim.api.services import selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import Mistake, Risk
 from kubesim.availability.monitor import Quorum, answering_pods, backends_of
@@ -69,7 +69,7 @@ def inspect_application(
     templates = {each: template for each, template in pod_templates(cluster).items() if _can_have_pods(cluster, each)}
     services = _Services(cluster, pods, templates)
     for service in cluster.all(SERVICES):
-        if service.object["spec"].get("selector") and service.object["spec"]["type"] != "ExternalName":
+        if selector_of(service.object):
             services.add(service, is_own=is_tested("Service", service.key, objects), has_operators=has_operators)
     groups = [
         ServiceGroup(tuple(keys), each, sum(len(pods[one]) for one in each)) for each, keys in services.groups.items()
@@ -164,8 +164,7 @@ def _can_have_pods(cluster: SimCluster, owner: Workload) -> bool:
 
 def selected_pods(service: Stored, pods: Sequence[Stored]) -> list[Stored]:
     """The Pods that a Service selects."""
-    selector = equality_selector(service.object["spec"]["selector"])
-    return [pod for pod in pods if pod.namespace == service.namespace and selector.matches(labels_of(pod.object))]
+    return [pod for pod in pods if selects(service.object, pod.namespace, labels_of(pod.object))]
 
 
 def is_tested(kind: str, key: str, objects: Sequence[Object]) -> bool:

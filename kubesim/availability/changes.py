@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.selectors import label_selector
+from kubesim.api.services import selects
 from kubesim.api.stored import Object
 from kubesim.availability.demands import demands_of
 from kubesim.availability.workloads import RESOURCES, containers_of, labels_of, pod_template
@@ -47,10 +48,7 @@ def _protection(obj: Object, release: Mapping[str, Object]) -> object:
 
 
 def _selects(service: Object, obj: Object) -> bool:
-    if obj["kind"] not in RESOURCES or obj["metadata"]["namespace"] != service["metadata"]["namespace"]:
-        return False
-    selector: dict[str, str] = field(service, "spec.selector") or {}
-    return selector.items() <= labels_of(pod_template(obj)).items()
+    return obj["kind"] in RESOURCES and selects(service, obj["metadata"]["namespace"], labels_of(pod_template(obj)))
 
 
 def _governs(other: Object, workload: Object) -> bool:

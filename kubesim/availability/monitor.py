@@ -214,13 +214,12 @@ def _serving_endpoints(cluster: SimCluster, stored: Stored) -> Iterator[tuple[Ba
         ports = [(None, "", "")]
     for endpoint in endpoint_slice.endpoints:
         conditions = endpoint.conditions
-        is_endpoint_ready = conditions is None or conditions.ready is not False
         is_draining = conditions is not None and conditions.serving and conditions.terminating
-        if (pod := endpoint.target_ref) is not None and (is_endpoint_ready or is_draining):
+        if (pod := endpoint.target_ref) is not None and (endpoint.is_ready or is_draining):
             for port in ports:
                 yield (
                     Backend(f"{pod.namespace}/{pod.name}", pod.uid, endpoint.node_name, *port),
-                    is_endpoint_ready,
+                    endpoint.is_ready,
                 )
 
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubesim.api.meta import field
 from kubesim.api.selectors import label_selector
+from kubesim.api.services import selects
 from kubesim.api.stored import Object
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.workloads import RESOURCES, containers_of, labels_of, pod_template
@@ -17,11 +17,11 @@ from kubesim.availability.workloads import RESOURCES, containers_of, labels_of, 
 
 def blocked_ports(objects: Sequence[Object], policies: Sequence[Object]) -> Iterator[Mistake]:
     """One mistake for each port of a Service that the policies block although they name it."""
-    for service in (obj for obj in objects if obj["kind"] == "Service" and field(obj, "spec.selector")):
+    for service in (obj for obj in objects if obj["kind"] == "Service"):
         namespace = service["metadata"]["namespace"]
         near = [obj for obj in objects if obj["kind"] in RESOURCES and obj["metadata"]["namespace"] == namespace]
         for template in map(pod_template, near):
-            if service["spec"]["selector"].items() <= labels_of(template).items():
+            if selects(service, namespace, labels_of(template)):
                 selecting = [each for each in policies if _selects(each, namespace, template)]
                 yield from _mistakes(service, template, selecting)
 

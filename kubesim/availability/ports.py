@@ -13,6 +13,7 @@ from typing import NamedTuple
 from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.resources import CONFIG_MAPS, SERVICES
+from kubesim.api.services import selects
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.workloads import containers_of, labels_of
 from kubesim.cluster import SimCluster
@@ -81,12 +82,10 @@ class PodPorts:
 
     def _unused(self) -> list[Port]:
         """The declared ports that seem to be meant for clients, but are the target of no Service."""
-        labels = labels_of(self._template).items()
         targets = [
             (port["targetPort"], port["protocol"])
             for service in self._cluster.all(SERVICES)
-            if service.namespace == self._namespace
-            if (selector := service.object["spec"].get("selector")) and selector.items() <= labels
+            if selects(service.object, self._namespace, labels_of(self._template))
             for port in client_ports(service)
         ]
         return [

@@ -11,6 +11,7 @@ from itertools import combinations, islice
 from kubesim.api.image_names import repository_of
 from kubesim.api.meta import field
 from kubesim.api.resources import SERVICES
+from kubesim.api.services import selects
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import FindingKind, Fix, Mistake, Risk, WarningKind
 from kubesim.availability.fixes import pod_field
@@ -33,11 +34,10 @@ class ServiceRouting:
         self._service = service
         self._subject = f"Service {service.key}"
         self._ports = client_ports(service)
-        selector = service.object["spec"]["selector"].items()
         self._selected = {
             owner: PodPorts(cluster, owner.namespace, template)
             for owner, template in templates.items()
-            if owner.namespace == service.namespace and selector <= labels_of(template).items()
+            if selects(service.object, owner.namespace, labels_of(template))
             if not _ends_before(current(cluster, owner), service.object)
         }
         self._workloads = {owner: pod for owner, pod in self._selected.items() if owner.kind not in BATCH_RESOURCES}

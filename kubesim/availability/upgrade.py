@@ -12,6 +12,7 @@ from pathlib import Path
 import msgspec
 
 from kubesim.api.errors import ApiError
+from kubesim.api.services import selector_of
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import dump_all
 from kubesim.availability import upgrade_fixes
@@ -173,8 +174,7 @@ def describe_lasting_outage(service: str, outages: Sequence[Outage]) -> str:
 
 def _still_selects(plan: UpgradePlan, key: str) -> bool:
     """Whether a Service should have Pods as its endpoints in the new release."""
-    spec = plan.new.get(f"Service {key}", {}).get("spec") or {}
-    return bool(spec.get("selector")) and spec.get("type") != "ExternalName"
+    return bool(selector_of(plan.new.get(f"Service {key}", {})))
 
 
 def _file(release: str, subject: str) -> str:

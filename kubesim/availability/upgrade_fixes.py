@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import field
 from kubesim.api.quantity import milli
+from kubesim.api.services import selects
 from kubesim.api.stored import Object
 from kubesim.availability.findings import Fix
 from kubesim.availability.helm_hooks import is_helm_hook
@@ -105,7 +106,8 @@ def for_outage(service: str, plan: UpgradePlan, workloads: Sequence[Workload]) -
         if field(plan.new.get(subject, {}), "spec.replicas") == 0:
             return f"The upgrade scales {subject} to 0.", Fix(subject, "spec.replicas", "Keep at least one replica.")
     templates = [pod_template(plan.old[each.subject]) for each in workloads if each.subject in plan.old]
-    if not any(plan.new[service]["spec"]["selector"].items() <= labels_of(each).items() for each in templates):
+    namespace = plan.new[service]["metadata"]["namespace"]
+    if not any(selects(plan.new[service], namespace, labels_of(each)) for each in templates):
         advice = f"Select only labels that the Pods of both releases have. {ONE_AT_A_TIME}"
         return "The new selector does not match the running Pods.", Fix(service, "spec.selector", advice)
     before = _target_ports(plan.old.get(service, {}))

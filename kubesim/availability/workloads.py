@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
+from kubesim.api.ownership import controllers_of
 from kubesim.api.resources import (
     CRON_JOBS,
     DAEMON_SETS,
@@ -84,13 +85,15 @@ def pods_by_workload(cluster: SimCluster) -> dict[Workload, list[Stored]]:
 
 
 def workload_of(cluster: SimCluster, stored: Stored) -> Workload:
-    """The topmost controller of a Pod or a ReplicaSet, or else the object itself."""
-    owner = controller_of(stored.object)
-    if owner is None:
+    """The topmost controller of a Pod or a ReplicaSet, or else the object itself. For a CronJob's Pod, the Job."""
+
+    def find(kind: str, key: str) -> Stored | None:
+        return cluster.get(REPLICA_SETS, key) if kind == REPLICA_SETS.kind else None
+
+    controllers = list(controllers_of(stored.object, find))
+    if not controllers:
         return Workload(stored.object["kind"], stored.namespace, stored.name)
-    workload = Workload(owner["kind"], stored.namespace, owner["name"])
-    replica_set = cluster.get(REPLICA_SETS, workload.key) if workload.kind == REPLICA_SETS.kind else None
-    return workload if replica_set is None else workload_of(cluster, replica_set)
+    return Workload(controllers[-1].kind, stored.namespace, controllers[-1].name)
 
 
 def target_of(autoscaler: Stored) -> Workload:

@@ -213,7 +213,7 @@ class ControlPlanePods:
         self.is_booting = False  # A cluster cannot boot without etcd and the API server, so they fail only afterwards.
         self._has_etcd_failed = False
         self._noticed: dict[str, str] = {}  # By component: the last container whose log got a notice.
-        self._restoring: asyncio.Task[None] | None = None
+        self._restoring: asyncio.Task[None] | None = None  # asyncio keeps only a weak reference to a task.
 
     def follow(self, cluster: SimCluster) -> None:
         """Subscribes to the cluster's trace, for the logs of these Pods."""

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from kubesim.api.meta import controller_of, field
-from kubesim.api.services import SERVICE_NAME
+from kubesim.api.services import SERVICE_NAME, is_endpoint_ready
 from kubesim.api.stored import Object, Stored
 from kubesim.history.where import World
 
@@ -26,8 +26,11 @@ def label(kind: str, namespace: str, name: str) -> str:
     return f"{kind}/{name}" if namespace == "default" else f"{kind}/{namespace}/{name}"
 
 
-def workload_of(pod: Stored) -> str:
-    """The object that a user created to get this Pod."""
+def stable_name_of(pod: Stored) -> str:
+    """Names the object that a user created to get this Pod, without the parts that differ between runs.
+
+    It reads only the Pod, so that the name stays the same after an owner has been deleted.
+    """
     owner = controller_of(pod.object)
     if owner is None:
         return label("Pod", pod.namespace, pod.object["metadata"].get("generateName") or pod.name)
@@ -58,6 +61,6 @@ def service_facts(world: World, restarting: dict[str, str]) -> Iterator[Fact]:
         service = (stored.object["metadata"].get("labels") or {}).get(SERVICE_NAME, "")
         for endpoint in stored.object.get("endpoints") or ():
             pod = field(endpoint, "targetRef.name")
-            if pod and field(endpoint, "conditions.ready") and f"{stored.namespace}/{pod}" not in restarting:
+            if pod and is_endpoint_ready(endpoint) and f"{stored.namespace}/{pod}" not in restarting:
                 counts[label("Service", stored.namespace, service)] += 1
     return ((name, "ready endpoints", count) for name, count in counts.items())

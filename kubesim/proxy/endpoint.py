@@ -9,6 +9,7 @@ from collections.abc import Iterable
 
 import msgspec
 
+from kubesim.api.services import is_endpoint_ready
 from kubesim.api.stored import Object
 
 PortKey = tuple[str, str]  # Name and protocol of a port.
@@ -56,7 +57,7 @@ def _endpoint(entry: Object, port: int) -> Endpoint:
         ip=ip,
         port=port,
         address=f"{ip}:{port}",
-        ready=conditions.get("ready") is not False,
+        ready=is_endpoint_ready(entry),
         serving=conditions.get("serving") is not False,
         terminating=bool(conditions.get("terminating")),
         node=entry.get("nodeName") or "",

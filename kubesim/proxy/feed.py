@@ -18,7 +18,7 @@ from collections.abc import Callable, Collection
 from typing import Protocol
 
 from kubesim.api.resources import ENDPOINT_SLICES, NODES, SERVICES
-from kubesim.api.services import HEADLESS_SERVICE, SERVICE_NAME, ZONE, uses_topology_annotation
+from kubesim.api.services import HEADLESS_SERVICE, SERVICE_NAME, ZONE, is_endpoint_ready, uses_topology_annotation
 from kubesim.api.stored import Object, Stored
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
@@ -203,6 +203,6 @@ def service_of(stored: Stored) -> str:
 def has_hints(obj: Object) -> bool:
     """Whether the first ready endpoint of a slice has topology hints. They apply only if all ready ones have them."""
     for entry in obj.get("endpoints") or ():
-        if (entry.get("conditions") or {}).get("ready") is not False:
+        if is_endpoint_ready(entry):
             return bool(entry.get("hints"))
     return False

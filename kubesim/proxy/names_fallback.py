@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import ENDPOINT_SLICES, SERVICES
-from kubesim.api.services import SERVICE_NAME
+from kubesim.api.services import SERVICE_NAME, is_endpoint_ready
 from kubesim.api.traffic import SITES, SITES_ADDRESS, Addresses, Hop, Name, Record, Reply
 from kubesim.api.wire import Options
 from kubesim.client.client import Client
@@ -89,7 +89,7 @@ class TableResolver:
             endpoint["addresses"][0]
             for each in slices
             for endpoint in each.object.get("endpoints") or ()
-            if (endpoint.get("conditions") or {}).get("ready") is not False and host in ("", endpoint.get("hostname"))
+            if is_endpoint_ready(endpoint) and host in ("", endpoint.get("hostname"))
         )
 
 

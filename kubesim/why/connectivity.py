@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from kubesim.addons.dns.manifests import ADDRESS as DNS_ADDRESS
-from kubesim.api.conditions import is_ready
+from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import TCP, UDP
@@ -30,7 +30,6 @@ from kubesim.why.attempts.lookups import DNS_SERVICE, missing_dns_service, other
 from kubesim.why.attempts.policies import DNS_PORT, describe_denial, labels_of_namespace
 from kubesim.why.findings import Finding, Inspection
 from kubesim.why.observations import ROOT_CAUSE, pending_load_balancer, selected_pods
-from kubesim.why.ownership import is_active
 from kubesim.why.past import History
 from kubesim.why.references import find_unresolved
 from kubesim.why.references.network import backends
@@ -232,7 +231,7 @@ class Connectivity:
 
 
 def _has_address(pod: Stored) -> bool:
-    return is_active(pod) and bool(field(pod.object, "status.podIP"))
+    return is_active(pod.object) and bool(field(pod.object, "status.podIP"))
 
 
 def _is_served(past: History, ingress: Stored) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from kubesim.api.conditions import is_ready
+from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.pod_references import single_node_claim
 from kubesim.api.stored import Stored
@@ -14,7 +14,7 @@ from kubesim.api.views import Node, Pod
 from kubesim.history.decision_text import format_list
 from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.why.outages import api_outage, node_outage
-from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods
+from kubesim.why.ownership import is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
 from kubesim.why.state import pods_on
 from kubesim.why.statement import Statement
@@ -93,7 +93,7 @@ def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:
     for node in past.living("Node"):
         if (down := node_outage(past, node.name)) is None or (api is not None and api.text in down.text):
             continue
-        pods = [pod for pod in pods_on(past, node.name) if is_active(pod) and is_ready(pod.object)]
+        pods = [pod for pod in pods_on(past, node.name) if is_active(pod.object) and is_ready(pod.object)]
         if names := [pod.name for pod in pods if is_controlled_by(past, pod, workload)]:
             stale = f"The control plane has not noticed that yet, so it still counts {format_list(names)} as ready."
             if not is_ready(node.object):
@@ -112,4 +112,4 @@ def empty_node(past: History, node: Stored, reasons: list[Statement]) -> Iterato
 
 def _is_movable(pod: Stored) -> bool:
     is_pinned = (controller_of(pod.object) or {}).get("kind") in ("DaemonSet", "Node")
-    return bool(field(pod.object, "spec.nodeName")) and is_active(pod) and not is_pinned
+    return bool(field(pod.object, "spec.nodeName")) and is_active(pod.object) and not is_pinned

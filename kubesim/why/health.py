@@ -10,7 +10,9 @@ from typing import NamedTuple
 
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of, field
+from kubesim.api.ownership import workload_of
 from kubesim.api.pod_references import claim_names
+from kubesim.api.services import is_endpoint_ready, selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.flags.delays import extra_delays
 from kubesim.history.imported import Source
@@ -52,7 +54,7 @@ class Health:
         self._moment = 0 if past.source is Source.SNAPSHOT else 2
         self.pods = self._living("Pod")
         self.progressing: list[Stored] = []  # Workloads and Pods that are starting or stopping, without an error.
-        self._workloads = {each.uid: each for kind in WORKLOADS for each in self._living(kind)}
+        self._workloads = {(kind, each.key): each for kind in WORKLOADS for each in self._living(kind)}
         self._found: dict[str, Suspect] = {}  # By the UID of the evidence.
         self._suspect_of: dict[str, Suspect] = {}  # By the UID of each affected object.
         self._broken_nodes = self._find_broken_nodes()
@@ -91,10 +93,7 @@ class Health:
 
     def owner_of(self, stored: Stored) -> Stored:
         """The Deployment of a Pod, for example, or else the object itself. A Job is not replaced with its CronJob."""
-        for _ in range(2):
-            owner = self._workloads.get((controller_of(stored.object) or {}).get("uid", ""))
-            stored = stored if owner is None or owner.object["kind"] == "CronJob" else owner
-        return stored
+        return workload_of(stored, lambda kind, key: None if kind == "CronJob" else self._workloads.get((kind, key)))
 
     def _check_workload(self, workload: Stored, pods: list[Stored]) -> None:
         obj = workload.object
@@ -229,14 +228,13 @@ class Health:
             labels_of(each.object).get("kubernetes.io/service-name")
             for each in self._living("EndpointSlice")
             if each.object.get("ports")
-            and any(field(endpoint, "conditions.ready") for endpoint in each.object.get("endpoints") or ())
+            and any(is_endpoint_ready(endpoint) for endpoint in each.object.get("endpoints") or ())
         }
         has_slices = self._past.knows("EndpointSlice", self._namespace)
         for service in self._living("Service"):
-            selector = (field(service.object, "spec.selector") or {}).items()
-            if not selector or service.name in served or field(service.object, "spec.type") == "ExternalName":
+            if not selector_of(service.object) or service.name in served:
                 continue
-            pods = [pod for pod in self.pods if selector <= labels_of(pod.object).items()]
+            pods = [pod for pod in self.pods if selects(service.object, pod.namespace, labels_of(pod.object))]
             if any(is_ready(pod.object) for pod in pods) and not (has_slices and field(service.object, "spec.ports")):
                 continue
             phases = {field(pod.object, "status.phase") for pod in pods}
@@ -245,7 +243,7 @@ class Health:
             owners = [self.owner_of(pod) for pod in pods] or [
                 each
                 for each in self._workloads.values()
-                if selector <= (field(each.object, "spec.template.metadata.labels") or {}).items()
+                if selects(service.object, each.namespace, field(each.object, "spec.template.metadata.labels"))
             ]
             if suspect := next(filter(None, (self._suspect_of.get(each.uid) for each in owners)), None):
                 self._add(service, suspect.evidence)

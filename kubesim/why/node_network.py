@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import combinations
 
+from kubesim.api.conditions import is_active
 from kubesim.api.meta import field
 from kubesim.api.traffic import kernel_of
 from kubesim.history.decision_text import format_list
@@ -12,7 +13,6 @@ from kubesim.sim import Record
 from kubesim.why.fault_text import fault_statement
 from kubesim.why.findings import Finding
 from kubesim.why.outages import outage
-from kubesim.why.ownership import is_active
 from kubesim.why.past import History
 
 LINKED_NODES_MAX = 20  # The links between this many nodes are examined, beginning with those of the namespace's Pods.
@@ -21,7 +21,7 @@ STALE_RULES = "There, the rules do not follow changes to Services and their endp
 
 def node_network(past: History, namespace: str) -> Iterator[Finding]:
     """Yields the findings for the Pods of a namespace. A node that is down or cut off is reported as a whole."""
-    pods = list(filter(is_active, past.living_in("Pod", namespace))) if past.faults else []
+    pods = [pod for pod in past.living_in("Pod", namespace) if is_active(pod.object)] if past.faults else []
     if not pods:
         return
     faults = past.active_faults

@@ -9,12 +9,11 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from kubesim.api.conditions import is_ready
+from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli, value
 from kubesim.api.scheduling import CPU, pod_requests
-from kubesim.api.selectors import equality_selector
-from kubesim.api.services import TERMINAL_PHASES
+from kubesim.api.services import TERMINAL_PHASES, selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
 from kubesim.history.decision_text import format_list
@@ -22,7 +21,7 @@ from kubesim.plurals import pluralize
 from kubesim.why.active_faults import amount_of
 from kubesim.why.fault_text import fault_statement
 from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, api_outage, disturbance, node_outage, outage, process_of
-from kubesim.why.ownership import is_active, is_controlled_by
+from kubesim.why.ownership import is_controlled_by
 from kubesim.why.past import History
 from kubesim.why.relevance import POD_FAILURES
 from kubesim.why.standing import FAILED_SYNC, Standing, is_unobserved
@@ -90,7 +89,7 @@ def _is_unreconciled(past: History, stored: Stored, standing: Standing) -> bool:
     if stored.object["kind"] not in ("Deployment", "ReplicaSet", "StatefulSet"):
         return False
     pods = [pod for pod in past.living_in("Pod", stored.namespace) if is_controlled_by(past, pod, stored)]
-    ready = sum(is_active(pod) and is_ready(pod.object) for pod in pods)
+    ready = sum(is_active(pod.object) and is_ready(pod.object) for pod in pods)
     return ready != (field(stored.object, "status.readyReplicas") or 0)
 
 
@@ -252,24 +251,16 @@ def requested(pods: list[Stored], resource: str) -> int:
     return total if resource == CPU else 1000 * total
 
 
-def selects(service: Stored, stored: Stored) -> bool:
+def is_selected(service: Stored, stored: Stored) -> bool:
     """Whether a Service selects a Pod, or the Pods of a workload."""
-    selector = _selector_of(service)
-    labels = field(stored.object, "spec.template.metadata.labels") or stored.metadata.labels
-    return bool(selector) and service.namespace == stored.namespace and equality_selector(selector).matches(labels)
+    labels = field(stored.object, "spec.template.metadata.labels") or labels_of(stored.object)
+    return selects(service.object, stored.namespace, labels)
 
 
 def selected_pods(past: History, service: Stored) -> list[Stored]:
     """The Pods that match the selector of a Service."""
-    selector = _selector_of(service)
-    pods = [pod for pod in past.living("Pod") if pod.namespace == service.namespace] if selector else []
-    return [pod for pod in pods if equality_selector(selector).matches(labels_of(pod.object))]
-
-
-def _selector_of(service: Stored) -> Object | None:
-    """Kubernetes ignores the selector of an ExternalName Service."""
-    spec: Object = service.object.get("spec") or {}
-    return None if spec.get("type") == "ExternalName" else spec.get("selector")
+    pods = past.living("Pod") if selector_of(service.object) else ()
+    return [pod for pod in pods if is_selected(service, pod)]
 
 
 def pending_load_balancer(service: Stored) -> Iterator[Statement]:

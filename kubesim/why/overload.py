@@ -6,12 +6,14 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
+from kubesim.api.conditions import is_active
+from kubesim.api.ownership import workload_of
 from kubesim.api.stored import Stored
 from kubesim.runtime.request_queue import OVERLOADED
 from kubesim.sim import DecisionRecord, subject_name
 from kubesim.why.findings import Finding
-from kubesim.why.observations import ROOT_CAUSE, selected_pods, selects
-from kubesim.why.ownership import is_active, is_controlled_by, workload_of
+from kubesim.why.observations import ROOT_CAUSE, is_selected, selected_pods
+from kubesim.why.ownership import is_controlled_by
 from kubesim.why.past import History
 from kubesim.why.references.network import backends
 from kubesim.why.standing import latest_decisions
@@ -24,7 +26,7 @@ REPORT_DELAY_NS = 10**9  # An overload is recorded at most this long after a req
 def current_overloads(past: History, pod: Stored) -> list[DecisionRecord]:
     """The records about the containers of a Pod that are overloaded now."""
     name = subject_name(pod)
-    if not is_active(pod) or not any(each.rule == OVERLOADED for each in past.decisions(name)):
+    if not is_active(pod.object) or not any(each.rule == OVERLOADED for each in past.decisions(name)):
         return []
     return [each for each in latest_decisions(past, name) if each.rule == OVERLOADED]
 
@@ -87,8 +89,10 @@ def overload_findings(past: History, namespace: str) -> Iterator[Finding]:
     """Yields one finding for each workload that has overloaded Pods. It also names their Services."""
     by_owner: dict[str, list[Stored]] = {}
     for pod in _overloaded_pods(past, namespace):
-        by_owner.setdefault(workload_of(past, pod).uid, []).append(pod)
+        by_owner.setdefault(workload_of(pod, past.get).uid, []).append(pod)
     for pods in by_owner.values():
-        services = [each for each in past.living_in("Service", namespace) if any(selects(each, pod) for pod in pods)]
+        services = [
+            each for each in past.living_in("Service", namespace) if any(is_selected(each, pod) for pod in pods)
+        ]
         if overload := describe_overload(past, pods):
             yield Finding(overload.text, (*pods, *services), overload.remedy)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubesim.api.conditions import condition
+from kubesim.api.conditions import condition, is_active
 from kubesim.api.meta import controller_of, field
+from kubesim.api.ownership import controllers_of
 from kubesim.api.pod_references import claim_names
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import TERMINAL_PHASES
@@ -28,27 +29,15 @@ def is_blocked(reasons: list[Statement]) -> bool:
 
 def owner_of(past: History, stored: Stored) -> Stored | None:
     """The controller of an object, if it exists."""
-    reference = controller_of(stored.object)
-    owner = reference and past.get(reference["kind"], f"{stored.namespace}/{reference['name']}")
-    return owner if reference and owner and owner.uid == reference["uid"] else None
-
-
-def workload_of(past: History, pod: Stored) -> Stored:
-    """The controller of a Pod's controller, such as a Deployment; else its controller, or the Pod itself."""
-    owner = owner_of(past, pod) or pod
-    return owner_of(past, owner) or owner
-
-
-def is_active(pod: Stored) -> bool:
-    """Whether a Pod is neither finished nor terminating."""
-    return field(pod.object, "status.phase") not in TERMINAL_PHASES and not pod.metadata.deletion_timestamp
+    controller = next(controllers_of(stored.object, past.get), None)
+    return None if controller is None else controller.stored
 
 
 def matching_pods(past: History, workload: Stored) -> list[Stored]:
     """The active Pods that match a workload's selector, whatever their owner."""
     selector = label_selector(workload.object["spec"]["selector"])
     pods = (pod for pod in past.living("Pod") if pod.namespace == workload.namespace)
-    return [pod for pod in pods if selector.matches(labels_of(pod.object)) and is_active(pod)]
+    return [pod for pod in pods if selector.matches(labels_of(pod.object)) and is_active(pod.object)]
 
 
 def is_controlled_by(past: History, pod: Stored, workload: Stored) -> bool:
@@ -121,7 +110,7 @@ def consumers(past: History, claim: Stored, reasons: list[Statement]) -> Iterato
     named = past.living("Pod", naming=owner["uid"] if owner.get("kind") == "Pod" else f'"{claim.name}"')
     pods = [pod for pod in named if pod.namespace == claim.namespace and claim.name in claim_names(pod.object).values()]
     if any(each.rule == "pvc.wait-for-first-consumer" for each in reasons):
-        for pod in [pod for pod in pods if field(pod.object, "spec.nodeName") and is_active(pod)][:1]:
+        for pod in [pod for pod in pods if field(pod.object, "spec.nodeName") and is_active(pod.object)][:1]:
             yield Statement(
                 f"Pod {pod.name} uses PVC {claim.name}, but its nodeName is already set, so the scheduler skips the "
                 "Pod and never selects a node for the PVC.",

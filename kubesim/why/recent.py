@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from kubesim.api.differences import Pair, by_index, by_key, find_differences, format_path
 from kubesim.api.meta import controller_of, field
+from kubesim.api.ownership import controllers_of
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
 from kubesim.history.decision_text import format_list
@@ -145,11 +146,7 @@ def _dependents(past: History, owner: Stored) -> Iterator[Write]:
 
 
 def _is_controlled(past: History, stored: Stored, owner: Stored) -> bool:
-    reference = controller_of(stored.object) or {}
-    if reference.get("kind") == "ReplicaSet" and owner.object["kind"] == "Deployment":
-        parent = past.last_state("ReplicaSet", f"{stored.namespace}/{reference['name']}")
-        reference = (parent and controller_of(parent.object)) or {}
-    return reference.get("uid") == owner.uid
+    return any(each.uid == owner.uid for each in controllers_of(stored.object, past.last_state))
 
 
 def _notable_decision(past: History, dependent: Stored) -> list[Statement]:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 
 from msgspec.structs import replace
 
+from kubesim.api.conditions import is_active
 from kubesim.api.image_names import default_pull_policy
 from kubesim.api.meta import field
 from kubesim.api.quantity import milli
@@ -15,7 +16,7 @@ from kubesim.runtime.processes import REQUEST_CPU_MILLISECONDS
 from kubesim.sim import DecisionRecord
 from kubesim.why.blockers import autoscalers_of
 from kubesim.why.observations import requested
-from kubesim.why.ownership import is_active, is_controlled_by, matching_pods, owner_of
+from kubesim.why.ownership import is_controlled_by, matching_pods, owner_of
 from kubesim.why.past import History
 from kubesim.why.references.names import CONTAINERS
 from kubesim.why.references.reference import fields_at, pod_fields
@@ -73,7 +74,7 @@ def _surge_without_room(past: History, pod: Stored, record: DecisionRecord) -> S
         node = past.get("Node", field(old.object, "spec.nodeName") or "")
         if node is None or is_controlled_by(past, old, replica_set):
             continue
-        others = [each for each in pods_on(past, node.name) if is_active(each) and each.uid != old.uid]
+        others = [each for each in pods_on(past, node.name) if is_active(each.object) and each.uid != old.uid]
         allocatable = milli(node.object["status"]["allocatable"].get(resource, "0"))
         if requested([old], resource) and requested([pod, *others], resource) <= allocatable:
             return Statement(
@@ -93,7 +94,9 @@ def _foreign_pod(past: History, autoscaler: Stored, record: DecisionRecord) -> S
     return Statement(
         f"Pod {pod.name} does not belong to {target.object['kind']} {target.name}, but matches its selector. An HPA "
         "needs the requests of all matching Pods, even of finished ones.",
-        FOREIGN_PODS_REMEDY if is_active(pod) else f"Delete the finished Pod {pod.name}, or give it other labels.",
+        FOREIGN_PODS_REMEDY
+        if is_active(pod.object)
+        else f"Delete the finished Pod {pod.name}, or give it other labels.",
     )
 
 

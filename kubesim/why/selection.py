@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubesim.api.conditions import is_active
+from kubesim.api.ownership import workload_of
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import format_list
 from kubesim.why.observations import selected_pods
-from kubesim.why.ownership import is_active, is_blocked, is_controlled_by, matching_pods, workload_of
+from kubesim.why.ownership import is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
 
@@ -38,8 +40,8 @@ def foreign_pods(past: History, autoscaler: Stored, _: list[Statement]) -> Itera
 
 def service_targets(past: History, service: Stored, reasons: list[Statement]) -> Iterator[Statement]:
     """Reports a selector that matches several workloads, and a targetPort that differs from the declared ports."""
-    pods = [] if is_blocked(reasons) else list(filter(is_active, selected_pods(past, service)))
-    workloads = [workload_of(past, pod) for pod in pods]
+    pods = [] if is_blocked(reasons) else [pod for pod in selected_pods(past, service) if is_active(pod.object)]
+    workloads = [workload_of(pod, past.get) for pod in pods]
     names = list(dict.fromkeys(f"{each.object['kind']} {each.name}" for each in workloads))
     if len(names) > 1:
         yield Statement(f"Service {service.name} selects Pods by their labels alone, and matches {format_list(names)}.")

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.selectors import equality_selector, label_selector
-from kubesim.api.services import balancer_addresses
+from kubesim.api.services import balancer_addresses, is_endpoint_ready
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.kinds.core.pod_printer import status_column
 from kubesim.history.imported import Source
@@ -163,7 +163,7 @@ def ready_endpoints(past: History, service: Object) -> int:
         for each in slices_of(past, service)
         if each.get("ports") or not service["spec"].get("ports")  # Without its named port, a Pod gets no traffic.
         for endpoint in each.get("endpoints") or ()
-        if (endpoint.get("conditions") or {}).get("ready") is not False
+        if is_endpoint_ready(endpoint)
         for address in endpoint.get("addresses") or ()
     }
     return len(ready)

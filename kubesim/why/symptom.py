@@ -9,6 +9,7 @@ from functools import partial
 from typing import NamedTuple
 
 from kubesim.api.attempts import Attempt, failed_connection, failed_lookup, is_failure
+from kubesim.api.conditions import is_active
 from kubesim.api.meta import field
 from kubesim.api.resources import PODS, find_resource
 from kubesim.api.selectors import label_selector
@@ -23,7 +24,6 @@ from kubesim.why.answer import Answer, blockers_of
 from kubesim.why.attempts import Case, allowed_connection, describe_attempt, describe_sender, explain_attempt
 from kubesim.why.attempts.connections import running_since
 from kubesim.why.overload import current_overloads, describe_overload
-from kubesim.why.ownership import is_active
 from kubesim.why.packet import TraceError, describe_certificate, look_up, send, sender_of
 from kubesim.why.past import History
 from kubesim.why.sender import Sender, resolve_without_dns, with_loopback
@@ -151,7 +151,7 @@ def _pod_of(cluster: ObservedCluster, source: str, namespace: str) -> str:
         pod
         for pod in cluster.all(PODS)
         if pod.namespace == namespace and selector.matches(pod.metadata.labels)
-        if is_active(pod) and field(pod.object, "status.podIP")
+        if is_active(pod.object) and field(pod.object, "status.podIP")
     ]
     pods.sort(key=lambda pod: field(pod.object, "status.phase") != "Running")  # An init container sends requests, too.
     if not pods:

@@ -231,7 +231,7 @@ def _chosen(ports: Iterable[tuple[str, str, int]], name: str, protocol: str) -> 
 
 def _ready(endpoints: Iterable[Endpoint]) -> list[Endpoint]:
     """The ready endpoints. With `publishNotReadyAddresses`, all endpoints are marked ready."""
-    return [each for each in endpoints if each.conditions is None or each.conditions.ready is not False]
+    return [each for each in endpoints if each.is_ready]
 
 
 def names_of(endpoint: Endpoint) -> list[tuple[str, str]]:

@@ -32,6 +32,11 @@ class Endpoint(View, frozen=True):
     target_ref: ObjectReference | None = None
     zone: str = ""
 
+    @property
+    def is_ready(self) -> bool:
+        """`kubesim.api.services.is_endpoint_ready` for a view."""
+        return self.conditions is None or self.conditions.ready is not False
+
 
 class EndpointPort(View, frozen=True):
     """A port of all endpoints of a slice."""

@@ -19,6 +19,7 @@ from kubesim.api.errors import (
     not_found,
 )
 from kubesim.api.resources import ENDPOINT_SLICES, PODS
+from kubesim.api.services import is_endpoint_ready
 from kubesim.api.session import STDOUT, Session, session_pair
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import POD_HTTP, KubeletCall, KubeletError
@@ -72,7 +73,7 @@ def _ready_backends(connect: ConnectRequest, slice_: Object, port_name: str) -> 
         return
     for endpoint in slice_.get("endpoints") or ():
         target = endpoint.get("targetRef") or {}
-        if (endpoint.get("conditions") or {}).get("ready") is False or target.get("kind") != "Pod":
+        if not is_endpoint_ready(endpoint) or target.get("kind") != "Pod":
             continue
         pod = connect.latest(PODS, target.get("name", ""), connect.request.namespace)
         if pod is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from difflib import SequenceMatcher
 
+from kubesim.api.services import is_endpoint_ready
 from kubesim.api.views import Pod, Service
 from kubesim.controllers.blockers import blocker_names
 from kubesim.controllers.endpoints import rules
@@ -36,7 +37,7 @@ class SelectedPods:
             keys = self._finished if is_pod_terminal(pod) else self._unready
             keys[key] = None
             return
-        keys = self._ready if endpoints[0].endpoint["conditions"]["ready"] else self._unready
+        keys = self._ready if is_endpoint_ready(endpoints[0].endpoint) else self._unready
         keys[key] = None
         if len(endpoints[0].group.ports) < len(service.spec.ports):
             missing = next(port for port in service.spec.ports if find_port(pod, port) is None)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from kubesim.api.services import uses_topology_annotation
+from kubesim.api.services import is_endpoint_ready, uses_topology_annotation
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Service
 from kubesim.client.events import NORMAL, WARNING, EventRecorder
@@ -70,7 +70,7 @@ class TopologyCache:
             (endpoints, key)
             for group, endpoints in desired.items()
             for key in sorted(endpoints, key=lambda key: key.name)  # A stable order keeps hints from moving.
-            if group.address_type == address_type and endpoints[key]["conditions"]["ready"]
+            if group.address_type == address_type and is_endpoint_ready(endpoints[key])
         ]
         zones = [endpoints[key].get("zone", "") for endpoints, key in ready]
         hints = topology_hints.allocate_hints(zones, self._get_ratios())

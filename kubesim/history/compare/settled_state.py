@@ -13,7 +13,7 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.services import DEPLOYMENT_REVISION
 from kubesim.api.stored import Stored
 from kubesim.history.recording.facts import counters, pod_state
-from kubesim.history.user_objects import Fact, has_restarted, label, objects_of, service_facts, workload_of
+from kubesim.history.user_objects import Fact, has_restarted, label, objects_of, service_facts, stable_name_of
 from kubesim.history.where import World
 
 State = dict[tuple[str, str], str]  # (`Deployment/web`, `readyReplicas`) -> value. A count of 0 is left out.
@@ -33,7 +33,7 @@ READINESS = (
 def settled_state(world: World) -> State:
     """The facts about all objects outside the system's namespaces."""
     pods = objects_of(world, "Pod")
-    restarting = {pod.key: workload_of(pod) for pod in pods if has_restarted(pod.object)}
+    restarting = {pod.key: stable_name_of(pod) for pod in pods if has_restarted(pod.object)}
     facts = [*pod_facts(pods), *service_facts(world, restarting), *quota_facts(world), *node_facts(world)]
     for kind in COUNTED_KINDS:
         for stored in objects_of(world, kind):
@@ -59,7 +59,7 @@ def pod_facts(pods: list[Stored]) -> Iterator[Fact]:
         state = pod_state(pod.object)
         if has_restarted(pod.object):
             state = state.replace("/ready", "") + "/restarted"
-        counts[workload_of(pod), f"Pods that are {state.replace('/', ', ')}"] += 1
+        counts[stable_name_of(pod), f"Pods that are {state.replace('/', ', ')}"] += 1
     return ((name, what, count) for (name, what), count in counts.items())
 
 

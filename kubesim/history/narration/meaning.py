@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.selectors import without_go_selectors
-from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP, TERMINAL_PHASES
+from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP, TERMINAL_PHASES, is_endpoint_ready
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import Fact, Reason, Values, What, Why, name_of, quoted, reason, values
 from kubesim.history.recording import Change, facts
@@ -223,8 +223,7 @@ def _template_images(obj: Object) -> list[str]:
 
 
 def _ready_endpoints(obj: Object) -> int:
-    """An endpoint without the condition counts as ready."""
-    return sum((each.get("conditions") or {}).get("ready") is not False for each in obj.get("endpoints") or ())
+    return sum(is_endpoint_ready(each) for each in obj.get("endpoints") or ())
 
 
 def _reported(event: Object, *, quiet: bool) -> Fact:

@@ -10,7 +10,7 @@ from typing import Any
 
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of
-from kubesim.api.services import DEPLOYMENT_REVISION
+from kubesim.api.services import DEPLOYMENT_REVISION, is_endpoint_ready
 from kubesim.api.stored import Object
 
 WORKLOADS = {
@@ -158,7 +158,7 @@ def _slice_counters(obj: Object) -> Facts:
     found: Facts = {}
     for endpoint in obj.get("endpoints") or ():
         conditions = endpoint.get("conditions") or {}
-        state = "ready" if conditions.get("ready") else "serving" if conditions.get("serving") else "notReady"
+        state = "ready" if is_endpoint_ready(endpoint) else "serving" if conditions.get("serving") else "notReady"
         found[state] = found.get(state, 0) + 1
         found["terminating"] = found.get("terminating", 0) + bool(conditions.get("terminating"))
     return {**found, "ports": len(obj.get("ports") or ())}

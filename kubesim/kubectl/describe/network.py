@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from kubesim.api.services import is_endpoint_ready
 from kubesim.kubectl.describe.lines import (
     NONE,
     UNSET,
@@ -76,7 +77,7 @@ def _ready_endpoints(slices: list[Fields], port_name: str) -> str:
             for endpoint in each.endpoints:
                 # Also set by an endpoint that is not ready, which prints "+ 0 more...".
                 has_more |= len(ready) >= ENDPOINTS_SHOWN
-                if endpoint.conditions.get("ready", True):
+                if is_endpoint_ready(endpoint.plain):
                     address = next(iter(endpoint.addresses), "")
                     ready.append(address if port is None else host_and_port(address, port))
     return ",".join(ready[:ENDPOINTS_SHOWN]) + (f" + {len(ready) - ENDPOINTS_SHOWN} more..." if has_more else "")

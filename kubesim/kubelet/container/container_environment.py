@@ -18,6 +18,7 @@ from msgspec import structs
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.quantity import value as amount
 from kubesim.api.resources import CONFIG_MAPS, SECRETS, Resource
+from kubesim.api.services import selects
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.api.views import VolumeMount
@@ -306,9 +307,9 @@ def expand_variables(value: str, known: Mapping[str, str]) -> str:
 
 def target_ports(pod: Object, services: Collection[Object]) -> tuple[int, ...]:
     """The numeric target ports of the Services that select the Pod."""
-    labels = (pod["metadata"].get("labels") or {}).items()
-    specs = (each["spec"] for each in services if each["spec"].get("selector"))
-    ports = (port for spec in specs if spec["selector"].items() <= labels for port in spec.get("ports") or ())
+    metadata = pod["metadata"]
+    selecting = (each for each in services if selects(each, metadata["namespace"], metadata.get("labels")))
+    ports = (port for each in selecting for port in each["spec"].get("ports") or ())
     return tuple(port["targetPort"] for port in ports if isinstance(port.get("targetPort"), int))
 
 

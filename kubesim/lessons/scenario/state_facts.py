@@ -12,7 +12,7 @@ from typing import Any
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Object
-from kubesim.history.user_objects import has_restarted, label, objects_of, service_facts, workload_of
+from kubesim.history.user_objects import has_restarted, label, objects_of, service_facts, stable_name_of
 from kubesim.history.where import World
 
 Facts = dict[str, dict[str, Any]]  # `Deployment/web` -> `ready` -> 3
@@ -46,7 +46,7 @@ def facts_of(world: World) -> Facts:
             if kind in WORKLOAD_FIELDS:
                 pods[name] = []
     for pod in objects_of(world, "Pod"):
-        pods.setdefault(workload_of(pod), []).append(pod.object)
+        pods.setdefault(stable_name_of(pod), []).append(pod.object)
     nodes = [node.object for node in objects_of(world, "Node")]
     for name, owned in pods.items():
         facts[name] = facts.get(name, {}) | _pod_facts(owned, nodes)

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from msgspec.structs import replace
 
 from kubesim.api.selectors import label_selector
+from kubesim.api.services import selector_of
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.matching import ANY, is_resource
 from kubesim.apiserver.request_progress import Stage
@@ -156,7 +157,7 @@ def _webhook(
     ]
     address = webhook.get("clientConfig", {}).get("service") or {}
     service = cluster.get(f"Service {address.get('namespace')}/{address.get('name')}")
-    labels = service["spec"].get("selector") if service else None
+    labels = dict(selector_of(service or {}))
     servers = _pods(cluster, address["namespace"], labels) if labels else None
     return AdmissionCheck(key, f"Webhook {webhook.get('name', '')}", lanes, servers=servers)
 

@@ -7,6 +7,7 @@ from http import HTTPStatus
 
 from typing_extensions import override
 
+from kubesim.api.conditions import has_terminated
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED, MODIFIED
 from kubesim.apiserver.kubectl_tracer import KUBECTL
@@ -16,7 +17,7 @@ from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of
 from kubesim.presentation.picture.actors import SCHEDULER
-from kubesim.presentation.picture.entries import has_terminated, is_of_system
+from kubesim.presentation.picture.entries import is_of_system
 from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.outages import OutageChange
 

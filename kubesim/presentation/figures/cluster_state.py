@@ -8,22 +8,22 @@ from collections.abc import Iterable, Iterator, KeysView, Mapping
 import msgspec
 
 from kubesim.api.dependency_records import NETWORK_KINDS, REFERENCED_OBJECTS
+from kubesim.api.ownership import controllers_of
 from kubesim.api.services import MIRROR_POD
-from kubesim.api.stored import Object
+from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.flags.extra_config import DEFAULTS
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import name_of
 from kubesim.history.recording.moments import Write
 from kubesim.history.recording.outages import is_cut
-from kubesim.presentation.picture.entries import PodState, by_number, has_terminated, is_of_system, owner_of
+from kubesim.presentation.picture.entries import PodState, by_number, is_of_system, owner_of
 from kubesim.presentation.picture.pods import DELETED_MAX, PodIdentities, state_of
 from kubesim.presentation.picture.revisions import REVISION_KINDS
 from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.outages import OutageChange, Outages
 
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob")
-OWNERS_MAX = 4
 
 
 class View(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
@@ -122,11 +122,10 @@ class ClusterState:
 
     def workload_of(self, key: str) -> str:
         """Returns the topmost owner of an object, or the object itself if it has no owner."""
-        for _ in range(OWNERS_MAX):
-            owner = owner_of(found) if (found := self.get(key)) else ""
-            if kind_of(owner) not in WORKLOAD_KINDS:
-                break
-            key = owner
+        if obj := self.get(key):
+            for each in controllers_of(obj, self._find_workload):
+                if each.kind in WORKLOAD_KINDS:
+                    key = name_of(each.kind, each.name, obj["metadata"].get("namespace", ""))
         return key
 
     def main_workload(self, objects: Iterable[str]) -> str:
@@ -163,6 +162,10 @@ class ClusterState:
         if key not in self._pod_views:
             self._pod_views[key] = self.pod_view(key, self._objects["Pod"][key])
         return self._pod_views[key]
+
+    def _find_workload(self, kind: str, key: str) -> Stored | None:
+        obj = self.get(f"{kind} {key}") if kind in WORKLOAD_KINDS else None
+        return Stored(self.revision, obj) if obj else None
 
     def _store(self, write: Write) -> None:
         change = write.change
@@ -242,11 +245,6 @@ def kubelet_uid_of(pod: Object) -> str:
     """Returns the UID in a kubelet's records. For a mirror Pod, it is that of the static Pod."""
     metadata = pod["metadata"]
     return str((metadata.get("annotations") or {}).get(MIRROR_POD) or metadata.get("uid", ""))
-
-
-def is_active(pod: Object) -> bool:
-    """Whether a Pod counts as a replica: it is neither terminating nor terminated."""
-    return not has_terminated(pod) and not pod["metadata"].get("deletionTimestamp")
 
 
 def node_of(pod: Object) -> str:

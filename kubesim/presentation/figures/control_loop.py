@@ -8,14 +8,14 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
-from kubesim.api.conditions import condition
+from kubesim.api.conditions import condition, is_active
 from kubesim.api.stored import Object
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.presentation.figures.client_cache import CONTROLLER_MANAGER, ClientCache
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, is_active, key_of, kind_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.write_labels import label_of

@@ -8,10 +8,11 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.conditions import is_active
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, is_active, key_of, kind_of, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import (
     FAILURE_TAINTS,
@@ -25,7 +26,7 @@ from kubesim.presentation.figures.node_views import (
     status_of,
     taint_of,
 )
-from kubesim.presentation.figures.request_path.subject import selects
+from kubesim.presentation.figures.request_path.subject import is_selected
 from kubesim.presentation.figures.write_labels import label_of
 from kubesim.presentation.picture.actors import CONTROLLER_MANAGER
 from kubesim.presentation.picture.entries import counts, is_of_system, owner_of, short, slice_of
@@ -263,7 +264,7 @@ class NodeFailureFigure(Figure):
         is_alone = len(pods) == len(cluster.all("Pod"))
         served = self._served()
         has_service = not served.isdisjoint(pods) or any(
-            selects(cluster, service, key) for service in cluster.all("Service") for key in (workload, *pods)
+            is_selected(cluster, service, key) for service in cluster.all("Service") for key in (workload, *pods)
         )
         candidates = [key for key, pod in pods.items() if key in served or is_active(pod)]
         actual = sum(map(is_active, pods.values()))

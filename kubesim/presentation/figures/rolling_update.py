@@ -8,6 +8,7 @@ from typing import Any
 
 from typing_extensions import override
 
+from kubesim.api.conditions import is_active
 from kubesim.api.stored import Object
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.api.wire import DELETED
@@ -15,7 +16,7 @@ from kubesim.controllers.deployment.plan import Limits, resolve_limits
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, is_active, key_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of
 from kubesim.presentation.figures.control_loop import replicas_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.traffic_rows import TrafficRow, TrafficRows

@@ -10,6 +10,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from typing_extensions import override
 
+from kubesim.api.conditions import has_terminated, is_active
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
@@ -17,7 +18,7 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, is_active, key_of, node_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.scheduling_rules import (
@@ -34,7 +35,7 @@ from kubesim.presentation.figures.scheduling_rules import (
     pod_terms,
     required_labels,
 )
-from kubesim.presentation.picture.entries import AMOUNT_MAX, by_number, has_terminated, short, total_requests
+from kubesim.presentation.picture.entries import AMOUNT_MAX, by_number, short, total_requests
 from kubesim.presentation.picture.pods import OTHER_WORKLOAD
 from kubesim.sim import Record
 

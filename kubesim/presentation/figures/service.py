@@ -9,7 +9,8 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
-from kubesim.api.selectors import equality_selector
+from kubesim.api.conditions import has_terminated
+from kubesim.api.services import is_endpoint_ready, selects
 from kubesim.api.stored import Object
 from kubesim.api.traffic import PACKET, PROXY_CURRENT, PROXY_RULES, PROXY_STALE
 from kubesim.api.wire import DELETED
@@ -20,7 +21,7 @@ from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message, MessageKind, Places
-from kubesim.presentation.picture.entries import app_of, by_number, has_terminated, is_of_system, short, slice_of
+from kubesim.presentation.picture.entries import app_of, by_number, is_of_system, short, slice_of
 from kubesim.presentation.picture.pods import OTHER_WORKLOAD
 from kubesim.presentation.picture.services import service_entry
 from kubesim.proxy.packet import number_of
@@ -264,7 +265,7 @@ class ServiceFigure(Figure):
             endpoint["addresses"][0]: pod_key(service, (endpoint.get("targetRef") or {}).get("name", ""))
             for each in self._slices(service)
             for endpoint in each.get("endpoints") or ()
-            if (endpoint.get("conditions") or {}).get("ready", True) and endpoint.get("addresses")
+            if is_endpoint_ready(endpoint) and endpoint.get("addresses")
         }
 
     def _assign(self, group: str, capacity: int, keys: Sequence[str], important: Sequence[str]) -> list[str | None]:
@@ -286,13 +287,11 @@ class ServiceFigure(Figure):
 
     def _backends(self, service: str, targets: dict[str, str]) -> dict[str, tuple[str, str]]:
         """Returns the address and node of each Pod that the Service selects, or that a rule names."""
-        spec = (self.cluster.get(service) or {}).get("spec") or {}
-        labels = None if spec.get("type") == "ExternalName" else spec.get("selector")
-        selector = equality_selector(labels)
+        obj = self.cluster.get(service) or {}
         found = {
             key: (ip_of(pod), node_of(pod))
             for key, pod in self.cluster.all("Pod").items()
-            if labels and key == pod_key(service, short(key)) and selector.matches(pod["metadata"].get("labels"))
+            if selects(obj, pod["metadata"]["namespace"], pod["metadata"].get("labels"))
             if node_of(pod) and not has_terminated(pod)
         }
         used = {ip for ip, _ in found.values()}

@@ -10,7 +10,7 @@ import msgspec
 from kubesim.api.conditions import condition
 from kubesim.api.meta import controller_of
 from kubesim.api.quantity import milli
-from kubesim.api.services import TERMINAL_PHASES
+from kubesim.api.services import is_endpoint_ready
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import name_of
 from kubesim.history.narration.formats import span
@@ -146,11 +146,6 @@ def node_of(obj: Object, *, has_power: bool, is_cut: bool) -> Node:
     return Node(ready, sign, word, has_power, is_cut, min(cpu, AMOUNT_MAX), zone, taints)
 
 
-def has_terminated(pod: Object) -> bool:
-    """Whether a Pod's phase is Succeeded or Failed."""
-    return (pod.get("status") or {}).get("phase") in TERMINAL_PHASES
-
-
 def owner_of(obj: Object) -> str:
     """Returns the key of an object's controller, or ""."""
     owner = controller_of(obj)
@@ -201,7 +196,7 @@ def slice_of(obj: Object) -> Slice:
     pods = [
         name_of("Pod", each["targetRef"].get("name", ""), namespace) if each.get("targetRef") else each["addresses"][0]
         for each in obj.get("endpoints") or ()
-        if each.get("addresses") and (each.get("conditions") or {}).get("ready") is not False
+        if each.get("addresses") and is_endpoint_ready(each)
     ]
     return Slice(name_of("Service", labels.get("kubernetes.io/service-name", ""), namespace), pods)
 

@@ -16,7 +16,7 @@ from typing import TypeVar
 import msgspec
 from msgspec.structs import replace
 
-from kubesim.api.conditions import condition
+from kubesim.api.conditions import condition, has_terminated
 from kubesim.api.stored import Object
 from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
 from kubesim.history.narration.events import What, name_of
@@ -39,7 +39,6 @@ from kubesim.presentation.picture.entries import (
     Workload,
     by_number,
     counts,
-    has_terminated,
     is_of_system,
     node_of,
     owner_of,

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 import msgspec
 
-from kubesim.api.conditions import condition, is_ready
+from kubesim.api.conditions import condition, is_active, is_ready
 from kubesim.api.stored import Object
 from kubesim.controllers.deployment.plan import resolve_limits
-from kubesim.presentation.picture.entries import has_terminated, owner_of
+from kubesim.presentation.picture.entries import owner_of
 from kubesim.presentation.picture.revisions import revision_number
 
 AUTOSCALER = "HorizontalPodAutoscaler"
@@ -97,7 +97,7 @@ def _drop_if_empty(table: dict[str, Counter[str]] | dict[str, dict[str, None]], 
 
 
 def _counts_of(pod: Object) -> Counter[str]:
-    if pod["metadata"].get("deletionTimestamp") or has_terminated(pod):
+    if not is_active(pod):
         return Counter()
     return Counter(("active", "ready") if is_ready(pod) else ("active",))
 

@@ -5,14 +5,13 @@ from __future__ import annotations
 import re
 from string import ascii_uppercase
 
-from kubesim.api.conditions import is_ready
+from kubesim.api.conditions import has_terminated, is_ready
 from kubesim.api.stored import Object
 from kubesim.presentation.picture.entries import (
     AMOUNT_MAX,
     Pod,
     PodState,
     app_of,
-    has_terminated,
     is_of_system,
     owner_of,
     reason_of,

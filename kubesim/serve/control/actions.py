@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import NamedTuple
 
-from kubesim.api.meta import controller_of
+from kubesim.api.ownership import workload_of
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
@@ -104,7 +104,7 @@ def _switch(cluster: SimCluster, component: str, node: str, title: str) -> Itera
 
 
 def _scale_actions(cluster: SimCluster, stored: Stored) -> Iterator[Action]:
-    workload = _workload_of(cluster, stored)
+    workload = _scale_target(cluster, stored)
     if workload is None:
         return
     target = f"{workload.object['kind'].lower()}/{workload.name}"
@@ -114,14 +114,11 @@ def _scale_actions(cluster: SimCluster, stored: Stored) -> Iterator[Action]:
         yield Action(f"scale {direction}", f"Scale {sign}", command)
 
 
-def _workload_of(cluster: SimCluster, stored: Stored) -> Stored | None:
+def _scale_target(cluster: SimCluster, stored: Stored) -> Stored | None:
     """The object whose replica count controls this one: its topmost scalable owner, or itself."""
-    for _ in range(2):  # From a Pod to its ReplicaSet, and from there to the Deployment.
-        reference = controller_of(stored.object)
-        if reference and reference["kind"] in SCALABLE:
-            stored = _find(cluster, reference["kind"], f"{stored.namespace}/{reference['name']}") or stored
-    is_scalable = stored.object["kind"] in SCALABLE and stored.object["apiVersion"] in ("v1", "apps/v1")
-    return stored if is_scalable else None
+    workload = workload_of(stored, lambda kind, key: _find(cluster, kind, key) if kind in SCALABLE else None)
+    is_scalable = workload.object["kind"] in SCALABLE and workload.object["apiVersion"] in ("v1", "apps/v1")
+    return workload if is_scalable else None
 
 
 def _kubectl(stored: Stored, *words: str) -> str:

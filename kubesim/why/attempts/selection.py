@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from itertools import islice
 
 from msgspec.structs import replace
 
-from kubesim.api.meta import controller_of, field
+from kubesim.api.meta import field
+from kubesim.api.ownership import WORKLOAD_DEPTH, controllers_of
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import (
     AT_DNS,
@@ -26,7 +28,7 @@ from kubesim.why.attempts.explanation import Blockers, describe_attempt, explain
 from kubesim.why.attempts.ingresses import ingresses_for, serves_host
 from kubesim.why.attempts.lookups import is_external, labels_of_name, service_of_name
 from kubesim.why.attempts.policies import connection_of, isolating_policies
-from kubesim.why.observations import selects
+from kubesim.why.observations import is_selected
 from kubesim.why.past import History
 from kubesim.why.recent import RECENT_NS
 from kubesim.why.relevance import distinct
@@ -116,11 +118,10 @@ def _is_superseded(lead: Statement, reasons: list[Statement], case: Case) -> boo
 
 def _controls(past: History, owner: Stored, pod: Stored | None) -> bool:
     """Whether an object is a Pod or one of its controllers."""
-    chain = [pod] if pod else []
-    for _ in range(2):  # A ReplicaSet or a Job, and then a Deployment or a CronJob.
-        if chain and (reference := controller_of(chain[-1].object)):
-            chain += filter(None, [past.last_state(reference["kind"], f"{owner.namespace}/{reference['name']}")])
-    return bool(chain) and chain[0].namespace == owner.namespace and any(each.uid == owner.uid for each in chain)
+    if pod is None:
+        return False
+    controllers = islice(controllers_of(pod.object, past.last_state), WORKLOAD_DEPTH)
+    return any(each is not None and each.uid == owner.uid for each in (pod, *(one.found for one in controllers)))
 
 
 def _is_sender(past: History, case: Case, stored: Stored) -> bool:
@@ -149,7 +150,7 @@ def _is_target(past: History, case: Case, stored: Stored) -> bool:
     if kind == "Service":
         return stored.key == (service.key if service else "") or _is_near_port(past, case, stored, service)
     if hop in (AT_SERVICE, AT_ROUTE) and service is not None:
-        return selects(service, stored)
+        return is_selected(service, stored)
     return _controls(past, stored, target_pod(past, case))
 
 
@@ -171,7 +172,7 @@ def _is_near_port(past: History, case: Case, service: Stored, matched: Stored | 
     if failure.service:  # An Ingress names a Service that is not in its namespace.
         return matched is None and failure.service.partition("/")[2] == service.name
     if (pod := target_pod(past, case)) is not None:
-        return field(service.object, "spec.clusterIP") == "None" and selects(service, pod)
+        return field(service.object, "spec.clusterIP") == "None" and is_selected(service, pod)
     if matched is not None or failure.status != REFUSED:
         return False
     # A node refused the port of a Service. That names the Service only if it has a nodePort, or is the only such one.

@@ -6,6 +6,7 @@ Even a traced packet waits on a slow link, draws a random number on a lossy one,
 
 from __future__ import annotations
 
+from kubesim.api.conditions import is_active
 from kubesim.api.resources import PODS, SERVICES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.cluster import SimCluster
@@ -15,14 +16,13 @@ from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.findings import Inspection
 from kubesim.why.inspection.endpoints import EndpointInspector
 from kubesim.why.inspection.infrastructure import changed_manifests, dns_answers
-from kubesim.why.ownership import is_active
 from kubesim.why.past import ClusterHistory
 
 
 async def inspected_history(cluster: SimCluster, namespace: str, until_ns: int | None = None) -> ClusterHistory:
     """Returns a cluster's history, with an inspection of the current state of one namespace."""
     past = ClusterHistory(cluster, until_ns)
-    pods = [pod for pod in cluster.all(PODS) if pod.namespace == namespace and is_active(pod)]
+    pods = [pod for pod in cluster.all(PODS) if pod.namespace == namespace and is_active(pod.object)]
     network = cluster.pod_network
     inspection = Inspection(namespace, has_dns=network.resolver is not network.table_resolver)
     inspection.control_plane_node = cluster.control_plane_node

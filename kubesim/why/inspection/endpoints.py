@@ -23,7 +23,7 @@ from kubesim.why.attempts.ingresses import PROTOCOL_REMEDY, REWRITE_REMEDY
 from kubesim.why.connectivity import one_of_each
 from kubesim.why.findings import Finding, Inspection
 from kubesim.why.health import GRACE_SECONDS
-from kubesim.why.observations import selects
+from kubesim.why.observations import is_selected
 from kubesim.why.past import History
 
 PODS_MAX = 500
@@ -130,7 +130,7 @@ class EndpointInspector:
     def _other_server(self, service: Stored, pod: Stored, port: int, protocol: str) -> Stored | None:
         """A Pod with other labels that the Service also selects, and for which its targetPort is correct."""
         for other in self._samples:
-            is_other = other.metadata.labels != pod.metadata.labels and selects(service, other)
+            is_other = other.metadata.labels != pod.metadata.labels and is_selected(service, other)
             if is_other and any(_accepts(each, port, protocol) for each in self._containers(other)):
                 return other
         return None

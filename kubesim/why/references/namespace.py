@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubesim.api.conditions import is_active
 from kubesim.api.meta import controller_of, field
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Stored
 from kubesim.why.findings import Finding
-from kubesim.why.observations import selects
-from kubesim.why.ownership import is_active
+from kubesim.why.observations import is_selected
 from kubesim.why.past import History
 from kubesim.why.references.names import PULL_SECRET, missing_names
 from kubesim.why.references.network import ingress_references, named_ports, peer_references, selector_references
@@ -29,7 +29,7 @@ def reference_findings(past: History, namespace: str) -> Iterator[Finding]:
         for stored in past.living_in(kind, namespace):
             is_default = "kubernetes.io/bootstrapping" in stored.metadata.labels
             is_replica = kind in ("Pod", "ReplicaSet") and controller_of(stored.object) is not None
-            if is_active(stored) and not is_default and not is_replica:
+            if is_active(stored.object) and not is_default and not is_replica:
                 yield from _findings(past, stored)
 
 
@@ -51,7 +51,7 @@ def _findings(past: History, stored: Stored) -> Iterator[Finding]:
 
 def _has_headless_service(past: History, workload: Stored) -> bool:
     services = past.living_in("Service", workload.namespace)
-    return any(field(each.object, "spec.clusterIP") == "None" and selects(each, workload) for each in services)
+    return any(field(each.object, "spec.clusterIP") == "None" and is_selected(each, workload) for each in services)
 
 
 def _unresolved(past: History, stored: Stored) -> Iterator[Unresolved]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 
-from kubesim.api.conditions import condition
+from kubesim.api.conditions import condition, has_terminated
 from kubesim.api.quantity import milli
 from kubesim.api.quota.amounts import texts
 from kubesim.api.quota.evaluator import selectors_of
@@ -17,7 +17,7 @@ from kubesim.presentation.figures.chart.views import Block, Card, Chart, Column,
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, kind_of
 from kubesim.presentation.figures.figure import Focus, Message
 from kubesim.presentation.figures.timers import timer_of
-from kubesim.presentation.picture.entries import has_terminated, owner_of, short
+from kubesim.presentation.picture.entries import owner_of, short
 from kubesim.sim import DecisionRecord
 
 QUOTA = "ResourceQuota"

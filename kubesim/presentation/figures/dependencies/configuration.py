@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
+from kubesim.api.conditions import has_terminated
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import kind_of, node_of
 from kubesim.presentation.figures.dependencies.diagram import WAITING, Diagram
@@ -20,7 +21,7 @@ from kubesim.presentation.figures.dependencies.views import CONFIGURATION, Entry
 from kubesim.presentation.figures.figure import Message
 from kubesim.presentation.figures.node_views import RUNNING, machine_state
 from kubesim.presentation.figures.timers import Timer
-from kubesim.presentation.picture.entries import has_terminated, short
+from kubesim.presentation.picture.entries import short
 from kubesim.sim import DecisionRecord
 
 SOURCES_MAX = 3

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from difflib import SequenceMatcher
 
 from kubesim.api.meta import field
+from kubesim.api.services import selector_of
 from kubesim.api.stored import Object
 from kubesim.api.traffic import AT_INGRESS, AT_INGRESS_POLICY, AT_NETWORK, AT_POD
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, kind_of, node_of
@@ -15,9 +16,8 @@ from kubesim.presentation.figures.request_path.subject import (
     endpoints_of,
     first_with,
     is_controller,
+    is_selected,
     labels_of,
-    selector_of,
-    selects,
     target_ports,
     used_port,
 )
@@ -47,7 +47,7 @@ class Backends:
         self._cluster = cluster
         self._subject = subject
         self._endpoints = {key: endpoints_of(cluster, key) for key in subject.services}
-        self._selector_keys = {name for key in subject.services for name in selector_of(cluster, key)}
+        self._selector_keys = {name for key in subject.services for name in selector_of(cluster.get(key) or {})}
         self._outcomes: dict[str, Request] = {}  # The latest request that was sent to each Pod.
         for flow in sorted(subject.flows, key=lambda each: each.seconds):
             sent = (each for each in reversed(flow.current()) if each.path.hop in (AT_POD, AT_NETWORK))
@@ -94,11 +94,11 @@ class Backends:
         """Compares a selector with what it selects, or else with the other Pods of its namespace."""
         cluster = self._cluster
         keys = [each[0] for each in self._members.values() if namespace_of(each[0]) == namespace_of(service)]
-        selected = [key for key in keys if selects(cluster, service, key)]
+        selected = [key for key in keys if is_selected(cluster, service, key)]
         labels = [labels_of(cluster, key) for key in _pods(selected or keys)]
         return [
             Tag(_text(name, value), any(each.get(name) == value for each in labels) if labels else None)
-            for name, value in selector_of(cluster, service).items()
+            for name, value in selector_of(cluster.get(service) or {}).items()
         ]
 
     def _ports(self, service: str, ports: Sequence[Object]) -> Tag | None:
@@ -120,7 +120,7 @@ class Backends:
         workloads = [key for key in named if kind_of(key) in WORKLOAD_KINDS]
         keys = [pod for key in workloads for pod in cluster.pods_of(key) or [key]]
         for service, endpoints in self._endpoints.items():
-            selected = [key for key in cluster.of_kind("Pod") if key in endpoints or selects(cluster, service, key)]
+            selected = [key for key in cluster.of_kind("Pod") if key in endpoints or is_selected(cluster, service, key)]
             if not (selected or workloads):
                 selected = self._matching_workloads(service) or self._closest_pods(service)
             keys += selected
@@ -133,14 +133,14 @@ class Backends:
         """Returns the workloads whose Pod template matches. The selector is then correct, even without Pods."""
         cluster = self._cluster
         keys = (key for kind in WORKLOAD_KINDS for key in cluster.of_kind(kind))
-        return [key for key in keys if selects(cluster, service, key) and cluster.workload_of(key) == key]
+        return [key for key in keys if is_selected(cluster, service, key) and cluster.workload_of(key) == key]
 
     def _closest_pods(self, service: str) -> list[str]:
         """Returns the Pods whose labels are most similar to a selector that matches none."""
         cluster = self._cluster
-        wanted = str(dict(selector_of(cluster, service)))
+        wanted = str(dict(selector_of(cluster.get(service) or {})))
         by_labels: dict[str, list[str]] = {}
-        for key in cluster.all("Pod") if selector_of(cluster, service) else ():
+        for key in cluster.all("Pod") if selector_of(cluster.get(service) or {}) else ():
             is_only_client = key in self._subject.clients and cluster.workload_of(key) == key
             if namespace_of(key) == namespace_of(service) and not is_only_client:
                 by_labels.setdefault(str(self._labels(key)), []).append(key)
@@ -192,7 +192,7 @@ class Backends:
         """Compares the labels of a Pod with the selector that they come closest to."""
         labels = self._labels(pod)
         services = [key for key in self._subject.services if namespace_of(key) == namespace_of(pod)]
-        selectors = filter(None, (dict(selector_of(self._cluster, key)) for key in services))
+        selectors = filter(None, (dict(selector_of(self._cluster.get(key) or {})) for key in services))
         selector = min(selectors, key=lambda each: len(each.items() - labels.items()), default={})
         tags = [label_tag(name, labels, matches=labels.get(name) == value) for name, value in selector.items()]
         others = [Tag(_text(name, value)) for name, value in labels.items() if name not in selector]

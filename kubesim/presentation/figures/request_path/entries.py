@@ -12,8 +12,8 @@ from kubesim.presentation.figures.request_path.subject import (
     endpoints_of,
     first_with,
     is_controller,
+    is_selected,
     routes,
-    selects,
     used_port,
 )
 from kubesim.presentation.figures.request_path.trails import rule_key, uses_ingress
@@ -40,7 +40,7 @@ def dns_of(cluster: ClusterState, subject: Subject) -> Dns | None:
         service = next(iter(subject.services), "")
         name = short(service)
         address = _address_of(cluster, service)
-    workload = next((key for key in cluster.of_kind("Deployment") if selects(cluster, DNS_SERVICE, key)), "")
+    workload = next((key for key in cluster.of_kind("Deployment") if is_selected(cluster, DNS_SERVICE, key)), "")
     if not workload:
         return Dns(name, address)
     endpoints = endpoints_of(cluster, DNS_SERVICE)

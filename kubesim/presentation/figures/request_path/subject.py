@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubesim.api.meta import field
-from kubesim.api.services import SERVICE_NAME
+from kubesim.api.services import SERVICE_NAME, is_endpoint_ready, selects
 from kubesim.api.stored import Object
 from kubesim.api.traffic import AT_INGRESS
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of
@@ -81,7 +81,7 @@ def _named_services(cluster: ClusterState, named: Sequence[str]) -> list[str]:
     services += map(backend_of, routes(cluster, [key for key in named if kind_of(key) == "Ingress"]))
     if services or not named:
         return list(dict.fromkeys(services))
-    return [each for each in user_services(cluster) if any(selects(cluster, each, key) for key in named)]
+    return [each for each in user_services(cluster) if any(is_selected(cluster, each, key) for key in named)]
 
 
 def _flows(histories: Sequence[FlowHistory], services: Sequence[str], actor: str) -> list[FlowHistory]:
@@ -118,7 +118,7 @@ def _is_broken(cluster: ClusterState, service: str) -> bool:
 def _is_client(cluster: ClusterState, key: str, services: Sequence[str]) -> bool:
     if kind_of(key) not in ("Pod", "Node") or is_controller(cluster, key):
         return False
-    return not any(selects(cluster, each, key) for each in services)
+    return not any(is_selected(cluster, each, key) for each in services)
 
 
 def user_services(cluster: ClusterState) -> list[str]:
@@ -137,24 +137,16 @@ def labels_of(cluster: ClusterState, key: str) -> Mapping[str, str]:
     return field(obj, "spec.template.metadata.labels") or field(obj, "metadata.labels") or {}
 
 
-def selector_of(cluster: ClusterState, service: str) -> Mapping[str, str]:
-    """Returns the selector of a Service. That of an ExternalName Service has no effect."""
-    spec = (cluster.get(service) or {}).get("spec") or {}
-    return {} if spec.get("type") == "ExternalName" else spec.get("selector") or {}
-
-
-def selects(cluster: ClusterState, service: str, key: str) -> bool:
-    """Whether the selector of a Service matches a Pod, or the Pods of a workload."""
-    selector = selector_of(cluster, service)
-    is_in_scope = bool(selector) and namespace_of(service) == namespace_of(key)
-    return is_in_scope and selector.items() <= labels_of(cluster, key).items()
+def is_selected(cluster: ClusterState, service: str, key: str) -> bool:
+    """Whether a Service selects a Pod, or the Pods of a workload."""
+    return selects(cluster.get(service) or {}, namespace_of(key), labels_of(cluster, key))
 
 
 def endpoints_of(cluster: ClusterState, service: str) -> dict[str, bool]:
     """Returns for each Pod in the EndpointSlices of a Service whether it is ready."""
     namespace = namespace_of(service)
     return {
-        f"Pod {namespace}/{field(endpoint, 'targetRef.name') or ''}": field(endpoint, "conditions.ready") is not False
+        f"Pod {namespace}/{field(endpoint, 'targetRef.name') or ''}": is_endpoint_ready(endpoint)
         for each in _slices_of(cluster, service)
         for endpoint in each.get("endpoints") or ()
     }

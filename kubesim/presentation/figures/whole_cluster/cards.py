@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from kubesim.api.conditions import is_active
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
+from kubesim.history.narration.words import plural_of
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, is_active, key_of, kind_of
+from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, key_of, kind_of
 from kubesim.presentation.figures.figure import Focus, Places
 from kubesim.presentation.figures.object_facts import REPLICATED_KINDS, facts_of, pod_label_facts, port_facts
 from kubesim.presentation.figures.request_path.request_log import namespace_of
@@ -185,8 +186,4 @@ def _count_by_kind(keys: Sequence[str]) -> str:
     named = Counter(map(kind_of, keys)).most_common(COUNTED_KINDS_MAX)
     rest = len(keys) - sum(count for _, count in named)
     counted = [*named, ("other object", rest)] if rest else named
-    return ", ".join(f"{count} {kind if count == 1 else _plural(kind)}" for kind, count in counted)
-
-
-def _plural(kind: str) -> str:
-    return f"{kind}es" if kind.endswith("s") else re.sub("(?<![aeiou])y$", "ie", kind) + "s"
+    return ", ".join(f"{count} {kind if count == 1 else plural_of(kind)}" for kind, count in counted)
