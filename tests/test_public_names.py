@@ -132,6 +132,15 @@ def test_a_module_that_became_a_package_keeps_its_class() -> None:
     assert importlib.import_module("kubesim.kubelet.server").KubeletServer.__name__ == "KubeletServer"
 
 
+def test_the_names_of_a_split_module_can_be_imported_from_its_old_path() -> None:
+    names = (
+        "LIVENESS READINESS STARTUP STATUS_CODES OnChange ProbeManager ProbeWorker Result failure_decision format_url "
+        "expand_container_command_only_static failure_message request_path resolve_container_port run_http_probe"
+    )
+    probes = importlib.import_module("kubesim.kubelet.probes")
+    assert [name for name in names.split() if not hasattr(probes, name)] == []
+
+
 def test_a_moved_package_keeps_its_exports() -> None:
     for package, name in (("picture", "Picture"), ("web", "report_of"), ("why", "why")):
         assert callable(getattr(importlib.import_module(f"kubesim.history.{package}"), name))

@@ -12,8 +12,8 @@ Reading order:
 4. `pod_actions.py` decides which containers to start or kill, and `pod_syncer.py` applies that.
 5. `status/pod_status.py` computes the Pod's phase and conditions, and `status/status_manager.py` sends them.
 
-Next, read `prober/`, `container/container_starter.py` (CrashLoopBackOff), `image/images.py` (ImagePullBackOff) and
-`eviction/`.
+Next, read `prober/worker.py` (probes), `container/container_starter.py` (CrashLoopBackOff), `image/images.py`
+(ImagePullBackOff) and `eviction/`.
 
 Skip at first: what containers see (`volume/`, and the rest of `container/`), the kubelet's API (`server/`),
 `allocation.py` (in-place resize) and `static_pods.py`.

@@ -41,7 +41,7 @@ from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState, Rejection
 from kubesim.kubelet.pod_syncer import PodSyncer
 from kubesim.kubelet.pod_workers import PodWorkers
-from kubesim.kubelet.prober.probes import ProbeManager
+from kubesim.kubelet.prober.prober_manager import ProbeManager
 from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.kubelet.server import KubeletServer
 from kubesim.kubelet.static_pods import StaticPods

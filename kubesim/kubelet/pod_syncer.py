@@ -26,8 +26,8 @@ from kubesim.kubelet.image.images import StartError
 from kubesim.kubelet.pod_actions import PodActions, compute_pod_actions, is_sidecar
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_resources import cgroup_memory_bytes, pod_level_limits
-from kubesim.kubelet.pod_state import PodState, Stage
-from kubesim.kubelet.prober.probes import ProbeManager
+from kubesim.kubelet.pod_state import PodState, Rejection, Stage
+from kubesim.kubelet.prober.prober_manager import ProbeManager
 from kubesim.kubelet.runtime_state import RuntimeState
 from kubesim.kubelet.status.container_status import ContainerFacts
 from kubesim.kubelet.status.pod_status import (
@@ -182,18 +182,7 @@ class PodSyncer:
     async def sync_pod(self, pod: PodState) -> int:
         """Syncs the Pod once. Returns the nanoseconds until the next sync, or 0 to wait for an event."""
         if pod.rejection is not None:
-            reason, message, decision = pod.rejection
-            self.decisions.resolve(pod, sync_rules.POD_WAIT_ENDED())
-            self._events.warning(pod, "", reason, message.removeprefix(REJECTED))
-            if not self._runtime.is_hollow:
-                await asyncio.sleep(REJECTION_SECONDS)
-            self.decisions.record(pod, decision)
-            if self._runtime.pod_status(pod.uid).sandboxes:  # The Pod was started before the kubelet restarted.
-                await self.remove_orphan(pod.uid)
-                self._probes.remove(pod)
-            status = rejected_status(pod.status, pod.generation, pod.start_time, reason, message)
-            self.statuses.set_pod_status(pod, status)
-            pod.stage = Stage.FINISHED
+            await self._reject_pod(pod, pod.rejection)
             return 0
         if not self._suppresses_status(pod):
             status = generate_api_pod_status(self._facts(pod, ended=False))
@@ -203,10 +192,7 @@ class PodSyncer:
             self._publish(pod, status)
         deadline_ns = self._until_deadline_ns(pod)
         if deadline_ns == 0:
-            self.decisions.record(pod, sync_rules.ACTIVE_DEADLINE(seconds=pod.spec.active_deadline_seconds))
-            pod.failure = DEADLINE_EXCEEDED
-            self._events.normal(pod, "", *DEADLINE_EXCEEDED)
-            pod.stage = Stage.TERMINATING
+            self._fail_at_deadline(pod)
             return 0
         retry_ns = await self._apply_actions(pod)
         if retry_ns and deadline_ns:
@@ -286,6 +272,28 @@ class PodSyncer:
         return not self._runtime.is_hollow or any(
             volume.config_map is not None or volume.secret is not None for volume in pod.spec.volumes
         )
+
+    async def _reject_pod(self, pod: PodState, rejection: Rejection) -> None:
+        """Reports a Pod that the kubelet did not admit as Failed."""
+        reason, message, decision = rejection
+        self.decisions.resolve(pod, sync_rules.POD_WAIT_ENDED())
+        self._events.warning(pod, "", reason, message.removeprefix(REJECTED))
+        if not self._runtime.is_hollow:
+            await asyncio.sleep(REJECTION_SECONDS)
+        self.decisions.record(pod, decision)
+        if self._runtime.pod_status(pod.uid).sandboxes:  # The Pod was started before the kubelet restarted.
+            await self.remove_orphan(pod.uid)
+            self._probes.remove(pod)
+        status = rejected_status(pod.status, pod.generation, pod.start_time, reason, message)
+        self.statuses.set_pod_status(pod, status)
+        pod.stage = Stage.FINISHED
+
+    def _fail_at_deadline(self, pod: PodState) -> None:
+        """Starts to terminate a Pod whose `activeDeadlineSeconds` have passed."""
+        self.decisions.record(pod, sync_rules.ACTIVE_DEADLINE(seconds=pod.spec.active_deadline_seconds))
+        pod.failure = DEADLINE_EXCEEDED
+        self._events.normal(pod, "", *DEADLINE_EXCEEDED)
+        pod.stage = Stage.TERMINATING
 
     def _until_deadline_ns(self, pod: PodState) -> int | None:
         """The time until `activeDeadlineSeconds` expires, or None if the Pod has no deadline."""

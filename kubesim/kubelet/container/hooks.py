@@ -21,7 +21,7 @@ from kubesim.api.views import ExecAction, HTTPGetAction, LifecycleHandler
 from kubesim.kubelet.container.container_environment import ContainerEnvironments
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_state import PodState, pod_ip
-from kubesim.kubelet.prober.probes import format_url, request_path, resolve_container_port
+from kubesim.kubelet.prober.targets import format_url, request_path, resolve_container_port
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ExecError, HttpRequest
 from kubesim.sim import Network

@@ -1,4 +1,4 @@
-"""The rules that `probes.py` applies: why a container is not ready, and why a probe kills it.
+"""The rules that `explainer.py` records: why a container is not ready, and why a probe kills it.
 
 Upstream: pkg/kubelet/prober/worker.go.
 """

@@ -96,7 +96,8 @@ FAULTS = {
         "while an old one runs",
     ),
     "liveness threshold of 2": (
-        "eager-liveness-probe", value("kubelet.probes.ProbeWorker.failure_threshold", 2), "kills the container",
+        "eager-liveness-probe", value("kubelet.prober.container_probe.ContainerProbe.failure_threshold", 2),
+        "kills the container",
     ),
     "mount back-off of at most 8 s": ("missing-volume", value("kubelet.volumes.RETRY_NS_MAX", 8 * SECOND), "seventh"),
     "PodDisruptionBudget ignored": (

@@ -10,7 +10,7 @@ import pytest
 from kubesim.api.views import PodSpec
 from kubesim.kubelet.pod_state import Stage
 from kubesim.kubelet.prober import probe_rules as rules
-from kubesim.kubelet.prober.probes import ProbeManager
+from kubesim.kubelet.prober.prober_manager import ProbeManager
 from kubesim.runtime.cri import ContainerState
 
 EXEC = {"exec": {"command": ["check"]}, "periodSeconds": 10}

@@ -1,4 +1,4 @@
-"""How a probe worker counts results, and what each count means for the container."""
+"""How the results of a probe are counted, and what each count means for the container."""
 
 from types import SimpleNamespace
 
@@ -6,11 +6,14 @@ import pytest
 
 from kubesim.api.views import Probe
 from kubesim.kubelet.prober import probe_rules
-from kubesim.kubelet.prober.probes import LIVENESS, READINESS, STARTUP, ProbeWorker, failure_decision
+from kubesim.kubelet.prober.container_probe import LIVENESS, READINESS, STARTUP, ContainerProbe
+from kubesim.kubelet.prober.explainer import failure_decision
+from kubesim.kubelet.prober.results import ResultCounter
 
 
-def worker(kind=LIVENESS, *, is_ready=True, **probe):
-    return ProbeWorker(SimpleNamespace(ready={"c": is_ready}), SimpleNamespace(name="c"), kind, Probe(**probe))
+def counter(kind=LIVENESS, *, is_ready=True, **probe):
+    pod = SimpleNamespace(ready={"c": is_ready})
+    return ResultCounter(ContainerProbe(pod, SimpleNamespace(name="c"), kind, Probe(**probe)))
 
 
 @pytest.mark.parametrize(
@@ -23,7 +26,7 @@ def worker(kind=LIVENESS, *, is_ready=True, **probe):
     ],
 )
 def test_a_result_counts_once_its_threshold_is_reached(probe, runs, results):
-    counting = worker(**probe)
+    counting = counter(**probe)
     symbols = {True: "+", False: "-", None: "."}
     assert "".join(symbols[counting.count(succeeded=run == "+")] for run in runs) == results
 
@@ -40,6 +43,6 @@ def test_a_result_counts_once_its_threshold_is_reached(probe, runs, results):
     ],
 )
 def test_a_failure_has_no_effect_below_the_threshold(kind, is_ready, failures, rule):
-    failing = worker(kind, is_ready=is_ready)
+    failing = counter(kind, is_ready=is_ready)
     failing.failures = failures
     assert failure_decision(failing, "refused").rule is rule

@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from kubesim.api.views import ContainerPort, Probe
-from kubesim.kubelet.prober.probes import failure_message
+from kubesim.kubelet.prober.messages import failure_message
 from kubesim.kubelet.sync_rules import POD_WAIT_ENDED
 from kubesim.sim import Simulation
 
