@@ -225,11 +225,7 @@ class ApiServer:
         resource = request.resource
         found = self._routes.get((resource.group, resource.plural, request.subresource, request.verb))
         if found is None:
-            if is_review(resource):
-                return handle_review(self, request)
-            if self.aggregation.serves(resource):
-                return await self.aggregation.forward(request)
-            raise self._no_route_error(request)
+            return await self._handle_without_registry(request)
         handler, registry = found
         context = RequestContext(self.sim, request, user)
         if REQUEST in self._tracer.details:
@@ -249,11 +245,23 @@ class ApiServer:
             raise
         self._record_success(request, context, response)
         if request.verb == "list" and (registry.cache.corrupt or not response.items):
-            warnings = corrupt_value_warnings(context, registry.cache.corrupt)
-            if not response.items:
-                warnings += empty_list_warnings(context, writes_policy=self._writes_policy)
-            return msgspec.structs.replace(response, warnings=response.warnings + warnings)
+            return self._with_list_warnings(registry, context, response)
         return response
+
+    async def _handle_without_registry(self, request: Request) -> Response:
+        """Handles a review, or forwards the request to an aggregated API server. Any other request has no route."""
+        if is_review(request.resource):
+            return handle_review(self, request)
+        if self.aggregation.serves(request.resource):
+            return await self.aggregation.forward(request)
+        raise self._no_route_error(request)
+
+    def _with_list_warnings(self, registry: Registry, context: RequestContext, response: Response) -> Response:
+        """Adds the warnings that explain why a list is empty or incomplete."""
+        warnings = corrupt_value_warnings(context, registry.cache.corrupt)
+        if not response.items:
+            warnings += empty_list_warnings(context, writes_policy=self._writes_policy)
+        return msgspec.structs.replace(response, warnings=response.warnings + warnings)
 
     def _record_failure(self, request: Request, context: RequestContext, error: ApiError) -> None:
         if context.rejection is not None and context.rejection.error is error:

@@ -271,13 +271,8 @@ class WatchCache:
         previous = self.state.get(key)
         deleted = event.type is EventType.DELETE
         self.revision = event.kv.mod_revision
-        was_corrupt = self.corrupt.pop(key, None) is not None
-        if was_corrupt and deleted and previous is None:
-            return  # No watcher has seen an object with this key.
-        try:
-            stored = self.storage.observe(key, event.kv, previous, deleted=deleted)
-        except CorruptObjectError as error:
-            self.corrupt[key] = error.message
+        stored = self._object_of(event, key, previous, deleted=deleted)
+        if stored is None:
             return
         current = None if deleted else stored
         if deleted:
@@ -299,6 +294,17 @@ class WatchCache:
             self._watchers.dispatch_event(change)
         for listener in self._on_change:
             listener(key, current)
+
+    def _object_of(self, event: Event, key: str, previous: Stored | None, *, deleted: bool) -> Stored | None:
+        """Returns the object of an event. A corrupt value has none, and is only noted in `corrupt`."""
+        was_corrupt = self.corrupt.pop(key, None) is not None
+        if was_corrupt and deleted and previous is None:
+            return None  # No watcher has seen an object with this key.
+        try:
+            return self.storage.observe(key, event.kv, previous, deleted=deleted)
+        except CorruptObjectError as error:
+            self.corrupt[key] = error.message
+            return None
 
     def _dispatch_traced(self, change: Change, tracer: WatchTracer) -> None:
         change.receivers = []

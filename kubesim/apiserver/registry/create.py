@@ -67,17 +67,7 @@ async def create_applied(registry: Registry, context: RequestContext, applied: O
 async def create_decoded(registry: Registry, context: RequestContext, obj: Object) -> Response:
     """Runs admission and validation on a decoded object, and stores it."""
     request = context.request
-    metadata = obj["metadata"]
-    try:
-        obj = registry.admission.mutate(context, obj, None)
-    except ApiError:
-        # Plugins read from caches, which may lack a namespace or ServiceAccount that another server just created.
-        await registry.catch_up()
-        obj = registry.admission.mutate(context, obj, None)
-    obj = await registry.admission.call_mutating_webhooks(context, obj, None)
-    if obj["metadata"] is not metadata:
-        ensure_namespace_matches_request(registry.resource, obj["metadata"], request.namespace)
-    dedup_owner_references(obj["metadata"], context, after_admission=True)
+    obj = await _run_mutating_admission(registry, context, obj)
 
     generated = _fill_system_fields(registry.resource.kind, context, obj)
     dry_run = bool(request.options.dry_run)
@@ -101,16 +91,29 @@ async def create_decoded(registry: Registry, context: RequestContext, obj: Objec
             obj = await registry.custom.converter.to_storage(obj)
         warnings = (*context.warnings, *omission_warnings(context, obj, None))
         if dry_run:
-            result = dry_run_result(obj)
-            if not generated and (existing := await registry.storage.get(result.key)) is not None:
-                raise _already_exists_error(registry.resource, obj, existing)
-            registry.strategy.release(obj, None)
-            return Response(201, result, warnings=warnings)
-        stored = await _write(registry, context, obj, attempts=GENERATE_ATTEMPTS_MAX if generated else 1)
+            stored = await _dry_run(registry, obj, is_name_generated=generated)
+        else:
+            stored = await _write(registry, context, obj, attempts=GENERATE_ATTEMPTS_MAX if generated else 1)
     except BaseException:  # Also on cancellation, or the allocated ClusterIP would leak.
         registry.strategy.release(obj, None)
         raise
     return Response(201, stored, warnings=warnings)
+
+
+async def _run_mutating_admission(registry: Registry, context: RequestContext, obj: Object) -> Object:
+    """Runs the mutating plugins and then the mutating webhooks, and returns the resulting object."""
+    metadata = obj["metadata"]
+    try:
+        obj = registry.admission.mutate(context, obj, None)
+    except ApiError:
+        # Plugins read from caches, which may lack a namespace or ServiceAccount that another server just created.
+        await registry.catch_up()
+        obj = registry.admission.mutate(context, obj, None)
+    obj = await registry.admission.call_mutating_webhooks(context, obj, None)
+    if obj["metadata"] is not metadata:
+        ensure_namespace_matches_request(registry.resource, obj["metadata"], context.request.namespace)
+    dedup_owner_references(obj["metadata"], context, after_admission=True)
+    return obj
 
 
 async def _write(registry: Registry, context: RequestContext, obj: Object, *, attempts: int) -> Stored:
@@ -123,6 +126,15 @@ async def _write(registry: Registry, context: RequestContext, obj: Object, *, at
             if not attempts:
                 raise _already_exists_error(registry.resource, obj, error.actual) from None
             obj["metadata"]["name"] = _generate_name(registry.resource.kind, context, obj["metadata"])
+
+
+async def _dry_run(registry: Registry, obj: Object, *, is_name_generated: bool) -> Stored:
+    """Returns what `_write` would, but stores nothing and releases what was allocated."""
+    result = dry_run_result(obj)
+    if not is_name_generated and (existing := await registry.storage.get(result.key)) is not None:
+        raise _already_exists_error(registry.resource, obj, existing)
+    registry.strategy.release(obj, None)
+    return result
 
 
 def _decode(registry: Registry, context: RequestContext, body: Any) -> Object:

@@ -86,47 +86,55 @@ async def guaranteed_update(
     finish: BeforeUpdate,
     create_missing: Handler | None = None,
 ) -> Response:
-    """Computes and writes an update, and retries if another writer changed the object first.
+    """Reads the object, changes it and writes it. Retries if another writer changed the object first.
 
     If the object does not exist, `create_missing` handles the request.
     """
     storage = registry.storage
     key = registry.key(context)
-    current = storage.latest.get(key)
-    is_fresh = current is None  # Whether `current` was just read from etcd, rather than from memory.
-    if current is None:
-        current = await storage.get(key)
+    cached = storage.latest.get(key)  # Reading from memory saves a request to etcd, but the object may be stale.
+    current = cached if cached is not None else await storage.get(key)
     for _ in range(ATTEMPTS_MAX):
-        if current is None:
-            if create_missing is None:
-                raise not_found(registry.resource, context.request.name)
-            try:
-                return await create_missing(registry, context)
-            except AlreadyExistsError:
-                current = await storage.get(key)
-                if current is None:
-                    raise
         try:
-            old = current if registry.custom is None else await registry.from_storage(current)
-            try:
-                obj = finish(registry, context, compute(old), old.object)
-            except WebhooksNeededError as needed:
-                obj = await _retry_with_webhook_results(needed, registry, context, compute, finish, old)
-            await registry.admission.reserve(context, obj, old.object)
-            if registry.custom is not None:
-                obj = await registry.custom.converter.to_storage(obj)
+            if current is None:
+                return await _handle_missing(registry, context, create_missing)
+            obj = await _try_update(registry, context, current, compute, finish)
             stored = await _write(registry, context, current, obj)
             return Response(200, stored, warnings=(*context.warnings, *omission_warnings(context, obj, current.object)))
         except OutdatedError as error:
-            current = error.actual
-            is_fresh = True
+            current = error.actual  # Another writer was first, so retry with its revision.
         except ApiError:
             # The error may be due to a stale cached object. Report it only if etcd has the same revision.
-            if is_fresh or (actual := await storage.get(key)) is current:
+            if cached is None or (current := await storage.get(key)) is cached:
                 raise
-            current = actual
-            is_fresh = True
+        cached = None  # From now on, `current` comes from etcd.
     raise conflict(registry.resource, context.request.name)
+
+
+async def _try_update(
+    registry: Registry, context: RequestContext, current: Stored, compute: UpdateFunction, finish: BeforeUpdate
+) -> Object:
+    """Returns the object that replaces `current`, after admission and validation. Converts a custom resource."""
+    old = current if registry.custom is None else await registry.from_storage(current)
+    try:
+        obj = finish(registry, context, compute(old), old.object)
+    except WebhooksNeededError as needed:
+        obj = await _retry_with_webhook_results(needed, registry, context, compute, finish, old)
+    await registry.admission.reserve(context, obj, old.object)
+    return obj if registry.custom is None else await registry.custom.converter.to_storage(obj)
+
+
+async def _handle_missing(registry: Registry, context: RequestContext, create_missing: Handler | None) -> Response:
+    """Creates the object, or reports 404. Raises OutdatedError if another writer created it first."""
+    if create_missing is None:
+        raise not_found(registry.resource, context.request.name)
+    try:
+        return await create_missing(registry, context)
+    except AlreadyExistsError:
+        actual = await registry.storage.get(registry.key(context))
+        if actual is None:
+            raise
+        raise OutdatedError(actual) from None
 
 
 async def _retry_with_webhook_results(
