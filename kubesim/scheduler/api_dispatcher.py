@@ -1,7 +1,8 @@
 """Runs the scheduler's API writes concurrently, with a limit, and starts them in order.
 
 A scheduling cycle must not wait for the API server, so bindings and status patches run in the background. When too many
-are pending, the scheduling loop waits. This is its only backpressure from a slow API server.
+are pending, the scheduling loop waits. This is its only backpressure from a slow API server. The status patches of one
+Pod are written one after another.
 
 Upstream starts one goroutine per binding, throttled by the client's rate limit.
 """
@@ -28,6 +29,7 @@ class ApiDispatcher:
         self._spawned = 0
         self._idle: list[asyncio.Future[None]] = []
         self._capacity: asyncio.Future[None] | None = None
+        self._patches: dict[str, asyncio.Future[None]] = {}  # The latest pending status patch, by Pod UID.
 
     def start(self, work: Callable[[], Awaitable[None]], causes: tuple[Cause, ...]) -> None:
         """Runs `work` as soon as a worker is free. Jobs start in the order of submission."""
@@ -49,6 +51,29 @@ class ApiDispatcher:
             await work()
 
         self._tasks.spawn(run(), "waiting")
+
+    def start_patch(self, uid: str, work: Callable[[], Awaitable[None]], causes: tuple[Cause, ...]) -> None:
+        """Like `start`, for a patch of a Pod's status. It runs after the earlier patches of that Pod have finished."""
+        earlier = self._patches.get(uid)
+        written = self._patches[uid] = asyncio.get_running_loop().create_future()
+
+        async def run() -> None:
+            try:
+                if earlier is not None:
+                    await earlier
+                await work()
+            finally:
+                if not written.done():  # The future is cancelled if a binding that awaited it was cancelled.
+                    written.set_result(None)
+                if self._patches.get(uid) is written:
+                    del self._patches[uid]
+
+        self.start(run, causes)
+
+    async def wait_for_patches(self, uid: str) -> None:
+        """Waits until the pending status patches of a Pod have finished."""
+        if (patch := self._patches.get(uid)) is not None:
+            await patch
 
     async def wait_for_capacity(self) -> None:
         """Waits until fewer than `limit` jobs are queued."""

@@ -33,6 +33,7 @@ from kubesim.scheduler.framework.cluster_event import ClusterEvent
 from kubesim.scheduler.framework.interface import Diagnosis, PluginError, Preemption
 from kubesim.scheduler.framework.runtime import Framework
 from kubesim.scheduler.framework.status import SUCCESS, Code, Status
+from kubesim.scheduler.framework.waiting_pods import WaitingPod
 from kubesim.scheduler.plugins import volume_binding
 from kubesim.scheduler.pod_condition import REASON_SCHEDULER_ERROR, REASON_UNSCHEDULABLE, condition_patch
 from kubesim.scheduler.pod_info import PodInfo, PodShapes, profile_of
@@ -85,7 +86,6 @@ class Cycle:
         self._executor = executor
         self._extenders = extenders
         self._decisions = decisions
-        self._patches: dict[str, asyncio.Future[None]] = {}  # The latest pending status patch, by Pod UID.
 
     def schedule_one(self, queued: QueuedPod) -> None:
         """Runs the scheduling cycle for one Pod. API writes continue in the background, through `ApiDispatcher`."""
@@ -193,29 +193,17 @@ class Cycle:
         """Waits for the Permit plugins if necessary, then runs PreBind, Bind and PostBind."""
         pod = queued.info
         node = result.node
-        if (patch := self._patches.get(pod.uid)) is not None:
-            await patch  # Otherwise an earlier PodScheduled=False could be written after the binding.
+        await self._writes.wait_for_patches(pod.uid)  # Otherwise PodScheduled=False could be written after the binding.
         waiting = framework.waiting.get(pod.uid)
-        if (waiting is not None or _has_unbound_claims(result)) and pod.nominated_node_name != node:
-            # During the wait, this shows the selected node to other components, such as cluster-autoscaler.
-            await self._patch_pod_status(pod, {"status": {"nominatedNodeName": node}})
-        if waiting is not None:
-            if waiting.pending_plugins:
-                self._decisions.waits_for_permit(pod, node, waiting.pending_plugins)
-            status = await framework.wait_on_permit(pod)
-            if status is not SUCCESS:
-                self._unreserve_and_forget(framework, queued, result)
-                self._handle_rejection(queued, node, status)
-                return
-            self._queue.done(pod.uid)
+        if waiting is not None or _has_unbound_claims(result):
+            await self._set_nominated_node(pod, node)
+        if waiting is not None and not await self._wait_on_permit(framework, queued, result, pod, waiting):
+            return
         extender_bind = self._extenders.bind if len(self._extenders) else None
         waits_for_volumes = self._decisions.waits_for_volumes(pod, node, result.state)
         status = await framework.run_bind(result.state, pod, node, extender_bind)
         if status.code is not Code.SUCCESS:
-            self._unreserve_and_forget(framework, queued, result)
-            reason = REASON_UNSCHEDULABLE if status.is_rejection else REASON_SCHEDULER_ERROR
-            # No plugin is recorded as the cause, so the Pod is retried after backoff.
-            self._handle_error(queued, reason, status.message)
+            self._handle_binding_cycle_error(framework, queued, result, status)
             return
         if waiting is not None or waits_for_volumes:
             self._decisions.placed(pod, attempt)  # Replaces the decision to wait.
@@ -224,6 +212,34 @@ class Cycle:
             self._record_event(queued, "Warning", "FailedPostBind", "Binding", truncate_message(str(problem)))
         if explained is not None:
             await self._attempt_recorder.annotate(framework, pod, explained, node)
+
+    async def _set_nominated_node(self, pod: PodInfo, node: str) -> None:
+        """Shows the selected node to other components, such as cluster-autoscaler, while the binding waits."""
+        if pod.nominated_node_name != node:
+            await self._patch_pod_status(pod, {"status": {"nominatedNodeName": node}})
+
+    async def _wait_on_permit(
+        self, framework: Framework, queued: QueuedPod, result: ScheduleResult, pod: PodInfo, waiting: WaitingPod
+    ) -> bool:
+        """Returns whether the Permit plugins allowed the Pod. If not, the Pod is requeued."""
+        if waiting.pending_plugins:
+            self._decisions.waits_for_permit(pod, result.node, waiting.pending_plugins)
+        status = await framework.wait_on_permit(pod)
+        if status is not SUCCESS:
+            self._unreserve_and_forget(framework, queued, result)
+            self._handle_rejection(queued, result.node, status)
+            return False
+        self._queue.done(pod.uid)
+        return True
+
+    def _handle_binding_cycle_error(
+        self, framework: Framework, queued: QueuedPod, result: ScheduleResult, status: Status
+    ) -> None:
+        """Requeues a Pod after PreBind or Bind has failed."""
+        self._unreserve_and_forget(framework, queued, result)
+        reason = REASON_UNSCHEDULABLE if status.is_rejection else REASON_SCHEDULER_ERROR
+        # No plugin is recorded as the cause, so the Pod is retried after backoff.
+        self._handle_error(queued, reason, status.message)
 
     def _unreserve_and_forget(self, framework: Framework, queued: QueuedPod, result: ScheduleResult) -> None:
         """Runs Unreserve and removes the assumed Pod from the cache after a failed binding."""
@@ -347,24 +363,14 @@ class Cycle:
         self, queued: QueuedPod, reason: str, message: str, nominated: str | None, decided: DecisionScope
     ) -> None:
         """Patches the Pod's status in the background, after its earlier patches."""
-        earlier = self._patches.get(queued.uid)
-        written = self._patches[queued.uid] = asyncio.get_running_loop().create_future()
 
         async def update() -> None:
-            try:
-                if earlier is not None:
-                    await earlier
-                patch = condition_patch(queued.info, reason, message, self._sim.clock.timestamp(), nominated)
-                if patch is not None:
-                    with decided:
-                        await self._patch_pod_status(queued.info, patch)
-            finally:
-                if not written.done():  # The future is cancelled if a binding that awaited it was cancelled.
-                    written.set_result(None)
-                if self._patches.get(queued.uid) is written:
-                    del self._patches[queued.uid]
+            patch = condition_patch(queued.info, reason, message, self._sim.clock.timestamp(), nominated)
+            if patch is not None:
+                with decided:
+                    await self._patch_pod_status(queued.info, patch)
 
-        self._writes.start(update, queued.causes)
+        self._writes.start_patch(queued.uid, update, queued.causes)
 
     async def _patch_pod_status(self, pod: PodInfo, patch: dict[str, Any]) -> None:
         for retry_seconds in (*PATCH_RETRY_SECONDS, None):
