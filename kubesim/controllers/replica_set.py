@@ -76,11 +76,13 @@ class ReplicaSetController(PodOwnerController):
         needs_sync = self.expectations.satisfied_expectations(key)
         active, terminating = await self._claim_pods(owner)
         error = None
-        if owner.metadata.deletion_timestamp:
+        if needs_sync and not owner.metadata.deletion_timestamp:
+            error = await self._manage_replicas(owner, active)
+        elif owner.metadata.deletion_timestamp:
             self.decide(owner, BEING_DELETED())
-        elif not needs_sync:
+        else:
             self.decide(owner, EXPECTATIONS(pending=self.expectations.pending(key)))
-        elif error := await self._manage_replicas(owner, active):
+        if error is not None:
             self.decide(owner, REQUEST_FAILED(desired=self._desired_replicas(owner), error=str(error)))
         # Update the status after an error too: it reports the error as a ReplicaFailure condition.
         await self._update_status(owner, active, terminating, error)

@@ -153,16 +153,7 @@ def with_unknown_conditions(node: Object, timestamp: str) -> Object:
     for type_ in KUBELET_CONDITIONS:
         index = next((i for i, condition in enumerate(conditions) if condition["type"] == type_), None)
         if index is None:
-            conditions.append(
-                {
-                    "type": type_,
-                    "status": "Unknown",
-                    "lastHeartbeatTime": node["metadata"]["creationTimestamp"],
-                    "lastTransitionTime": timestamp,
-                    "reason": "NodeStatusNeverUpdated",
-                    "message": "Kubelet never posted node status.",
-                }
-            )
+            conditions.append(_never_posted_condition(node, type_, timestamp))
         elif conditions[index]["status"] != "Unknown":
             conditions[index] = conditions[index] | {
                 "status": "Unknown",
@@ -171,6 +162,17 @@ def with_unknown_conditions(node: Object, timestamp: str) -> Object:
                 "message": "Kubelet stopped posting node status.",
             }
     return with_fields(node, {"conditions": conditions}, "status")
+
+
+def _never_posted_condition(node: Object, type_: str, timestamp: str) -> Object:
+    return {
+        "type": type_,
+        "status": "Unknown",
+        "lastHeartbeatTime": node["metadata"]["creationTimestamp"],
+        "lastTransitionTime": timestamp,
+        "reason": "NodeStatusNeverUpdated",
+        "message": "Kubelet never posted node status.",
+    }
 
 
 def is_later(a: str, b: str) -> bool:
