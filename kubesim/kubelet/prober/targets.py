@@ -35,4 +35,6 @@ def request_path(action: HTTPGetAction) -> str:
 
 def resolve_container_port(port: int | str | None, ports: Sequence[ContainerPort]) -> int | str | None:
     """Resolves a named port to its number. Any other value is returned unchanged."""
+    if isinstance(port, int):
+        return port
     return next((known.container_port for known in ports if known.name == port), port)
