@@ -243,6 +243,7 @@ lock: $(BIN)/python  ## Update requirements/ to the newest versions
 	$(COMPILE) pyproject.toml $(EVERYWHERE) --extra dev --group build --output-file requirements/dev.txt
 	$(COMPILE) pyproject.toml $(EVERYWHERE) --group build --constraints requirements/dev.txt --output-file requirements/run.txt
 	$(COMPILE) pyproject.toml --python-version 3.11 --resolution lowest-direct --extra mqtt --extra testing --output-file requirements/lowest.txt
+	$(COMPILE) $(EVERYWHERE) --group installer --output-file requirements/uv.txt
 	$(COMPILE) $(EVERYWHERE) --fork-strategy fewest --group manual --output-file kubesim/serve/browser/site/manual_theme/requirements.txt
 
 clean:  ## Remove the environment, caches and build output

@@ -1,17 +1,31 @@
 #!/bin/sh
 # Installs packages into a virtual environment: tools/install.sh ENVIRONMENT PIP_ARGUMENT...
 #
-# uv is several times as fast as pip, but it ignores pip's settings for mirrors and certificates. So pip takes over if
-# uv is missing or fails, and this environment does not try uv again.
+# uv is several times as fast as pip, so pip first fetches uv if it is not in the PATH. uv ignores pip's settings for
+# mirrors and certificates. So pip takes over if uv cannot be fetched or fails, and this environment does not try uv again.
 set -eu
-python=$1/bin/python
-log=$1/uv-failed.log
+environment=$1
 shift
+python=$environment/bin/python
+log=$environment/uv-failed.log
+PATH=$PATH:$environment/uv/bin
 
-if command -v uv >/dev/null && [ ! -e "$log" ]; then
-  output=$(uv pip install --quiet --python "$python" "$@" 2>&1) && exit
+install_with_uv() {
+  command -v uv >/dev/null || fetch_uv || return
+  uv pip install --quiet --python "$python" "$@"
+}
+
+# The environment has no pip yet, and ensurepip is slow, so this uses the pip of the Python that created it.
+fetch_uv() {
+  base_python=$(sed -n 's/^executable = //p' "$environment/pyvenv.cfg")
+  "${base_python:-$python}" -m pip install --disable-pip-version-check --quiet --no-compile --upgrade \
+    --only-binary :all: --require-hashes --target "$environment/uv" -r "$(dirname "$0")/../requirements/uv.txt"
+}
+
+if [ ! -e "$log" ]; then
+  output=$(install_with_uv "$@" 2>&1) && exit
   printf '%s\n' "$output" >"$log"
-  echo "uv failed (see $log); using pip"
+  echo "Cannot install with uv (see $log); using pip"
 fi
 if ! "$python" -c 'import pip' 2>/dev/null && ! "$python" -m ensurepip --default-pip >/dev/null; then
   echo "This Python cannot install pip. On Debian and Ubuntu, install the package python3-venv." >&2
