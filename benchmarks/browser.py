@@ -21,9 +21,8 @@ from benchmarks.measure import Figure
 SETTLE_SECONDS = 10
 IDLE_SECONDS = 5
 IDLE_CPU_SECONDS_MAX = 0.1
-# Earlier releases draw no figure, but have elements of the class `pod`.
-FIRST_STOP = "querySelector('#figure text, .pod')"
-LIVE_FIGURE = "querySelector('#figure [data-letter], body:not(:has(#figure)) .pod')"
+FIRST_STOP = "querySelector('#figure text')"
+LIVE_FIGURE = "querySelector('#figure [data-letter]')"
 # The page's own milliseconds at which something is first true.
 WHEN = """new Promise((end) => { const look = () => {
   try { if (%s) return end(performance.now()); } catch {} setTimeout(look, 20); }; look(); })"""

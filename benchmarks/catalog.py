@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 # The last release, with which each row is compared unless `--beside` names another version.
-BASELINE = "bd3f5388"
+BASELINE = "5944d1fc"
 # Module → its benchmarks.
 MODULES = {
     "starting": ("lesson", "start", "commands"),

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING
 
 from benchmarks.measure import Figure, cpu_seconds, resident_megabytes
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
+from kubesim.history.recording import Change
 from kubesim.sim import run
-
-if TYPE_CHECKING:  # Older checkouts have it elsewhere.
-    from kubesim.history.recording import Change
 
 
 def large(nodes: int = 500, pods: int = 5000) -> list[Figure]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing
-from inspect import signature
 from time import perf_counter, process_time, sleep
 
 import msgspec
@@ -20,7 +19,6 @@ from kubesim.sim import Tasks, run
 from kubesim.why import ClusterHistory
 
 SAMPLES = 5  # A single answer is too short: one garbage collection can double its time.
-WITH_FIGURES = {"draws": True} if "draws" in signature(Feed).parameters else {}  # Release 0.3.0 lacks the option.
 
 
 def explaining(rounds: int = 70) -> list[Figure]:
@@ -91,7 +89,7 @@ async def asked(cluster: SimCluster, size: str) -> list[Figure]:
     NarrationStream(cluster, "story").stop()
     seconds["watch"] = process_time() - began
     began = process_time()
-    feed = Feed(cluster, lambda: None, **WITH_FIGURES)
+    feed = Feed(cluster, lambda: None, draws=True)
     on_loop += [seconds["watch"], process_time() - began]
     await feed.remember()
     told = process_time()

@@ -12,7 +12,6 @@ from importlib import import_module
 from benchmarks.catalog import BENCHMARKS, DEFAULT
 from benchmarks.checkouts import ROOT, Checkout
 from benchmarks.measure import Figure
-from benchmarks.older_names import add_current_names
 
 TIMEOUT_SECONDS = 600  # For a default benchmark, so that one that hangs does not block the others.
 
@@ -46,7 +45,6 @@ def main(name: str, directory: str) -> None:
         signal.alarm(TIMEOUT_SECONDS)
     sys.path.insert(0, directory)
     os.chdir(directory)  # `python -m kubesim…` in a benchmark must find the same version.
-    add_current_names(BENCHMARKS[name])
     module = import_module(f"benchmarks.{BENCHMARKS[name]}")
     print(json.dumps(getattr(module, name.replace("-", "_"))()))
 

@@ -14,7 +14,6 @@ from benchmarks import __main__ as command
 from benchmarks import catalog, page, repetition, report
 from benchmarks.checkouts import ROOT, THIS_CHECKOUT, Checkout, CheckoutError, checked_out, missing_requirements
 from benchmarks.measure import Figure
-from benchmarks.older_names import OLDER_NAMES
 from benchmarks.results import Row, Run, Verdict, rows_of
 from benchmarks.worker import BenchmarkError
 
@@ -158,10 +157,7 @@ def test_markdown_writes_nothing_if_a_figure_is_missing(main: Main, tmp_path: Pa
     assert not (tmp_path / "speed.md").exists()
 
 
-def test_every_benchmark_and_every_name_with_an_alias_exists() -> None:
+def test_every_benchmark_exists() -> None:
     for name, module in catalog.BENCHMARKS.items():
         assert callable(resolve_name(f"benchmarks.{module}:{name.replace('-', '_')}"))
     assert {*catalog.ON_REQUEST, *catalog.WITHOUT_BASELINE, *catalog.CPU_BOUND, *page.RUNS} <= catalog.BENCHMARKS.keys()
-    for names in OLDER_NAMES.values():
-        for current in names:
-            assert resolve_name(f"kubesim.{current}") is not None
