@@ -33,7 +33,7 @@ done; \
 [ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
 endef
 
-.PHONY: help demo site manual quick test test-ci full $(FULL_STEPS) test-library test-searches fresh-properties budget lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
+.PHONY: help demo site manual quick test test-ci test-wheel full $(FULL_STEPS) test-library test-searches fresh-properties budget lint types layers unit slow js e2e long kubelet minikube windows release-check nightly pythons newest bench reference screenshot fmt-js fmt lock clean
 .DEFAULT_GOAL := help
 
 help:  ## Show this list
@@ -75,6 +75,9 @@ quick: test
 
 test-ci: $(VENV)/.dev  ## The other tests that CI runs (needs the programs of .ci/install)
 	$(PYTEST_BY_FILE) --tier ci
+
+test-wheel: $(VENV)/.dev  ## Install the wheel with the newest allowed dependencies, and use it as the manual does
+	$(BIN)/python -m tools.wheel_check
 
 full:  ## The tests that CI omits; PART=browser, library, searches, programs or real-time runs one part
 	$(if $(filter-out $(PARTS),$(PART)),$(error PART must be one of: $(PARTS)))
@@ -199,15 +202,15 @@ release-faults: $(VENV)/.dev
 	$(PYTEST) --tier release --ignore tests/e2e/test_dashboard_memory.py --ignore tests/e2e/test_long_use.py
 
 release-pythons: $(VENV)/.dev $(CONDA_PYTHONS)
-	$(BIN)/python tools/pythons.py $(abspath $(BIN)/python) $(CONDA_PYTHONS)
+	$(BIN)/python -m tools.pythons $(abspath $(BIN)/python) $(CONDA_PYTHONS)
 
 $(CACHE)/python-%/bin/python:
 	micromamba create -y -q -p $(CACHE)/python-$* -c conda-forge python=$*
 
 pythons: $(VENV)/.dev  ## Compare the lessons' traces on every installed Python, and with the lowest dependency versions
-	$(BIN)/python tools/pythons.py
+	$(BIN)/python -m tools.pythons
 
-newest: $(BIN)/python  ## Test with the newest versions of the dependencies
+newest: $(BIN)/python  ## Test the API, the commands and the served cluster with the newest dependencies
 	$(BIN)/python -m venv --clear $(VENV)/newest
 	$(VENV)/newest/bin/python -m pip install --quiet -e '.[etcd,mqtt,testing,tui]' pytest-timeout pytest-xdist \
 		amqtt google-re2 grimp hatchling jsonpatch jsonschema kubernetes kubernetes-validate

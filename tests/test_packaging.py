@@ -1,4 +1,4 @@
-"""The wheel is complete: installed without a checkout, it runs a scenario."""
+"""The contents of the wheel, the sdist and the lock files. `make test-wheel` installs the wheel and runs it."""
 
 from __future__ import annotations
 
@@ -12,16 +12,8 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.version import Version
 
-from tests.wheels import ROOT, done, install
 from tests.wheels import wheel as wheel
-
-
-def test_the_wheel_runs_a_scenario_from_an_empty_directory(wheel: Path, tmp_path: Path) -> None:
-    empty = tmp_path / "empty"
-    empty.mkdir()
-    told = done(install(wheel, tmp_path / "environment") / "kubesim", "run", "node-failure", cwd=empty)
-    assert "7 of 7 expectations met" in told
-    assert list(empty.iterdir()) == []
+from tools.installation import ROOT, run
 
 
 def test_the_wheel_contains_data_files_but_no_tests_or_caches(wheel: Path) -> None:
@@ -48,7 +40,7 @@ def test_neither_the_sdist_nor_the_wheel_contains_a_solution_of_a_lab(wheel: Pat
     def contents(directory: Path, pattern: str) -> set[bytes]:
         return {path.read_bytes() for path in directory.glob(pattern) if path.is_file()}
 
-    done(sys.executable, "-m", "hatchling", "build", "-t", "sdist", "-d", tmp_path, cwd=ROOT)
+    run(sys.executable, "-m", "hatchling", "build", "-t", "sdist", "-d", tmp_path, cwd=ROOT)
     solutions = contents(ROOT / "tests/labs/solutions", "**/*") - contents(ROOT / "labs", "*/starter*/**/*") - {b""}
     assert len(solutions) > 10
     with tarfile.open(next(tmp_path.glob("kubesim-*.tar.gz"))) as sdist, zipfile.ZipFile(wheel) as archive:
@@ -78,6 +70,12 @@ def test_the_locked_versions_satisfy_the_project_requirements(name: str, extras:
             known = versions.get(requirement.name.lower(), set())
             assert known, f"{requirement.name} is missing in requirements/{name}; make lock"
             assert all(version in requirement.specifier for version in known), f"{requirement}; make lock"
+
+
+def test_uv_is_locked_with_hashes() -> None:
+    """Otherwise tools/install.sh cannot fetch it, and falls back to pip without an error."""
+    assert list(locked("uv.txt")) == ["uv"]
+    assert "--hash=sha256:" in (ROOT / "requirements/uv.txt").read_text()
 
 
 def test_the_lock_names_no_registry() -> None:

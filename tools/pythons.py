@@ -1,9 +1,10 @@
-"""Tries kubesim on every Python that is installed here: `make pythons`, or `python tools/pythons.py [PYTHON ...]`.
+"""Tries kubesim on every Python that is installed here: `make pythons`, or `python -m tools.pythons [PYTHON ...]`.
 
 Takes each CPython from 3.11 on that is in the PATH (`python3.12`) or in pyenv's folder. For each it makes a clean
 environment, installs the wheel and its dependencies, runs every lesson of the library, and starts a cluster that
 kubectl asks for its nodes. The traces of all must be equal, to the byte. Once more it does so with the lowest versions
-of the direct dependencies that pyproject.toml allows. The versions come from requirements/.
+of the direct dependencies that pyproject.toml allows, and there it also runs the checks of `make test-wheel`. The
+versions come from requirements/.
 
 Each environment runs its lessons in one process, with its own hash seed and its own order of lessons. So the traces
 also differ if a run depends on the order of a set, or on an earlier run.
@@ -23,11 +24,11 @@ from hashlib import sha256
 from pathlib import Path
 from typing import NamedTuple
 
-ROOT = Path(__file__).parent.parent
+from tools.installation import ROOT, SECONDS_MAX, FailedError, build_wheel, create_environment, install, run
+from tools.wheel_check.runner import check_installation
+
 RUN, LOWEST = ROOT / "requirements/run.txt", ROOT / "requirements/lowest.txt"
 OLDEST, NEWEST = (3, 11), (3, 15)
-SECONDS_MAX = 900
-PIP = (sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet")
 VERSION = "import sys; print(sys.implementation.name, *sys.version_info[:3])"
 RUN_LESSONS = """
 import os, random
@@ -50,16 +51,12 @@ class Trial(NamedTuple):
     requirements: Path
 
 
-class FailedError(Exception):
-    """A command did not do what it should; the message says which, and what it printed."""
-
-
 def main(arguments: list[str]) -> int:
     """Runs all trials and prints a line for each; 1 if one fails."""
     pythons = {version: path for path in map(Path, arguments) or () if (version := version_of(path))} or installed()
     if not pythons:
         print(
-            "there is no Python 3.11 to 3.15 here; name one: python tools/pythons.py /path/to/python", file=sys.stderr
+            "there is no Python 3.11 to 3.15 here; name one: python -m tools.pythons /path/to/python", file=sys.stderr
         )
         return 2
     trials = [Trial(f"Python {dotted(version)}", path, RUN) for version, path in sorted(pythons.items())]
@@ -67,7 +64,7 @@ def main(arguments: list[str]) -> int:
     reference: tuple[str, dict[str, str]] | None = None  # The first trial that ran, and its traces.
     failed = 0
     with tempfile.TemporaryDirectory(prefix="kubesim-pythons-") as folder, ThreadPoolExecutor(os.cpu_count()) as pool:
-        wheel = build(Path(folder))
+        wheel = build_wheel(Path(folder))
         results = [
             pool.submit(attempt, each, wheel, Path(folder, str(seed)), seed) for seed, each in enumerate(trials, 1)
         ]
@@ -119,21 +116,15 @@ def dotted(version: tuple[int, ...]) -> str:
     return ".".join(map(str, version))
 
 
-def build(folder: Path) -> Path:
-    """The wheel of this checkout."""
-    run(sys.executable, "-m", "hatchling", "build", "-t", "wheel", "-d", folder, cwd=ROOT)
-    (wheel,) = folder.glob("kubesim-*.whl")
-    return wheel
-
-
 def attempt(trial: Trial, wheel: Path, home: Path, hash_seed: int) -> dict[str, str]:
     """Installs, serves a cluster and runs the lessons; the result is the hash of each one's trace."""
     home.mkdir()
-    environment = home / "environment"
-    run(trial.python, "-m", "venv", "--without-pip", environment, cwd=home)
+    environment = create_environment(trial.python, home)
     python, kubesim = environment / "bin/python", environment / "bin/kubesim"
-    for what in (("-r", trial.requirements), (wheel,)):
-        run(*PIP, "--python", python, "install", "--no-deps", "--no-compile", *what, cwd=home)
+    install(environment, "--no-deps", "-r", trial.requirements)
+    install(environment, "--no-deps", wheel)
+    if trial.requirements == LOWEST:
+        check_installation(environment)
     serve(kubesim, home)
     variables = {**os.environ, "PYTHONHASHSEED": str(hash_seed), "KUBESIM_HOME": str(home / "profiles")}
     run(python, "-c", RUN_LESSONS, cwd=home, environment=variables)
@@ -163,19 +154,6 @@ def serve(kubesim: Path, home: Path) -> None:
 def condition_holds(condition: dict[str, str]) -> bool:
     """True for Ready=True."""
     return (condition["type"], condition["status"]) == ("Ready", "True")
-
-
-def run(*command: str | Path, cwd: Path, environment: dict[str, str] | None = None) -> str:
-    """What a program prints; FailedError if it fails."""
-    try:
-        done = subprocess.run(
-            list(map(str, command)), cwd=cwd, env=environment, capture_output=True, text=True, timeout=SECONDS_MAX
-        )
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise FailedError(str(error)) from error
-    if done.returncode:
-        raise FailedError(f"{' '.join(map(str, command))} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
-    return done.stdout
 
 
 if __name__ == "__main__":
