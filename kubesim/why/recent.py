@@ -137,7 +137,8 @@ def _dependents(past: History, owner: Stored) -> Iterator[Write]:
     owner_kind = owner.object["kind"]
     kinds = ("Pod", "ReplicaSet") if owner_kind == "Deployment" else (DEPENDENT_KINDS[owner_kind],)
     for kind in kinds:
-        adopted = (each.key for each in past.living(kind, naming=owner.uid))
+        candidates = past.living(kind, naming=owner.uid)
+        adopted = (each.key for each in candidates if (controller_of(each.object) or {}).get("uid") == owner.uid)
         keys = dict.fromkeys([*past.keys(kind, f"{owner.key}-"), *adopted])
         latest = sorted((-past.revisions(f"{kind} {key}")[-1], key) for key in keys)
         for _, key in latest[:DEPENDENTS_MAX]:

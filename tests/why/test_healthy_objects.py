@@ -7,7 +7,9 @@ from typing import Any
 import pytest
 
 from kubesim.cluster import SimCluster
-from tests.explained import ask
+from kubesim.testing.checks.explanations import Explanations
+from kubesim.why.recent import DEPENDENTS_MAX
+from tests.explained import ask, said
 from tests.why.test_questions import run_step
 
 WEB = [{"Deployment/web": {"replicas": 2}}, 10]
@@ -81,3 +83,17 @@ async def test_a_pod_without_an_owner_is_not_replaced(cluster: SimCluster) -> No
     for step in [{"Pod/web": {}}, 10, "drain node-1 --force", 10]:
         await run_step(cluster, step, [])
     assert "had no owner" in ask(cluster, "pod/web")["reasons"][-1]
+
+
+async def test_unrelated_pods_do_not_hide_a_scale_down_in_a_recording() -> None:
+    async with SimCluster(nodes=1) as cluster:
+        explanations = Explanations(cluster)
+        for command in (
+            "create deployment web --image=nginx --replicas=2",
+            "scale deployment web --replicas=1",
+            f"create deployment other --image=nginx --replicas={DEPENDENTS_MAX}",
+        ):
+            await cluster.kubectl.run(command)
+            await cluster.run_for(40)
+        assert "for deletion because" in said(cluster, "deployment/web")
+        assert await explanations.problems(["deployment/web"]) == []
