@@ -1,4 +1,4 @@
-"""A fresh clone, git, make and Python are enough. CI runs `make demo` with uv, and this test with pip."""
+"""A fresh clone, git, make and Python are enough. CI runs `make demo` with uv, and this test falls back to pip."""
 
 from __future__ import annotations
 
