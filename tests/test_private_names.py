@@ -15,7 +15,7 @@ from hypothesis.stateful import rule
 from kubesim.private_names import UnsupportedVersionError, UnsupportedVersionWarning, operator_libraries
 from kubesim.private_names.grpclib import protocol_factory
 from kubesim.private_names.hypothesis import changed_settings, functions_of_steps, postpone_initializers
-from kubesim.private_names.pytest import unreported_runner
+from kubesim.private_names.pytest import is_overridden, unreported_runner
 from kubesim.testing import ClusterMachine
 from kubesim.testing.world import World
 from tests.private_names import definitions, foreign_names, inherited_private_names
@@ -90,6 +90,11 @@ def test_a_test_still_runs_without_the_optional_names_of_hypothesis():
         assert functions_of_steps(changed) == []
     with pytest.warns(UnsupportedVersionWarning, match="@initialize"):
         postpone_initializers(changed, first="create_cluster")()
+
+
+def test_without_the_name_of_pytest_no_fixture_counts_as_overridden():
+    with pytest.warns(UnsupportedVersionWarning, match="overridden fixture with pytest"):
+        assert not is_overridden(SimpleNamespace(argname="prepared"), SimpleNamespace())
 
 
 def test_an_error_of_the_test_is_not_blamed_on_hypothesis():

@@ -253,8 +253,10 @@ def pytest_dependent_fixture_setup(
     is_dependent = not set(ON_LOOP).isdisjoint(fixturedef.argnames)
     if not (is_dependent and is_given(item) and has_world(item) and name in item.fixturenames):
         return (yield)
+    from kubesim.private_names.pytest import is_overridden
+
     reason = f"with @given every example gets a new cluster, so the fixture {name} cannot"
-    if name not in ON_LOOP:
+    if name not in ON_LOOP and not is_overridden(fixturedef, item):
         # The fixture itself has to fail: after an error in this hook, pytest could not set it up for another test.
         failure = f"{reason} depend on it: move its code into the test"
         with pytest.MonkeyPatch.context() as patch:
@@ -265,7 +267,8 @@ def pytest_dependent_fixture_setup(
     except AttributeError as error:
         error.add_note(f"{reason} use it, and gets None: move that code into the test")
         raise
-    if value is not None:  # A fixture that only passes its argument on works, so it must not fail under `-W error`.
+    # A fixture that only passes its argument on works, so it must not fail under `-W error`.
+    if name in ON_LOOP and value is not None:
         item.warn(pytest.PytestWarning(f"{reason} replace it: its result is ignored"))
     return value
 

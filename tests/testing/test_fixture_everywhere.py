@@ -157,6 +157,22 @@ def test_under_given_a_fixture_may_extend_the_cluster_if_it_neither_uses_nor_rep
             def sim(self, sim):
                 return sim.clock
 
+        class TestOverridden:
+            @pytest.fixture
+            def prepared(self, cluster, monkeypatch):
+                monkeypatch.setenv("LEVEL", "info")
+                return "outer"
+
+            class TestInner:
+                @pytest.fixture
+                def prepared(self, prepared):
+                    return prepared
+
+                @pytest.mark.filterwarnings("error")
+                @given(value=st.none())
+                def test_it(self, prepared, value):
+                    assert (prepared, os.environ["LEVEL"]) == ("outer", "info")
+
         class TestUnrelated:
             @pytest.fixture
             def cluster(self):
@@ -171,7 +187,7 @@ def test_under_given_a_fixture_may_extend_the_cluster_if_it_neither_uses_nor_rep
                 pass
     """
     found, printed = outcomes(pytester, text)
-    assert found == {"passed": 3, "errors": 1}
+    assert found == {"passed": 4, "errors": 1}
     assert "so the fixture sim cannot replace it: its result is ignored" in printed
     assert "so the fixture sim cannot use it, and gets None" in printed
 
