@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
 
 
@@ -19,6 +20,13 @@ def selector_of(service: Object) -> Mapping[str, str]:
     """A Service's selector; empty if it selects nothing. Kubernetes ignores that of an ExternalName Service."""
     spec = service.get("spec") or {}
     return {} if spec.get("type") == "ExternalName" else spec.get("selector") or {}
+
+
+def pod_labels(obj: Object) -> Mapping[str, str]:
+    """The labels of a workload's Pod template; for a Pod or any other object, its own."""
+    if template := field(obj, "spec.jobTemplate.spec.template"):
+        return field(template, "metadata.labels") or {}
+    return field(obj, "spec.template.metadata.labels") or field(obj, "metadata.labels") or {}
 
 
 def is_endpoint_ready(endpoint: Object) -> bool:

@@ -13,7 +13,7 @@ from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli, value
 from kubesim.api.scheduling import CPU, pod_requests
-from kubesim.api.services import TERMINAL_PHASES, selector_of, selects
+from kubesim.api.services import TERMINAL_PHASES, pod_labels, selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
 from kubesim.history.decision_text import format_list
@@ -25,7 +25,7 @@ from kubesim.why.ownership import is_controlled_by
 from kubesim.why.past import History
 from kubesim.why.relevance import POD_FAILURES
 from kubesim.why.standing import FAILED_SYNC, Standing, is_unobserved
-from kubesim.why.state import labels_of, pods_on
+from kubesim.why.state import pods_on
 from kubesim.why.statement import Statement
 
 # The kinds that the controller-manager reconciles, even if it has not recorded a decision about an object yet.
@@ -253,8 +253,7 @@ def requested(pods: list[Stored], resource: str) -> int:
 
 def is_selected(service: Stored, stored: Stored) -> bool:
     """Whether a Service selects a Pod, or the Pods of a workload."""
-    labels = field(stored.object, "spec.template.metadata.labels") or labels_of(stored.object)
-    return selects(service.object, stored.namespace, labels)
+    return selects(service.object, stored.namespace, pod_labels(stored.object))
 
 
 def selected_pods(past: History, service: Stored) -> list[Stored]:

@@ -305,6 +305,22 @@ async def test_the_reference_that_finds_nothing_is_the_first_reason(
 
 
 @pytest.mark.cluster(nodes=1)
+async def test_a_refused_request_concerns_the_cron_job_whose_pod_template_the_service_selects(
+    cluster: SimCluster,
+) -> None:
+    patch = '{"spec":{"jobTemplate":{"spec":{"template":{"metadata":{"labels":{"app":"web"}}}}}}}'
+    steps = [
+        "create service clusterip web --tcp=80",
+        *(f"create cronjob {name} --image=busybox --schedule=@yearly -- true" for name in ("own", "template")),
+        "label cronjob own app=web",
+        f"patch cronjob template -p '{patch}'",
+        "run client --image=busybox -- sh -c 'sleep 5; wget -qO- web; sleep 1000'",
+    ]
+    assert "was refused" in str(await answer_after(cluster, steps, "cronjob/template"))
+    assert "was refused" not in str(ask(cluster, "cronjob/own"))
+
+
+@pytest.mark.cluster(nodes=1)
 async def test_a_missing_key_shows_no_value_and_no_advice_to_create_the_secret(cluster: SimCluster) -> None:
     answer = await answer_after(cluster, [PASSWORD, web(secret_variable("user"))], "deploy/web")
     assert "no key user" in answer["reasons"][0]

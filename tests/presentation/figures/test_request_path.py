@@ -369,3 +369,13 @@ def test_a_rule_for_all_paths_overrides_the_default_backend(path_type, is_reacha
     rule = {"host": "a.example", "http": {"paths": [{"path": "/", "pathType": path_type, "backend": web}]}}
     script.write("Ingress default/web", spec={"rules": [rule], "defaultBackend": fallback})
     assert [bool(each.service) for each in script.state().entry.entrances] == [True, is_reachable]
+
+
+def test_a_service_without_pods_leads_to_the_cron_job_whose_pod_template_it_selects():
+    script = Script(RequestPathFigure)
+    labels = {"app": "web"}
+    for name, own, of_pods in (("own", labels, None), ("template", None, labels)):
+        template = {"metadata": {"labels": of_pods}, "spec": {"containers": [{}]}}
+        script.write(f"CronJob default/{name}", labels=own, spec={"jobTemplate": {"spec": {"template": template}}})
+    script.write("Service default/web", spec={"selector": labels})
+    assert [each.workload for each in script.state().groups] == ["CronJob default/template"]

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubesim.api.meta import field
-from kubesim.api.services import SERVICE_NAME, is_endpoint_ready, selects
+from kubesim.api.services import SERVICE_NAME, is_endpoint_ready, pod_labels, selects
 from kubesim.api.stored import Object
 from kubesim.api.traffic import AT_INGRESS
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of
@@ -133,8 +133,7 @@ def is_controller(cluster: ClusterState, key: str) -> bool:
 
 def labels_of(cluster: ClusterState, key: str) -> Mapping[str, str]:
     """Returns the labels of an object; for a workload, those of its Pod template."""
-    obj = cluster.get(key) or {}
-    return field(obj, "spec.template.metadata.labels") or field(obj, "metadata.labels") or {}
+    return pod_labels(cluster.get(key) or {})
 
 
 def is_selected(cluster: ClusterState, service: str, key: str) -> bool:
