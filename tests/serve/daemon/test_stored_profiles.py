@@ -6,7 +6,8 @@ import shutil
 
 import pytest
 
-from kubesim.api.resources import EVENTS
+from kubesim.api.resources import EVENTS, PODS
+from kubesim.serve.checkpoint.local_volumes import create_local_directories
 from kubesim.serve.courses.progress import current_catalog, load_progress, loaded_step
 from kubesim.serve.profiles.profile import Profile
 from tests.serve.daemon.service import serve
@@ -72,3 +73,21 @@ def test_a_later_start_does_not_create_the_directory_of_a_local_volume_again(pro
     unpack_state("0.3.0/local-volume.tar.gz", profile.folder, home)
     serve(profile, lambda running: running.type("kubectl delete pod keeper --now; kubesim ssh node-1 rm -r /mnt/disks"))
     serve(profile, lambda running: running.type("! kubesim ssh node-1 ls /mnt/disks/ssd1"))
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_host_path_volume_that_needs_its_directory_also_gets_it(cluster):
+    def named(kind, **spec):
+        return {"apiVersion": "v1", "kind": kind, "metadata": {"name": "data"}, "spec": spec}
+
+    size = {"storage": "1Gi"}
+    shared = {"accessModes": ["ReadWriteOnce"], "storageClassName": "manual"}
+    source = {"path": "/mnt/data", "type": "Directory"}
+    await cluster.apply(named("PersistentVolume", capacity=size, hostPath=source, **shared))
+    await cluster.apply(named("PersistentVolumeClaim", resources={"requests": size}, **shared))
+    create_local_directories(cluster)
+    container = {"name": "web", "image": "nginx", "volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+    volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
+    await cluster.apply(named("Pod", containers=[container], volumes=[volume]))
+    await cluster.run_for(30)
+    assert cluster.all_ready(PODS)
