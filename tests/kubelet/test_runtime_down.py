@@ -186,3 +186,19 @@ async def test_a_resize_waits_for_the_runtime(sim: Simulation, new_world: NewWor
     await daemon.restart()
     await world.run_until(75)
     assert world.container()["resources"]["requests"] == {"cpu": "1"}
+
+
+async def test_an_exec_probe_reports_the_outage_instead_of_its_earlier_error(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    daemon = Daemon(world)
+    world.bind(containers=[SLEEPING[0] | {"readinessProbe": {"exec": {"command": ["nosuch"]}, "periodSeconds": 10}}])
+    await world.run_until(5)
+    await daemon.crash()
+    await world.run_until(15)
+    await daemon.restart()
+    await world.run_until(25)
+    before, during, after = (message for *_, reason, message in world.events("web") if reason == "Unhealthy")
+    assert during == f"Readiness probe errored and resulted in unknown state: {UNAVAILABLE}"
+    assert all('exec: "nosuch": executable file not found in $PATH' in message for message in (before, after))

@@ -34,11 +34,11 @@ class ProbeWorker:
         self._explainer = explainer
         self._act = act
         self._counter = ResultCounter(probe)
-        self._last_run = ProbeRun()
         self._timer: asyncio.TimerHandle | None = None
         self._task: asyncio.Task[None] | None = None  # Waits for the result of a deferred run.
         self._is_overdue = False  # Whether a period has ended during that run. Go's ticker keeps one such tick.
         self._is_postponed = False  # Whether the probe is waiting for the container's simulated process to catch up.
+        self._was_deferred = False  # Whether the last run had to wait for a program or for another Pod.
         self._is_stopped = False
 
     def tick(self) -> None:
@@ -95,7 +95,7 @@ class ProbeWorker:
         probe = self.probe
         if self._counter.successes < probe.success_threshold or self._explainer.is_explained or self._is_postponed:
             return False
-        if self._last_run.deferred is not None or not self._sim.loop.idle.is_quiet_for(probe.period_seconds):
+        if self._was_deferred or not self._sim.loop.idle.is_quiet_for(probe.period_seconds):
             return False
         return self._prober.has_constant_result(probe, self._sim.clock.now_ns() - probe.period_ns)
 
@@ -103,15 +103,16 @@ class ProbeWorker:
 
     def would_pass(self) -> bool:
         """Runs the probe without counting the result."""
-        run = self._last_run = self._prober.probe(self.probe)
+        run = self._prober.probe(self.probe)
         return run.succeeded and not run.error
 
     def _run_probe(self) -> ProbeRun | None:
         """Runs the probe once. Returns None if it could not be run, or if its result comes later."""
         if error := self._prober.runtime_error(self.probe):
-            self._report_error(self._last_run.error or error)
+            self._report_error(error)
             return None
-        run = self._last_run = self._prober.probe(self.probe)
+        run = self._prober.probe(self.probe)
+        self._was_deferred = run.deferred is not None
         self._is_postponed = self._prober.postpone(self.probe, self._retry)
         if run.is_waiting or self._is_postponed:
             return None
