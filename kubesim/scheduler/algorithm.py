@@ -120,16 +120,20 @@ class SchedulingAlgorithm:
         self, framework: Framework, state: CycleState, pod: PodInfo, narrowed: PreFilterOutcome
     ) -> tuple[list[int], Diagnosis]:
         """Runs the Filter plugins. Returns the indices of the feasible nodes, and why the others were rejected."""
-        snapshot = self.snapshot
-        names = narrowed.node_names
         diagnosis = Diagnosis()
-        candidates: Sequence[int] = range(len(snapshot))
-        if names is not None:
-            candidates = sorted(snapshot.index[name] for name in names if name in snapshot.index)
-            reason = f"node(s) didn't satisfy plugin(s) [{' '.join(sorted(narrowed.narrowed_by))}]"
-            diagnosis.absent_nodes_status = unresolvable(reason)
-            diagnosis.unschedulable_plugins = dict.fromkeys(narrowed.narrowed_by)
-        return self._find_nodes_that_pass_filters(framework, state, pod, candidates, diagnosis), diagnosis
+        candidates = self._candidate_nodes(narrowed, diagnosis)
+        feasible = self._find_nodes_that_pass_filters(framework, state, pod, candidates, diagnosis)
+        return feasible, diagnosis
+
+    def _candidate_nodes(self, narrowed: PreFilterOutcome, diagnosis: Diagnosis) -> Sequence[int]:
+        """The indices of all nodes, unless PreFilter plugins have named some. Then `diagnosis` rejects the others."""
+        snapshot = self.snapshot
+        if narrowed.node_names is None:
+            return range(len(snapshot))
+        reason = f"node(s) didn't satisfy plugin(s) [{' '.join(sorted(narrowed.narrowed_by))}]"
+        diagnosis.absent_nodes_status = unresolvable(reason)
+        diagnosis.unschedulable_plugins = dict.fromkeys(narrowed.narrowed_by)
+        return sorted(snapshot.index[name] for name in narrowed.node_names if name in snapshot.index)
 
     def advance_start_index(self, evaluated: int) -> None:
         """Makes the next search start where this one stopped."""

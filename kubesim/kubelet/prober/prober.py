@@ -42,7 +42,7 @@ class Prober:
             run.failed = True
             run.is_up = False
         elif not (failed or container.is_assumed_healthy or self._runtime.is_hollow):
-            result = self._run_action(probe, str(port))
+            result = self._run_probe(probe, str(port))
             if callable(result):
                 run.deferred = result
                 run.failed = True
@@ -61,7 +61,7 @@ class Prober:
         except TimeoutError:
             run.timed_out = True
 
-    def _run_action(self, probe: ContainerProbe, port: str) -> Result | Deferred[Result] | None:
+    def _run_probe(self, probe: ContainerProbe, port: str) -> Result | Deferred[Result] | None:
         """Runs the probe's command or sends its request. Returns None if the action is not simulated."""
         spec = probe.spec
         container = probe.container

@@ -50,7 +50,10 @@ class ProbeWorker:
             self._do_probe()
 
     def _do_probe(self) -> None:
-        if self._is_due() and (run := self._run_probe()) is not None:
+        if not self._is_due():
+            return
+        run = self._probe_once()
+        if run is not None:
             self._count_and_act(run)
 
     def _count_and_act(self, run: ProbeRun) -> None:
@@ -102,11 +105,11 @@ class ProbeWorker:
     # -- probing ---------------------------------------------------------------------------------------
 
     def would_pass(self) -> bool:
-        """Runs the probe without counting the result."""
+        """Runs the probe without counting the result. The run is real, so a command has its side effects."""
         run = self._prober.probe(self.probe)
         return run.succeeded and not run.error
 
-    def _run_probe(self) -> ProbeRun | None:
+    def _probe_once(self) -> ProbeRun | None:
         """Runs the probe once. Returns None if it could not be run, or if its result comes later."""
         if error := self._prober.runtime_error(self.probe):
             self._report_error(error)
