@@ -15,11 +15,20 @@ install_with_uv() {
   uv pip install --quiet --python "$python" "$@"
 }
 
-# The environment has no pip yet, and ensurepip is slow, so this uses the pip of the Python that created it.
+# The environment has no pip yet, and ensurepip is slow, so this first tries the pip of the Python that created it.
+# On Debian, that Python may have none.
 fetch_uv() {
-  base_python=$(sed -n 's/^executable = //p' "$environment/pyvenv.cfg")
-  "${base_python:-$python}" -m pip install --disable-pip-version-check --quiet --no-compile --upgrade \
+  fetch_uv_with "$(sed -n 's/^executable = //p' "$environment/pyvenv.cfg")" && return
+  ensure_pip && fetch_uv_with "$python"
+}
+
+fetch_uv_with() {
+  "$1" -m pip install --disable-pip-version-check --quiet --no-compile --upgrade \
     --only-binary :all: --require-hashes --target "$environment/uv" -r "$(dirname "$0")/../requirements/uv.txt"
+}
+
+ensure_pip() {
+  "$python" -c 'import pip' 2>/dev/null || "$python" -m ensurepip --default-pip >/dev/null
 }
 
 if [ ! -e "$log" ]; then
@@ -27,7 +36,7 @@ if [ ! -e "$log" ]; then
   printf '%s\n' "$output" >"$log"
   echo "Cannot install with uv (see $log); using pip"
 fi
-if ! "$python" -c 'import pip' 2>/dev/null && ! "$python" -m ensurepip --default-pip >/dev/null; then
+if ! ensure_pip; then
   echo "This Python cannot install pip. On Debian and Ubuntu, install the package python3-venv." >&2
   exit 1
 fi

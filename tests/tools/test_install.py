@@ -10,6 +10,7 @@ SCRIPT = Path(__file__).parents[2] / "tools" / "install.sh"
 FALLBACK = "Cannot install with uv (see ./uv-failed.log); using pip\n"
 # The mock of the Python that created the environment, when its pip fetches uv.
 FETCH_UV = "mkdir -p uv/bin && cp bin/fetched_uv uv/bin/uv"
+NO_UV = 'case "$*" in *uv.txt) echo No matching distribution found for uv >&2; false;; esac'
 
 
 @pytest.fixture
@@ -48,18 +49,23 @@ def test_a_missing_uv_is_fetched_once_from_the_lock_file(install, tmp_path):
     assert install()[1] == [*installers, "fetched_uv"]
 
 
+def test_the_environment_fetches_uv_if_the_base_python_has_no_pip(install):
+    python = f'case "$*" in *uv.txt) {FETCH_UV};; esac'
+    done, installers = install(python=python, base_python="echo No module named pip >&2; false", fetched_uv="true")
+    assert (done.returncode, done.stdout, installers) == (0, "", ["base_python", "python", "fetched_uv"])
+
+
 @pytest.mark.parametrize(
     ("programs", "tried"),
     [
         ({"uv": "echo unknown issuer >&2; false"}, ["uv"]),
         ({"base_python": FETCH_UV, "fetched_uv": "echo unknown issuer >&2; false"}, ["base_python", "fetched_uv"]),
-        ({"base_python": "echo No matching distribution found for uv >&2; false"}, ["base_python"]),
-        ({"base_python": "echo No module named pip >&2; false"}, ["base_python"]),
+        ({"base_python": "false", "python": NO_UV}, ["base_python", "python"]),
     ],
-    ids=["uv fails", "the fetched uv fails", "uv cannot be fetched", "the base Python has no pip"],
+    ids=["uv fails", "the fetched uv fails", "uv cannot be fetched"],
 )
 def test_pip_takes_over_and_uv_is_not_tried_again(install, tmp_path, programs, tried):
-    done, installers = install(python="true", **programs)
+    done, installers = install(**{"python": "true"} | programs)
     assert (done.returncode, done.stdout, installers) == (0, FALLBACK, [*tried, "python"])
     assert f"echo {(tmp_path / 'uv-failed.log').read_text().strip()} >&2" in programs[tried[-1]]
     done, installers = install()
@@ -67,7 +73,7 @@ def test_pip_takes_over_and_uv_is_not_tried_again(install, tmp_path, programs, t
 
 
 def test_the_fallback_first_installs_a_missing_pip(install, tmp_path):
-    done, _ = install(python='[ "$2" != "import pip" ]', base_python="false")
+    done, _ = install(python='[ "$2" != "import pip" ]', uv="false")
     ensurepip, pip = (tmp_path / "calls").read_text().splitlines()[-2:]
     assert (done.returncode, ensurepip) == (0, "python -m ensurepip --default-pip")
     assert pip.startswith("python -m pip install ")
