@@ -1,8 +1,9 @@
-"""Which deprecation warnings fail `make test-wheel`, with mock libraries."""
+"""What `make test-wheel` installs, and which deprecation warnings fail it, with mock libraries."""
 
 import subprocess
 import sys
 
+from tools.wheel_check import __main__ as command
 from tools.wheel_check.runner import record_deprecations
 
 LIBRARY = """
@@ -74,3 +75,11 @@ def test_only_the_deprecations_that_our_calls_cause_are_logged(tmp_path):
     assert from_c.startswith("usage.py:9: DeprecationWarning: __index__ returned non-int")
     assert later.endswith("HypothesisDeprecationWarning: ours, validated later")
     assert "UserWarning: no deprecation" in done.stderr
+
+
+def test_the_installer_looks_for_releases_that_its_cache_lacks(monkeypatch):
+    arguments = []
+    monkeypatch.setattr(command, "install", lambda _, *given: arguments.extend(given))
+    monkeypatch.setattr(command, "check_installation", lambda _: "")
+    assert command.main(["kubesim.whl"]) == 0
+    assert "--upgrade" in arguments

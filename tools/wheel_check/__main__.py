@@ -20,7 +20,8 @@ def main(arguments: list[str]) -> int:
         try:
             wheel = Path(arguments[0]).absolute() if arguments else build_wheel(Path(directory))
             environment = create_environment(Path(sys.executable), Path(directory))
-            install(environment, f"{wheel}[{','.join(extras_for_users())}]")
+            # Without --upgrade, uv resolves with its cached copy of the index, which lacks the latest releases.
+            install(environment, "--upgrade", f"{wheel}[{','.join(extras_for_users())}]")
             print(check_installation(environment), end="")
         except FailedError as error:
             print(error, file=sys.stderr)

@@ -10,6 +10,7 @@ import pkgutil
 import subprocess
 import sys
 import sysconfig
+import warnings
 from pathlib import Path
 
 import pytest
@@ -21,6 +22,10 @@ from hypothesis.stateful import initialize, invariant, rule
 def test_kubesim_is_imported_from_the_wheel():
     for package in ("kubesim", "kubesim_fidelity"):
         assert Path(pkgutil.resolve_name(package).__file__).is_relative_to(sysconfig.get_path("purelib"))
+
+
+def test_warnings_reach_the_log_of_deprecations():
+    assert warnings.showwarning.__module__ == "sitecustomize"
 
 
 def test_every_documented_name_can_be_imported():
