@@ -1,8 +1,10 @@
 """kubesim: an educational Kubernetes control-plane simulator."""
 
-from kubesim import _moved
+import sys
 
-_moved.install()
+from kubesim._moved import MovedModules
+
+sys.meta_path.insert(0, MovedModules())
 
 # The release of Kubernetes that is emulated.
 KUBERNETES_MINOR = 36

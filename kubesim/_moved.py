@@ -6,8 +6,9 @@ Type checkers do not run this finder: a documented old path also has a `.pyi` fi
 
 from __future__ import annotations
 
+import os
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from importlib import import_module
 from importlib.machinery import ModuleSpec
@@ -15,25 +16,16 @@ from types import CodeType, ModuleType
 from typing import Any
 
 OLD_CONFORMANCE = "kubesim_fidelity.images"  # The only old path in another root package.
-STUB_DIRECTORY = "kubesim.kubelet.runtime"
+ROOT = os.path.dirname(os.path.dirname(__file__))
+MODULE_FILES = (".py", "/__init__.py", ".pyc", "/__init__.pyc")  # The browser version ships bytecode.
 
 
-def install() -> None:
-    """Adds the finders. An import of a current path never reads the table."""
-    sys.meta_path.insert(0, MovedModules(_would_be_misread))
-    sys.meta_path.append(MovedModules(_is_ours))  # Python asks it only about a module that no other finder has.
-
-
-def _is_ours(name: str) -> bool:
-    return name.startswith(("kubesim.", "kubesim_fidelity."))
-
-
-def _would_be_misread(name: str) -> bool:
-    """Python would load a second copy of a moved package's submodule, and an empty package for a directory of stubs."""
-    if not _is_ours(name):
+def _is_missing(name: str) -> bool:
+    """Whether a path of ours has no module. A directory with only stubs or a leftover __pycache__ is none."""
+    if not name.startswith(("kubesim.", "kubesim_fidelity.")):
         return False
-    package = name.rpartition(".")[0]
-    return name == STUB_DIRECTORY or getattr(sys.modules.get(package), "__name__", package) != package
+    stem = os.path.join(ROOT, *name.split("."))
+    return not any(os.path.isfile(stem + ending) for ending in MODULE_FILES)
 
 
 @cache
@@ -64,14 +56,11 @@ def _current_spec(name: str) -> ModuleSpec | None:
 
 
 class MovedModules:
-    """An import finder and loader for the old paths among the names that it `handles`."""
-
-    def __init__(self, handles: Callable[[str], bool]) -> None:
-        self._handles = handles
+    """An import finder and loader for the old paths. An import of a current path never reads the table."""
 
     def find_spec(self, name: str, _path: Sequence[str] | None, _target: ModuleType | None = None) -> ModuleSpec | None:
         """A spec for an old path; None for any other."""
-        if not self._handles(name) or current_name(name) == name or (current := _current_spec(name)) is None:
+        if not _is_missing(name) or current_name(name) == name or (current := _current_spec(name)) is None:
             return None
         loader: Any = self  # Inheriting from importlib.abc.Loader would slow down every command's start.
         return ModuleSpec(name, loader, origin=current.origin)

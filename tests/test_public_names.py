@@ -108,6 +108,14 @@ def test_only_an_old_path_makes_kubesim_read_the_table_of_moves() -> None:
     assert printed.split() == ["0", "1"]
 
 
+def test_an_old_path_works_although_git_left_its_directory(tmp_path: Path) -> None:
+    """After `git pull`, the directory of a moved package remains for its __pycache__."""
+    (tmp_path / "scenario/__pycache__").mkdir(parents=True)
+    code = "import kubesim; kubesim.__path__.append('.'); from kubesim import scenario; print(scenario.__name__)"
+    done = subprocess.run([sys.executable, "-c", code], cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert done.stdout.strip() == "kubesim.lessons.scenario"
+
+
 def test_a_module_that_left_a_package_can_be_imported_from_it() -> None:
     code = "from kubesim_fidelity.images import agnhost; from kubesim.serve.service import profile, control, grading"
     code += (
