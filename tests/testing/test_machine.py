@@ -9,7 +9,7 @@ from typing import ClassVar
 import pytest
 from hypothesis import assume, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import initialize, rule
+from hypothesis.stateful import initialize, invariant, rule
 
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS
 from kubesim.testing import ClusterMachine, checked_cluster, never
@@ -44,6 +44,29 @@ def run_rule(action, **cluster):
             action(self)
 
     Machine.run_seeds([3], shrink=False)
+
+
+def test_the_cluster_is_checked_first_after_each_step_whatever_a_subclass_names_its_methods(monkeypatch):
+    calls = []
+    monkeypatch.setattr(World, "check_now", lambda _: calls.append("cluster"))
+
+    @settings(stateful_step_count=1)
+    class Machine(ClusterMachine):
+        options: ClassVar = {"nodes": 1}
+
+        @rule()
+        def act(self):
+            self.wait(0)
+            calls.append("step")
+
+        @invariant()
+        def _all_is_well(self):
+            calls.append("own")
+
+        def _check_cluster(self): ...
+
+    Machine.run_seeds([3], shrink=False)
+    assert calls == ["own", "step", "cluster", "own"]
 
 
 def test_a_seed_is_one_run_of_full_length_also_in_a_sweep(monkeypatch):
