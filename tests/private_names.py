@@ -8,7 +8,7 @@ from contextlib import suppress
 
 # These change only with Python's version, and `make pythons` tests each one.
 OF_THE_STANDARD_LIBRARY = """
-    _args _asdict _check_closed _Compress _create _create_worker_context _current_frames _field_defaults _fields
+    _args _asdict _check_closed _Compress _create _create_worker_context _csock _current_frames _field_defaults _fields
     _get_running_loop _getframe _initargs _initializer _make _max_workers _process_events _PySimpleQueue
     _replace _run_exitfuncs _set_running_loop _ssl_buffer _ssl_buffer_view _ssl_protocol _stopping
     _thread_name_prefix
@@ -18,8 +18,9 @@ PRIVATE_MODULE = re.compile(r"_pytest\b.*|(?!kubesim|os\.)[a-z]\w*(\.\w+)*\._[A-
 
 
 def definitions(nodes):
-    """The names that the code defines on its own classes and modules."""
-    for node in nodes:
+    """The names that the code defines on its own classes and modules. An annotation alone defines nothing."""
+    annotated = {node.target for node in nodes if isinstance(node, ast.AnnAssign) and node.value is None}
+    for node in set(nodes) - annotated:
         match node:
             case ast.FunctionDef(name) | ast.AsyncFunctionDef(name) | ast.ClassDef(name) | ast.Name(name, ast.Store()):
                 yield name

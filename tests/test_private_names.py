@@ -27,6 +27,7 @@ def test_the_search_finds_each_form():
 from _pytest.runner import runtestprotocol
 from grpclib.events import _Dispatch, listen
 import kr8s._api
+_applied: bool
 cls._applied = self._ours = getattr(test, "_settings")
 sys.modules["kopf._core.actions"], time.__name__
 """
