@@ -22,9 +22,7 @@ from kubesim.kubelet.container.container_environment import ContainerEnvironment
 from kubesim.kubelet.node.node_files import configuration
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.pod_state import PodState
-from kubesim.kubelet.server.metrics import (
-    KubeletMetrics,
-)
+from kubesim.kubelet.server.metrics import KubeletMetrics
 from kubesim.kubelet.server.stats_summary import summary
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container, ContainerEnvironment, ContainerState, HttpRequest

@@ -46,7 +46,7 @@ def back_off(first, most):
 
 
 def grace_period(change):
-    target = "kubelet.container_killer.ContainerKiller._stop"
+    target = "kubelet.container.container_killer.ContainerKiller._stop"
     stop = resolve_name(f"kubesim.{target}")
     return value(
         target, lambda self, pod, container, seconds, *rest: stop(self, pod, container, change(seconds), *rest)
@@ -74,7 +74,9 @@ FAULTS = {
     "back-off without a limit": ("crash-loop", back_off(10.0, 3000.0), "maximum back-off"),
     "SIGKILL at once": ("graceful-termination", grace_period(lambda _: 0.1), "ignores SIGTERM"),
     "SIGKILL 8 s late": ("graceful-termination", grace_period(lambda seconds: seconds + 8), "grace period of 20"),
-    "no preStop hook": ("graceful-termination", returns("kubelet.container_killer.pre_stop_of", None), "keeps serving"),
+    "no preStop hook": (
+        "graceful-termination", returns("kubelet.container.container_killer.pre_stop_of", None), "keeps serving",
+    ),
     "Job back-off of 12 s": ("job-retries", value("controllers.job.backoff.BASE_SECONDS", 12.0), "third retry"),
     "one more Job retry": ("job-retries", value("controllers.job.state.JobState.backoff_limit", 4), "three retries"),
     "TTL 10 s early": (
@@ -99,7 +101,9 @@ FAULTS = {
         "eager-liveness-probe", value("kubelet.prober.container_probe.ContainerProbe.failure_threshold", 2),
         "kills the container",
     ),
-    "mount back-off of at most 8 s": ("missing-volume", value("kubelet.volumes.RETRY_NS_MAX", 8 * SECOND), "seventh"),
+    "mount back-off of at most 8 s": (
+        "missing-volume", value("kubelet.volume.volumes.RETRY_NS_MAX", 8 * SECOND), "seventh",
+    ),
     "PodDisruptionBudget ignored": (
         "drain", returns("controllers.disruption_status.allowed_disruptions", 9), "at most one replica",
     ),
@@ -107,7 +111,7 @@ FAULTS = {
     "exit codes not matched": ("job-retries", returns("controllers.job.policies.match_on_exit_codes", ""), "code 42"),
     "no preemption": ("preemption", returns("scheduler.plugins.default_preemption.potential_nodes", []), "preempted"),
     "ConfigMap volumes not updated": (
-        "changed-configuration", value("kubelet.mounted_files.SYNC_SECONDS", 600.0), "prints",
+        "changed-configuration", value("kubelet.volume.mounted_files.SYNC_SECONDS", 600.0), "prints",
     ),
     "no victim is spared": (
         "preemption",

@@ -273,7 +273,7 @@ def test_a_response_that_arrives_while_the_screen_closes_is_ignored(service: Ser
 
 
 def test_garbage_is_collected_while_the_screen_is_open(call, monkeypatch):
-    for name in ("cli.top.command.sys", "serve.profiles.profile.existing_profile", "serve.control.client.ask"):
+    for name in ("cli.inspect.top.command.sys", "serve.profiles.profile.existing_profile", "serve.control.client.ask"):
         monkeypatch.setattr(f"kubesim.{name}", Mock())
     monkeypatch.setattr(top_app, "Top", lambda *_: Mock(run=lambda: sys.stdout.write(str(gc.isenabled()))))
     assert call("top").out == "True"
