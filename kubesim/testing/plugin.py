@@ -95,8 +95,7 @@ def pytest_fixture_setup(
 ) -> Generator[None, object, object]:
     """Runs an async fixture of a test that has a virtual loop on that loop, before other plugins see it."""
     function = fixturedef.func
-    is_async = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
-    if not is_async or fixturedef.scope != "function" or not has_world(request.node):
+    if not is_async_fixture(function) or fixturedef.scope != "function" or not has_world(request.node):
         return (yield)
     world = request.getfixturevalue("_kubesim_world")
     if world is None:
@@ -199,6 +198,11 @@ def cluster_options(item: pytest.Item) -> dict[str, Any]:
     return {"seed": SEED, **marker.kwargs, **swept()}
 
 
+def is_async_fixture(fixture: Callable[..., Any]) -> bool:
+    """Whether a fixture needs an event loop."""
+    return inspect.iscoroutinefunction(fixture) or inspect.isasyncgenfunction(fixture)
+
+
 def run_fixture(function: Callable[..., Any], world: World, request: pytest.FixtureRequest, /, **arguments: Any) -> Any:
     """Runs an async fixture, and registers the code after its `yield` as a finalizer."""
     if inspect.iscoroutinefunction(function):
@@ -256,7 +260,7 @@ def pytest_dependent_fixture_setup(
     from kubesim.private_names.pytest import is_overridden
 
     reason = f"with @given every example gets a new cluster, so the fixture {name} cannot"
-    if name not in ON_LOOP and not is_overridden(fixturedef, item):
+    if is_async_fixture(fixturedef.func) or (name not in ON_LOOP and not is_overridden(fixturedef, item)):
         # The fixture itself has to fail: after an error in this hook, pytest could not set it up for another test.
         failure = f"{reason} depend on it: move its code into the test"
         with pytest.MonkeyPatch.context() as patch:

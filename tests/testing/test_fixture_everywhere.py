@@ -157,6 +157,14 @@ def test_under_given_a_fixture_may_extend_the_cluster_if_it_neither_uses_nor_rep
             def sim(self, sim):
                 return sim.clock
 
+        class TestAsync(Example):
+            @pytest.fixture
+            async def sim(self, sim):
+                return sim
+
+            def test_without_given(self, sim):
+                assert sim.clock.now() == 0
+
         class TestOverridden:
             @pytest.fixture
             def prepared(self, cluster, monkeypatch):
@@ -187,7 +195,8 @@ def test_under_given_a_fixture_may_extend_the_cluster_if_it_neither_uses_nor_rep
                 pass
     """
     found, printed = outcomes(pytester, text)
-    assert found == {"passed": 4, "errors": 1}
+    assert found == {"passed": 5, "errors": 2}
+    assert "so the fixture sim cannot depend on it" in printed
     assert "so the fixture sim cannot replace it: its result is ignored" in printed
     assert "so the fixture sim cannot use it, and gets None" in printed
 

@@ -164,6 +164,23 @@ def test_an_async_rule_is_an_error():
         Machine.run_seeds([0])
 
 
+def test_a_rule_may_be_named_start_and_the_printed_steps_are_only_the_users(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    @settings(stateful_step_count=1)
+    class Machine(ClusterMachine):
+        options: ClassVar = {"nodes": 0}
+
+        @rule()
+        def start(self):
+            assert self.kubectl("get pod absent")
+
+    with pytest.raises(AssertionError) as raised:
+        Machine.run_seeds([0])
+    steps = [line for note in raised.value.__notes__ for line in note.splitlines() if line.startswith("state.")]
+    assert steps == ["state.start()", "state.teardown()"]
+
+
 def test_unknown_options_and_addons_are_errors():
     for options, text in (({"node": 2}, "nodes"), ({"addons": ["ingres"]}, "ingress"), ({"addons": "dns"}, "a list")):
         with pytest.raises(MistakeError, match=text):

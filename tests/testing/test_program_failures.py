@@ -278,7 +278,9 @@ def test_only_the_allowed_values_may_name_another_system(main_file: Path) -> Non
     flags = "--master=http://127.0.0.1:7077 --remote-kubeconfig other.yaml"
     command = f"python mine.py {flags}"
     for make in (program, executable):
-        with pytest.raises(MistakeError, match=r"--remote-kubeconfig=other\.yaml could .* `allow_external`"):
+        with pytest.raises(
+            MistakeError, match=r"--remote-kubeconfig=other\.yaml could .* If other\.yaml is .*allow_external="
+        ):
             make(command, allow_external="http://127.0.0.1:7077")
     allowed = ["http://127.0.0.1:7077", "other.yaml"]
     assert executable([sys.executable, *flags.split()], allow_external=allowed, speed=1).words[1:] == flags.split()

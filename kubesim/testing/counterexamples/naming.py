@@ -35,7 +35,7 @@ def failure_of_machine(error: BaseException, machine: type) -> Failure:
     """The failure of a state machine, in a rule, an invariant or `finish`."""
     frames = (frame for frame, _ in walk_tb(error.__traceback__) if isinstance(frame.f_locals.get("self"), machine))
     names = (frame.f_code.co_name for frame in frames if not frame.f_globals["__name__"].startswith("hypothesis."))
-    method = next((name for name in names if name not in ("__check_cluster__", "teardown")), "")
+    method = next((name for name in names if name != "teardown"), "")
     text, message = _property_and_message(error, getattr(machine, method, machine))
     return Failure(_module_of(machine), slug(f"{machine.__name__} {text}"), text, message)
 

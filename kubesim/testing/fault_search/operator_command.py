@@ -44,7 +44,7 @@ OPTION_NAMES = {
     "`speed`": "--speed",
     "`webhook_port`": "--webhook-port",
     "`seconds` or `runs`": "--seconds or --runs",
-    HOW_TO_ALLOW: "add --allow-external VALUE before the command",
+    HOW_TO_ALLOW: "allow that exact text: kubesim test operator --allow-external TEXT …",
 }
 PREFIX_LENGTH_MAX = 58  # The API server cuts `generateName`, so that the name is a DNS label.
 FAILING_FAMILIES: dict[str, Callable[[], faults.Exploration]] = {

@@ -13,7 +13,7 @@ from kubesim.system.processes import split_command
 from kubesim.testing.errors import MistakeError
 
 KUBECONFIG = "{kubeconfig}"
-HOW_TO_ALLOW = "pass the value to program() or executable() in `allow_external`"
+HOW_TO_ALLOW = "allow that exact text: program(COMMAND, allow_external=[TEXT]), or likewise executable()"
 ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=.*", re.DOTALL)
 INTERPRETER = re.compile(r"python[\d.]*[dtw]?(\.exe)?", re.IGNORECASE)
 CLUSTER_FLAG = re.compile(r"--?([\w-]*kube-?config(-path|-file)?|master)")
@@ -77,7 +77,7 @@ def check_cluster_access(
     for name, value in settings:
         is_switch = value.lower() in ("", "true", "false") or value.startswith("-")
         if value not in accepted and not is_switch and may_name_cluster(value):
-            advice = "" if allowed is None else f". If it names a mock or another system, {HOW_TO_ALLOW}"
+            advice = "" if allowed is None else f". If {value} is a mock or another system, {HOW_TO_ALLOW}"
             raise MistakeError(
                 f"{name}={value} could connect the operator to a real cluster: remove it, because kubesim sets "
                 f"$KUBECONFIG, or write {KUBECONFIG} where the program needs the path of a kubeconfig{advice}"

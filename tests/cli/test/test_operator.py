@@ -205,7 +205,7 @@ def test_a_request_outside_the_roles_is_a_finding() -> None:
         (["sh", "-authentication-kubeconfig=real.yaml"], "could connect"),
         (["KUBECONFIG=real.yaml", "sh"], "could connect"),
         (["KUBECONFIG=secret.yaml", "python", "mine.py"], "could connect"),
-        (["python", "mine.py", "--master=http://127.0.0.1:7077"], "add --allow-external VALUE before the command"),
+        (["python", "mine.py", "--master=http://127.0.0.1:7077"], "test operator --allow-external TEXT"),
         (["--allow-external=a", "python", "-m", "no_such", "--kubeconfig=secret.yaml"], "could connect"),
         (["--allow-external=secret.yaml", "python", "-m", "no_such", "--kubeconfig=secret.yaml"], "interpreter"),
         (["--allow-external=a", "--speed=20", "./python", "--master=a"], "there is no program"),
