@@ -65,7 +65,7 @@ OPTIONS: dict[str, Callable[..., Callable[[Command], Command]]] = {
     "any_version": partial(click.option, "--any-version", is_flag=True, help="Accept any Kubernetes version."),
     "slack_seconds": partial(click.option, "--slack", "slack_seconds", type=click.FloatRange(0), metavar="SECONDS",
                              help="How much longer a real cluster may take to meet an expectation that has no timer "
-                                  "[default: 30]."),
+                                  "[default: the extra time of its containers, up to 30]."),
     "recorded": partial(click.option, "--recorded", is_flag=True,
                         help="Use the recordings of a real minikube that come with kubesim, instead of a cluster."),
     "runs": partial(click.option, "--runs", type=click.IntRange(1, RUNS_MAX), default=1, show_default=True,
@@ -121,12 +121,16 @@ def real_runs(given: dict[str, Any]) -> RealRuns:
 
 def comparison_rules(given: dict[str, Any], inputs: Iterable[str] = ()) -> Rules:
     """The rules that the options describe. A report that cannot be written is an error now, before the work begins."""
+    from msgspec.structs import replace
+
     from kubesim.history.compare.pair import Rules
 
     if given["report"] is not None:
         check_page_path(given["report"], map(Path, inputs))
     is_default = click.get_current_context().get_parameter_source("tolerance") is ParameterSource.DEFAULT
-    slack = {} if given["slack_seconds"] is None else {"slack_seconds": given["slack_seconds"]}
-    return Rules(
-        given["tolerance"], strict=given["strict"], exact_nodes=given["exact_nodes"], follows_delay=is_default, **slack
+    rules = Rules(
+        given["tolerance"], strict=given["strict"], exact_nodes=given["exact_nodes"], follows_delay=is_default
     )
+    if given["slack_seconds"] is None:
+        return rules
+    return replace(rules, slack_seconds=given["slack_seconds"], has_fixed_slack=True)

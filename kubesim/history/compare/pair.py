@@ -49,6 +49,7 @@ ENDPOINT_KINDS = ("Endpoints", "EndpointSlice")
 # These are in `default`, but a run on a real cluster uses a separate namespace.
 APISERVERS_OWN = {"Endpoints/kubernetes", "EndpointSlice/kubernetes"}
 REPLAYS_OWN = "Namespace/default"  # A replay does not record its namespace, which holds its journal.
+STEP_BEGINS = "when it begins"
 Pairs = list[tuple[Entry, Entry]]
 
 
@@ -63,6 +64,7 @@ class Rules(msgspec.Struct, frozen=True):
     exact_nodes: bool = False
     follows_delay: bool = True  # Whether the tolerance for events grows on a slow cluster.
     slack_seconds: float = 30.0  # How much longer a real cluster may take to meet an expectation.
+    has_fixed_slack: bool = False  # Whether it gets all of that, and not only the extra time of its containers.
 
 
 class _Gap(msgspec.Struct):
@@ -101,7 +103,7 @@ def step_findings(a: RecordedRun, b: RecordedRun, rules: Rules) -> Iterator[Find
         yield Finding(verdict, "step", number, about, "what is done", step_words(step_a), step_words(step_b))
         late = at_b - at_a
         if abs(late) > max(rules.tolerance.seconds, rules.tolerance.share * at_a):
-            yield timed(number, about, "when it begins", at_a, at_b, late)
+            yield timed(number, about, STEP_BEGINS, at_a, at_b, late)
     for number in sorted(a.exits.keys() & b.exits.keys()):
         if a.exits[number] != b.exits[number]:
             codes = str(a.exits[number]), str(b.exits[number])

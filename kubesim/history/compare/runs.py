@@ -68,6 +68,9 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     allowance: str = ""  # A sentence on how far the times of the expectations may differ.
     is_repeated: bool = False  # Whether the lesson ran a second time, because the first run differed.
     changes: tuple[str, ...] = ()  # What `--set` has changed in the lesson.
+    by_chance: tuple[str, ...] = ()  # Sentences on the states that only some runs of a side have.
+    depends_on_seed: bool = False  # Whether the simulated runs have different results.
+    looping: tuple[str, ...] = ()  # The objects whose state keeps changing on both sides.
 
     @property
     def status(self) -> Literal["agrees", "explained", "differs"]:
@@ -104,6 +107,12 @@ class Report(msgspec.Struct, frozen=True, dict=True):
                 f" Both runs have {' and '.join(self.changes)}, so they are compared only with each other, and each "
                 "expectation is checked until the end."
             )
+        if self.looping:
+            summary += f" Not compared at one instant, because of a loop on both sides: {', '.join(self.looping)}."
+        if self.by_chance:
+            summary += f" The state depends on chance. {' '.join(self.by_chance)}"
+        if self.differences and sum(run.is_simulated for run in (*self.a, *self.b)) == 1:
+            summary += " kubesim ran with only one seed; if chance may decide, add recordings with other seeds."
         return f"{summary} {self.allowance}"
 
     @property
@@ -277,6 +286,10 @@ def as_object(report: Report, *, everything: bool = True) -> Object:
         found["expectations"] = [row.as_object() for row in report.expectations]
         found["unchecked"] = report.unchecked
         found["repeated"] = report.is_repeated
+    if report.by_chance:
+        found["byChance"] = list(report.by_chance)
+    if report.looping:
+        found["looping"] = list(report.looping)
     if report.changes:
         found["changes"] = list(report.changes)
     if report.widened:

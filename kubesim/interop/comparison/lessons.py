@@ -13,7 +13,6 @@ from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.recordings import (
     SUFFIX,
-    compared,
     run_directories,
     save_recording,
     shipped_recordings,
@@ -21,14 +20,13 @@ from kubesim.interop.comparison.recordings import (
     write_shipped,
 )
 from kubesim.interop.comparison.request import RealRuns, connect
-from kubesim.interop.comparison.simulating import SimulationError, predict, simulate_beside
+from kubesim.interop.comparison.simulating import SimulationError, compare_with_simulation, predict
 from kubesim.interop.realcluster.batch import Batch, Replayed
 from kubesim.interop.realcluster.interruption import run_until_interrupted
 from kubesim.lessons.scenario import Loaded, library, load_scenario
 from kubesim.sim import Simulation
 
 Progress = Callable[[str], None]
-SEEDS = 6  # A difference in the state alone must hold against this many simulated runs.
 
 
 def comparable_lessons(*, recorded: bool) -> dict[str, Loaded]:
@@ -102,14 +100,7 @@ class LessonComparison:
             return LessonResult(name, skipped=replayed.skipped, problem=replayed.error)
         real, simulated = self._directories[name]
         try:
-            simulate_beside(self._lessons[name], real, simulated)
-            report = compared((str(real),), (str(simulated),), self._rules)
-            is_counterexample = self._lessons[name].scenario.spec.counterexample is not None
-            is_about_state = is_counterexample or report.differences == tuple(report.other_differences)
-            if report.differences and is_about_state and not self._rules.strict:
-                # The state can depend on the scheduler's random choice between equal nodes.
-                simulate_beside(self._lessons[name], real, simulated, SEEDS)
-                report = compared((str(real),), (str(simulated),), self._rules)
+            report = compare_with_simulation(self._lessons[name], real, simulated, self._rules)
             return LessonResult(name, without_paths(report) if self._request.keep is None else report)
         except ComparisonError as error:
             return LessonResult(name, problem=str(error), has_run=isinstance(error, SimulationError))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby
+from typing import NamedTuple
 
 from kubesim.api.meta import field
 from kubesim.api.resources import LEASES, SECRETS
@@ -18,6 +19,7 @@ from kubesim.history.compare.expectation_rows import Observation
 from kubesim.history.compare.recorded_run import LESSON
 from kubesim.history.compare.settled_state import State, settled_state
 from kubesim.history.recording.scope import APPENDIX, with_appendix
+from kubesim.interop.comparison.series import Series
 from kubesim.lessons.scenario.check import describe_count, parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
 from kubesim.lessons.scenario.outline import Outline
@@ -26,7 +28,18 @@ from kubesim.lessons.scenario.state_facts import differences, facts_of
 from kubesim.sim.clock import VIRTUAL_EPOCH, parse_timestamp
 
 ANCHOR_SECONDS = 1.0  # Lessons open a window this long before the step that it is about.
+# kubesim's controllers react within one instant, and no check sees the states in between. Real ones need this long.
+REACTION_SECONDS = 0.1
+REACTIONS_SECONDS_MAX = 1.0
 MutableWorld = dict[str, dict[str, Stored]]
+
+
+class ObservedExpectation(NamedTuple):
+    """What one run did about an expectation."""
+
+    observation: Observation
+    results: Series[bool]  # Of its check, during the whole run.
+    window: tuple[float, float]  # In the times of this run.
 
 
 class RecordedTime:
@@ -62,7 +75,9 @@ class Cause:
         return max((time for time in self._times if time <= seconds), default=None)
 
 
-def observe_expectations(rows: Sequence[Object], outline: Outline, slack_seconds: float | None) -> list[Observation]:
+def observe_expectations(
+    rows: Sequence[Object], outline: Outline, slack_seconds: float | None
+) -> list[ObservedExpectation]:
     """What the run did about each expectation. `slack_seconds` is None for a simulated run."""
     time = RecordedTime(rows[0]["meta"].get("start", ""))
     end = end_of(rows)
@@ -79,11 +94,17 @@ def observe_expectations(rows: Sequence[Object], outline: Outline, slack_seconds
     times = {end, *(seconds for entry in entries for seconds in (entry.from_seconds, entry.by_seconds))}
     if any(entry.check.is_timed for entry in entries):
         times.update(range(int(end)))
-    for time.seconds, world in worlds(rows, times):
-        for entry, cause in zip(entries, causes, strict=True):
+    results = [Series(False) for _ in entries]
+    for time.seconds, world, is_brief in worlds(rows, times):
+        for entry, cause, series in zip(entries, causes, results, strict=True):
             cause.look(time.seconds, world)
-            entry.judge(time.seconds, world)
-    return [observation_of(entry, cause, rows) for entry, cause in zip(entries, causes, strict=True)]
+            if entry.kind == "eventually" or not is_brief or slack_seconds is None:
+                entry.judge(time.seconds, world)
+                series.add(time.seconds, entry.check.holds(world))
+    return [
+        ObservedExpectation(observation_of(entry, cause, rows), series, (entry.from_seconds, entry.by_seconds))
+        for entry, cause, series in zip(entries, causes, results, strict=True)
+    ]
 
 
 def observation_of(entry: TrackedExpectation, cause: Cause, rows: Sequence[Object]) -> Observation:
@@ -127,14 +148,24 @@ def end_of(rows: Sequence[Object]) -> float:
     return float(max(row["t"] for row in rows))
 
 
-def worlds(rows: Sequence[Object], times: set[float]) -> Iterator[tuple[float, MutableWorld]]:
-    """Yields the objects after each instant with a change, and at each of `times` before that instant's changes."""
+def worlds(rows: Sequence[Object], times: set[float]) -> Iterator[tuple[float, MutableWorld, bool]]:
+    """Yields the objects after each instant with a change, and at each of `times` before that instant's changes.
+
+    The last value says whether that state is brief: the next change follows as fast as a controller's reaction.
+    """
     changes = [row for row in with_appendix(rows) if "verb" in row]
+    ordered = sorted([*changes, *({"t": each} for each in times)], key=order_of)
+    instants = [(key, list(instant)) for key, instant in groupby(ordered, order_of)]
     world: MutableWorld = {}
-    for (seconds, _), instant in groupby(sorted([*changes, *({"t": each} for each in times)], key=order_of), order_of):
+    brief_since: float | None = None
+    for number, ((seconds, is_change), instant) in enumerate(instants):
         for row in instant:
             apply_change(world, row)
-        yield seconds, world
+        began = seconds if brief_since is None else brief_since
+        is_followed = number + 1 < len(instants) and instants[number + 1][0][0] - seconds < REACTION_SECONDS
+        is_brief = is_change and is_followed and seconds - began < REACTIONS_SECONDS_MAX
+        brief_since = began if is_brief else None
+        yield seconds, world, is_brief
 
 
 def order_of(row: Object) -> tuple[float, bool]:

@@ -8,20 +8,44 @@ from pathlib import Path
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
+from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import LESSON, REPLAY, checked_lines
+from kubesim.history.compare.runs import Report
 from kubesim.history.compare.settled_state import State
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.observing import end_of, states_before_steps
-from kubesim.interop.comparison.recordings import SUFFIX, save_recording
+from kubesim.interop.comparison.recordings import SUFFIX, compared, save_recording
 from kubesim.interop.realcluster.fitting import simulated_counterpart, with_spec
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
+SEEDS = (6, 12)
+SEEDS_IF_BY_CHANCE = 30  # If those seeds have different results, the real one may be a rare one.
+
 
 class SimulationError(ComparisonError):
     """kubesim could not run a step."""
+
+
+def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: Rules) -> Report:
+    """Compares the real runs in one directory with simulated ones, which it records in the other.
+
+    While there is a difference, it adds seeds: chance decides many results, such as the choice between equal nodes.
+    """
+
+    def compare(seeds: int) -> Report:
+        simulate_beside(loaded, real, simulated, seeds)
+        return compared((str(real),), (str(simulated),), rules)
+
+    report = compare(1)
+    if rules.strict:
+        return report
+    for seeds in SEEDS:
+        if report.differences:
+            report = compare(seeds)
+    return compare(SEEDS_IF_BY_CHANCE) if report.differences and report.depends_on_seed else report
 
 
 def simulate_beside(loaded: Loaded, real: Path, simulated: Path, at_least: int = 0) -> None:

@@ -1,0 +1,124 @@
+"""Compares what two runs did about one expectation, a counterexample's state, or the output of a step."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from kubesim.history.compare.expectation_rows import Observation, Row
+from kubesim.history.compare.pair import Rules, step_words
+from kubesim.interop.comparison.observing import observe_counterexample
+from kubesim.interop.comparison.side import Side
+from kubesim.interop.comparison.times import NO_TIMING, Measurement, Moment, compare_measurement, compare_moments
+from kubesim.lessons.scenario.expectations import LASTING
+from kubesim.lessons.scenario.outline import Outline
+from kubesim.lessons.scenario.schema import Counterexample, Timing
+
+NOT_AT_ONE_INSTANT = "not checked: {} keeps changing on both sides"
+
+
+def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Side, rules: Rules) -> Row:
+    """Compares whether and when two runs met an expectation."""
+    expectation = outline.expect[index]
+    kind = expectation.kinds[0]
+    ours = a.expectations[index].observation
+    theirs = b.expectations[index].observation
+    if ours.is_met is None or theirs.is_met is None:
+        return Row(text, ours, theirs, "not recorded", "not checked: a recording lacks this kind of object")
+    step = min(a.step_at(ours.at or theirs.at or 0), b.step_at(theirs.at or ours.at or 0))
+    row = Row(text, ours, theirs, "agrees", step=step)
+    if kind in ("always", "never"):
+        return _compare_violations(row, index, kind, a, b, rules)
+    if kind in LASTING and all(side.loops(side.expectations[index].results, side.end) for side in (a, b)):
+        return replace(row, status="not recorded", remark=NOT_AT_ONE_INSTANT.format("it"))
+    if not ours.is_met and not theirs.is_met:
+        return replace(row, status="not recorded", remark="not checked: neither side meets it")
+    if not ours.is_met or not theirs.is_met:
+        return replace(row, status="differs", remark=_unmet(row, a, b))
+    timing = expectation.timing or NO_TIMING
+    if timing.since is not None:
+        return _compare_timers(row, timing, a, b, rules)
+    return _compare_times(row, index, timing, a, b, rules)
+
+
+def _compare_times(row: Row, index: int, timing: Timing, a: Side, b: Side, rules: Rules) -> Row:
+    """Compares when the check became true. That can be before the expectation's window has opened."""
+    moments = []
+    for side in (a, b):
+        observed = side.expectations[index]
+        met_at = observed.observation.at or 0
+        became_true = max((time for time in observed.results.times_of(True) if time <= met_at + 0.001), default=0)
+        moments.append(Moment(side, became_true))
+    opens = [side.expectations[index].window[0] for side in (a, b)]
+    if all(moment.at < start for moment, start in zip(moments, opens, strict=True)):
+        return row
+    if all(side.loops(side.expectations[index].results, at) for side, at in moments):
+        return row  # Which of its repetitions is the first in the window is a matter of chance.
+    status, remark = compare_moments(moments[0], moments[1], rules, timing)
+    return replace(row, status=status, remark=remark)
+
+
+def _compare_timers(row: Row, timing: Timing, a: Side, b: Side, rules: Rules) -> Row:
+    """Compares the times since the cause that the author has named."""
+    if row.a.cause_at is None and row.b.cause_at is None:
+        remark = f"neither side recorded {timing.cause} before it; check timing.since in the scenario"
+        return replace(row, status="differs", remark=remark)
+    if row.a.cause_at is None or row.b.cause_at is None:
+        side = a if row.a.cause_at is None else b
+        return replace(row, status="differs", remark=f"{side.name} met it before {timing.cause}")
+    seconds = ((row.a.at or 0) - row.a.cause_at, (row.b.at or 0) - row.b.cause_at)
+    status, remark = compare_measurement(Measurement(timing.cause, seconds), (a, b), rules, timing)
+    return replace(row, status=status, remark=remark)
+
+
+def _compare_violations(row: Row, index: int, kind: str, a: Side, b: Side, rules: Rules) -> Row:
+    """If one run violates an `always` or a `never`, the other must do so at that time, in its window or after it."""
+    if row.a.is_met and row.b.is_met:
+        return row
+    ours, theirs = (_first_violation(side, index, kind) for side in (a, b))
+    if ours is None or theirs is None:
+        return replace(row, status="differs", remark=_unmet(row, a, b))
+    status, remark = compare_moments(Moment(a, ours), Moment(b, theirs), rules)
+    if row.a.is_met == row.b.is_met:
+        return replace(row, status=status, remark=f"violated {remark}" if remark else "the same result on both sides")
+    if status == "differs":
+        return replace(row, status=status, remark=_unmet(row, a, b))
+    return replace(row, remark="both sides violate it at about the same time, one of them just outside its window")
+
+
+def _first_violation(side: Side, index: int, kind: str) -> float | None:
+    """When the violation in the window began, or else the first one after the window."""
+    observed = side.expectations[index]
+    starts = observed.results.times_of(kind == "never")
+    if observed.observation.is_met:
+        return next((time for time in starts if time >= observed.window[1]), None)
+    return max((time for time in starts if time <= (observed.observation.at or 0) + 0.001), default=0)
+
+
+def _unmet(row: Row, a: Side, b: Side) -> str:
+    return "; ".join(f"on {side.name}, {seen.seen}" for side, seen in ((a, row.a), (b, row.b)) if not seen.is_met)
+
+
+def compare_counterexample(counterexample: Counterexample, a: Side, b: Side) -> Row:
+    """Compares whether two runs end in the state in which a property test failed."""
+    text = f'Reaches the state that breaks "{counterexample.property}"'
+    ours = observe_counterexample(a.run.rows, counterexample)
+    theirs = observe_counterexample(b.run.rows, counterexample)
+    row = Row(text, ours, theirs, "agrees", step=len(a.run.steps) - 1)
+    if ours.is_met and theirs.is_met:
+        return row
+    if looping := sorted(a.looping_objects(a.end) & b.looping_objects(b.end)):
+        return replace(row, status="not recorded", remark=NOT_AT_ONE_INSTANT.format(looping[0]))
+    if not ours.is_met and not theirs.is_met:
+        return replace(row, status="not recorded", remark=f"neither side reaches it: {_unmet(row, a, b)}")
+    return replace(row, status="differs", remark=_unmet(row, a, b))
+
+
+def compare_output(step: int, a: Side, b: Side) -> Row:
+    """Compares what the commands of a step printed."""
+    start, action = a.run.steps[step]
+    text = f'{step_words({"kubectl": action.get("kubectl")})} prints "{a.outputs[step]}"'
+    ours = Observation(True, start)
+    theirs = Observation(a.outputs[step] == b.outputs[step], b.run.steps[step][0])
+    if theirs.is_met:
+        return Row(text, ours, theirs, "agrees")
+    return Row(text, ours, theirs, "differs", f'on {b.name}, it prints "{b.outputs[step]}"', step)

@@ -1,0 +1,43 @@
+"""The values that something took during a run, such as a counter or the result of a check."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Hashable, Sequence
+from typing import Generic, TypeVar
+
+Value = TypeVar("Value", bound=Hashable)
+
+
+class Series(Generic[Value]):
+    """A value over time, in seconds from the start of the run."""
+
+    def __init__(self, initial: Value) -> None:
+        self._times = [-1.0]
+        self._values = [initial]
+
+    def add(self, seconds: float, value: Value) -> None:
+        """Notes the value at a time that is not before the last one."""
+        if value != self._values[-1]:
+            self._times.append(seconds)
+            self._values.append(value)
+
+    def values_between(self, start: float, end: float) -> set[Value]:
+        """The values from `start` until just before `end`."""
+        return set(self._values[max(0, bisect_right(self._times, start) - 1) : bisect_left(self._times, end)])
+
+    def times_of(self, value: Value) -> list[float]:
+        """When it changed to this value."""
+        return [time for time, each in zip(self._times[1:], self._values[1:], strict=True) if each == value]
+
+    def loops_at(self, seconds: float, step_times: Sequence[float]) -> bool:
+        """Whether it has changed to one value three times, not because of the steps, and is due to do so again."""
+        for value in set(self._values):
+            times = [time for time in self.times_of(value) if time <= seconds]
+            if len(times) < 3:
+                continue
+            first, second, third = times[-3:]
+            steps = sum(first < time <= third for time in step_times)
+            if steps <= 1 and seconds - third <= 2 * (third - second) + 1:  # A back-off doubles.
+                return True
+        return False
