@@ -44,7 +44,7 @@ from kubesim.plurals import pluralize
 
 # After this many steps, only changed counters are compared. Otherwise there is a finding per step and object.
 STEPS_IN_FULL = 20
-COMMENTARY = ("say", "ask", "packet")  # These fields of a step do not affect the cluster.
+NOT_ACTIONS = ("say", "ask", "packet", "after", "when", "timeout")  # These do not say what a step does to the cluster.
 ENDPOINT_KINDS = ("Endpoints", "EndpointSlice")
 # These are in `default`, but a run on a real cluster uses a separate namespace.
 APISERVERS_OWN = {"Endpoints/kubernetes", "EndpointSlice/kubernetes"}
@@ -112,7 +112,7 @@ def step_findings(a: RecordedRun, b: RecordedRun, rules: Rules) -> Iterator[Find
 
 def step_actions(step: dict[str, object]) -> str:
     """What a step does to the cluster. A recording stays comparable after its lesson has been reworded."""
-    return step_words({key: value for key, value in step.items() if key not in COMMENTARY})
+    return step_words({key: value for key, value in step.items() if key not in NOT_ACTIONS})
 
 
 def step_words(step: dict[str, object]) -> str:

@@ -7,7 +7,7 @@ from collections import Counter
 from functools import cached_property
 from typing import NamedTuple
 
-from kubesim.api.stored import Stored
+from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
 from kubesim.history.compare.findings import NOTHING
 from kubesim.history.compare.pair import step_actions
@@ -25,6 +25,7 @@ from kubesim.interop.comparison.observing import (
 from kubesim.interop.comparison.series import Series
 from kubesim.lessons.scenario.outline import Outline
 
+READING_COMMANDS = ("get ", "describe ", "logs ", "top ", "events", "wait ", "rollout status ", "rollout history ")
 FactName = tuple[str, str]  # A key of `State`.
 
 
@@ -52,8 +53,7 @@ class Side:
             for row in run.rows
             if "lease_last" in row
         ]
-        # The numbers of the steps that do more than show a text.
-        self.actions = [number for number, (_, step) in enumerate(run.steps) if step_actions(step) != NOTHING]
+        self.actions = [number for number, (_, step) in enumerate(run.steps) if _may_change_cluster(step)]
 
     def step_at(self, seconds: float) -> int:
         """The number of the step that was the last to start by then; -1 before the first."""
@@ -95,3 +95,8 @@ class Side:
         return Counter(
             stable_name_of(Stored(0, row["object"])) for row in rows if not row["namespace"].startswith("kube-")
         )
+
+
+def _may_change_cluster(step: Object) -> bool:
+    commands = [line for line in step.get("kubectl") or () if not str(line).startswith(READING_COMMANDS)]
+    return bool(commands) or step_actions({key: value for key, value in step.items() if key != "kubectl"}) != NOTHING
