@@ -24,6 +24,8 @@ from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.expectations import track_expectations
 from kubesim.lessons.scenario.outline import Outline
 
+BUSY = " The real API server was slow, so repeat the comparison when its machine is idle."
+
 
 def judge_lesson(events: Report, rules: Rules) -> Report:
     """Turns the comparison of all events into that of a lesson. The runs must have their rows."""
@@ -45,7 +47,7 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
         events,
         names=names,
         expectations=rows,
-        allowance=allowance_of(rules),
+        allowance=allowance_of(rules) + (BUSY if differences and events.widened else ""),
         widened=0,
         changes=tuple(outline.changes),
         by_chance=tuple(pairs.states_by_chance(findings)),
