@@ -46,7 +46,7 @@ def judged(real, simulated):
 @pytest.mark.parametrize(
     ("timing", "real", "status"),
     [
-        (None, 71, "agrees"), (None, 73, "differs"), (None, 38, "agrees"), (None, 37, "differs"),
+        (None, 42, "agrees"), (None, 43, "differs"), (None, 38, "agrees"), (None, 37, "differs"),
         (TIMER, 42, "agrees"), (TIMER, 43, "differs"), (TIMER, 37, "differs"),
         ({**TIMER, "tolerance": "5s"}, 35, "agrees"),
         (KNOWN, 52, "explained"), (KNOWN, 53, "differs"), (KNOWN, 37, "differs"),
@@ -57,6 +57,13 @@ def test_every_allowance_has_a_size_and_a_direction(timing, real, status) -> Non
     sides = [recording(real, real=True, expect=expect)], [recording(40, real=False, expect=expect)]
     assert judged(*sides).status == status
     assert judged(*reversed(sides)).status == status
+
+
+@pytest.mark.parametrize(("real", "status"), [(52, "agrees"), (53, "differs"), (37, "differs")])
+def test_an_explicit_slack_applies_whatever_the_containers_took(real, status) -> None:
+    rules = Rules(slack_seconds=10, has_fixed_slack=True)
+    sides = ([recording(at, real=is_real, expect={"eventually": READY})] for at, is_real in ((real, True), (40, False)))
+    assert judge_lesson(compare_runs(*sides, rules), rules).status == status
 
 
 def test_a_timer_is_measured_from_its_cause() -> None:
@@ -80,15 +87,17 @@ def test_a_window_moves_with_a_step_that_started_late() -> None:
     assert judged(*sides).status == "agrees"
 
 
-@pytest.mark.parametrize(("real", "simulated"), [(5, 60), (60, 5), (5, 5)])
-def test_an_expectation_that_either_side_violates_is_a_difference(real, simulated) -> None:
+@pytest.mark.parametrize(
+    ("real", "simulated", "status"), [(5, 60, "differs"), (60, 5, "differs"), (5, 5, "agrees"), (28, 29.5, "agrees")]
+)
+def test_if_one_side_violates_an_expectation_the_other_must_at_the_same_time(real, simulated, status) -> None:
     expect = {"never": READY, "by": "40s"}
     report = judged([recording(real, real=True, expect=expect)], [recording(simulated, real=False, expect=expect)])
     (row,) = report.expectations
-    assert (report.status, row.a.is_met, row.b.is_met) == ("differs", real == 60, simulated == 60)
+    assert (report.status, row.a.is_met, row.b.is_met) == (status, real > 29, simulated > 29)
 
 
-@pytest.mark.parametrize(("real", "status"), [(10, "agrees"), (40, "differs"), (150, "differs")])
+@pytest.mark.parametrize(("real", "status"), [(7, "agrees"), (8, "differs"), (150, "differs")])
 def test_changed_runs_agree_if_both_violate_an_expectation_at_about_the_same_time(real, status) -> None:
     given = {"expect": {"never": READY, "by": "100s"}, "changes": ["grace=20s"]}
     assert judged([recording(real, real=True, **given)], [recording(5, real=False, **given)]).status == status
@@ -117,7 +126,9 @@ def test_a_difference_in_one_of_two_real_runs_is_shown_and_does_not_count() -> N
     real = [recording(seconds, real=True, expect=expect) for seconds in (60, 40)]
     report = judged(real, [recording(40, real=False, expect=expect)])
     assert (report.status, report.expectations[0].status) == ("agrees", "varies")
-    assert report.expectations[0].remark.startswith("in another run: 60 s on minikube")
+    assert report.expectations[0].remark.startswith(
+        "it depends on chance: as shown in 1 of 2 runs on minikube and in 1 of 1 on kubesim; in another run: 60 s"
+    )
 
 
 def test_invalid_expectations_in_a_recording_are_an_error() -> None:
