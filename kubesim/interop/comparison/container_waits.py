@@ -1,7 +1,7 @@
 """Finds the times in a recording during which a Pod waited for its containers.
 
 Real containers are slower than simulated ones, and only that excuses a delay. A timer of Kubernetes is no part of a
-wait: `initialDelaySeconds`, a preStop `sleep`, a grace period that has expired, and the back-off before a restart.
+wait: `initialDelaySeconds`, a preStop hook's `sleep`, a grace period that has expired, and a restart's back-off.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED
 
 BACK_OFF = re.compile(r"back-off (?:(\d+)m)?(\d+)s restarting")
+SLEEP = re.compile(r"\bsleep (\d+)s?\b")
 
 
 class Stage(Enum):
@@ -46,6 +47,8 @@ class Wait(NamedTuple):
     stage: Stage
     start: float
     end: float
+    timer_seconds: float = 0  # The stage began this long before the wait.
+    probe_period: float = 0  # How long the kubelet may need to notice that the Pod is ready.
 
 
 class Period(NamedTuple):
@@ -75,7 +78,7 @@ def seconds_by_stage(waits: Iterable[Wait]) -> dict[Stage, float]:
     """How long at least one Pod waited in each stage."""
     seconds = dict.fromkeys(NEXT_STAGES, 0.0)
     counted_until = dict.fromkeys(NEXT_STAGES, 0.0)
-    for stage, start, end in sorted(waits, key=lambda wait: wait.start):
+    for stage, start, end, *_ in sorted(waits, key=lambda wait: wait.start):
         seconds[stage] += max(0, end - max(start, counted_until[stage]))
         counted_until[stage] = max(end, counted_until[stage])
     return seconds
@@ -111,8 +114,9 @@ def _waiting_messages(pod: Object) -> list[str]:
 def _waits_of(periods: list[Period]) -> Iterator[Wait]:
     for period, following in pairwise(periods):
         if following.stage in NEXT_STAGES.get(period.stage, ()):
-            start = period.start + _timer_seconds(period, following.start - period.start)
-            yield Wait(period.stage, min(start, following.start), following.start)
+            seconds = following.start - period.start
+            timer = min(_timer_seconds(period, seconds), seconds)
+            yield Wait(period.stage, period.start + timer, following.start, timer, _probe_period(period))
 
 
 def _timer_seconds(period: Period, seconds: float) -> float:
@@ -122,9 +126,21 @@ def _timer_seconds(period: Period, seconds: float) -> float:
         return _longest(pod, "readinessProbe.initialDelaySeconds", "startupProbe.initialDelaySeconds")
     if period.stage is Stage.STOPPING:
         grace = field(pod, "metadata.deletionGracePeriodSeconds") or 0
-        return float(grace) if seconds >= grace - 1 else _longest(pod, "lifecycle.preStop.sleep.seconds")
+        return float(grace) if seconds >= grace - 1 else _pre_stop_seconds(pod)
     back_offs = (BACK_OFF.match(text) for version in period.versions for text in _waiting_messages(version))
     return max((int(found[1] or 0) * 60 + int(found[2]) for found in back_offs if found), default=0)
+
+
+def _probe_period(period: Period) -> float:
+    probes = ("startupProbe", "readinessProbe") if period.stage is Stage.PROBING else ()
+    return sum(_longest(period.versions[0], f"{probe}.periodSeconds") for probe in probes)
+
+
+def _pre_stop_seconds(pod: Object) -> float:
+    """The longest `sleep` of a preStop hook, as an action or in a command."""
+    commands = (field(each, "lifecycle.preStop.exec.command") or () for each in field(pod, "spec.containers") or ())
+    sleeps = [float(found[1]) for command in commands if (found := SLEEP.search(" ".join(command)))]
+    return max([_longest(pod, "lifecycle.preStop.sleep.seconds"), *sleeps])
 
 
 def _longest(pod: Object, *paths: str) -> float:

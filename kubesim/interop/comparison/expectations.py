@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import pairwise, product
+
 from msgspec.structs import replace
 
 from kubesim.history.compare.expectation_rows import Observation, Row
@@ -14,6 +17,7 @@ from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.schema import Counterexample, Timing
 
 NOT_AT_ONE_INSTANT = "not checked: {} keeps changing on both sides"
+JUST_AFTER_WINDOW = "both sides reach it at about the same time, one just after its deadline"
 
 
 def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Side, rules: Rules) -> Row:
@@ -32,29 +36,56 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
         return replace(row, status="not recorded", remark=NOT_AT_ONE_INSTANT.format("it"))
     if not ours.is_met and not theirs.is_met:
         return replace(row, status="not recorded", remark="not checked: neither side meets it")
+    timing = expectation.timing or NO_TIMING
+    if timing.since is None:
+        return _compare_times(row, index, kind, timing, a, b, rules)
     if not ours.is_met or not theirs.is_met:
         return replace(row, status="differs", remark=_unmet(row, a, b))
-    timing = expectation.timing or NO_TIMING
-    if timing.since is not None:
-        return _compare_timers(row, timing, a, b, rules)
-    return _compare_times(row, index, timing, a, b, rules)
+    return _compare_timers(row, timing, a, b, rules)
 
 
-def _compare_times(row: Row, index: int, timing: Timing, a: Side, b: Side, rules: Rules) -> Row:
-    """Compares when the check became true. That can be before the expectation's window has opened."""
-    moments = []
-    for side in (a, b):
-        observed = side.expectations[index]
-        met_at = observed.observation.at or 0
-        became_true = max((time for time in observed.results.times_of(True) if time <= met_at + 0.001), default=0)
-        moments.append(Moment(side, became_true))
-    opens = [side.expectations[index].window[0] for side in (a, b)]
-    if all(moment.at < start for moment, start in zip(moments, opens, strict=True)):
+def _compare_times(row: Row, index: int, kind: str, timing: Timing, a: Side, b: Side, rules: Rules) -> Row:
+    """Compares when the check became true. That can be before the expectation's window, or after it."""
+    ours, theirs = (_became_true(side, index, kind) for side in (a, b))
+    if ours is None or theirs is None:
+        return replace(row, status="differs", remark=_unmet(row, a, b))
+    moments = Moment(a, ours), Moment(b, theirs)
+    status, remark = compare_moments(*moments, rules, timing)
+    if kind in LASTING and row.a.is_met and row.b.is_met:
+        earlier = [(each, moments[1]) for each in _before_brief_gaps(a, b, index, rules)]
+        earlier += [(moments[0], each) for each in _before_brief_gaps(b, a, index, rules)]
+        if any(compare_moments(*pair, rules, timing).status == "agrees" for pair in earlier):
+            return row
+    shown = replace(row, a=replace(row.a, at=round(ours, 3)), b=replace(row.b, at=round(theirs, 3)))
+    if row.a.is_met != row.b.is_met:
+        return replace(shown, status=status, remark=remark or JUST_AFTER_WINDOW)
+    if all(at < side.expectations[index].window[0] for side, at in moments):
         return row
-    if all(side.loops(side.expectations[index].results, at) for side, at in moments):
+    if kind not in LASTING and all(side.loops(side.expectations[index].results, at) for side, at in moments):
         return row  # Which of its repetitions is the first in the window is a matter of chance.
-    status, remark = compare_moments(moments[0], moments[1], rules, timing)
-    return replace(row, status=status, remark=remark)
+    return row if status == "agrees" else replace(shown, status=status, remark=remark)
+
+
+def _became_true(side: Side, index: int, kind: str) -> float | None:
+    """When the state that meets an expectation began, even if that was too late."""
+    observed = side.expectations[index]
+    periods = observed.results.periods_of(True, side.end)
+    if observed.observation.is_met:
+        return max((start for start, _ in periods if start <= (observed.observation.at or 0) + 0.001), default=0)
+    late = (period for period in periods if period[0] >= observed.window[1])
+    return next((start for start, end in late if kind not in LASTING or end == side.end), None)
+
+
+def _before_brief_gaps(side: Side, other: Side, index: int, rules: Rules) -> Iterator[Moment]:
+    """When a lasting state began, apart from the brief interruptions that the other run does not have.
+
+    A real controller needs time to replace a Pod or remove a finalizer. A simulated one leaves no such gap.
+    """
+    ours, theirs = (each.expectations[index].results.periods_of(True, each.end) for each in (side, other))
+    for later, earlier in pairwise(reversed(ours[max(0, len(theirs) - 1) :])):
+        if later[0] - earlier[1] > rules.tolerance.seconds:
+            return
+        yield Moment(side, earlier[0])
 
 
 def _compare_timers(row: Row, timing: Timing, a: Side, b: Side, rules: Rules) -> Row:
@@ -71,27 +102,28 @@ def _compare_timers(row: Row, timing: Timing, a: Side, b: Side, rules: Rules) ->
 
 
 def _compare_violations(row: Row, index: int, kind: str, a: Side, b: Side, rules: Rules) -> Row:
-    """If one run violates an `always` or a `never`, the other must do so at that time, in its window or after it."""
+    """If one run violates an `always` or a `never`, the other must do so at that time, in its window or outside it."""
     if row.a.is_met and row.b.is_met:
         return row
-    ours, theirs = (_first_violation(side, index, kind) for side in (a, b))
-    if ours is None or theirs is None:
-        return replace(row, status="differs", remark=_unmet(row, a, b))
-    status, remark = compare_moments(Moment(a, ours), Moment(b, theirs), rules)
+    ours, theirs = (_violations(side, index, kind) for side in (a, b))
     if row.a.is_met == row.b.is_met:
+        status, remark = compare_moments(Moment(a, ours[0][0]), Moment(b, theirs[0][0]), rules)
         return replace(row, status=status, remark=f"violated {remark}" if remark else "the same result on both sides")
-    if status == "differs":
-        return replace(row, status=status, remark=_unmet(row, a, b))
-    return replace(row, remark="both sides violate it at about the same time, one of them just outside its window")
+    for periods in product(ours, theirs):
+        starts_and_ends = ((Moment(a, one), Moment(b, other)) for one, other in zip(*periods, strict=True))
+        if all(compare_moments(*moments, rules).status == "agrees" for moments in starts_and_ends):
+            return replace(row, remark="both sides violate it at about the same time, one just outside its window")
+    return replace(row, status="differs", remark=_unmet(row, a, b))
 
 
-def _first_violation(side: Side, index: int, kind: str) -> float | None:
-    """When the violation in the window began, or else the first one after the window."""
+def _violations(side: Side, index: int, kind: str) -> list[tuple[float, float]]:
+    """The start and end of the first violation in the window, or else of all those outside it."""
     observed = side.expectations[index]
-    starts = observed.results.times_of(kind == "never")
+    periods = observed.results.periods_of(kind == "never", side.end)
     if observed.observation.is_met:
-        return next((time for time in starts if time >= observed.window[1]), None)
-    return max((time for time in starts if time <= (observed.observation.at or 0) + 0.001), default=0)
+        return periods
+    begun = [period for period in periods if period[0] <= (observed.observation.at or 0) + 0.001]
+    return begun[-1:] or [(0, 0)]
 
 
 def _unmet(row: Row, a: Side, b: Side) -> str:

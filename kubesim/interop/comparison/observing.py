@@ -88,19 +88,24 @@ def observe_expectations(
         entry.by_seconds = (
             end if entry.by_seconds >= outline.until else min(moved(entry.by_seconds, outline, rows), end)
         )
-        if slack_seconds is not None:
+    opens = [entry.from_seconds for entry in entries]
+    if slack_seconds is not None:
+        for entry, timing in zip(entries, timings, strict=True):
             allow_slack(entry, slack_seconds + timing.tolerance + timing.later, end)
     causes = [Cause(timing.since, rows, time) for timing in timings]
-    times = {end, *(seconds for entry in entries for seconds in (entry.from_seconds, entry.by_seconds))}
+    times = {end, *opens, *(seconds for entry in entries for seconds in (entry.from_seconds, entry.by_seconds))}
     if any(entry.check.is_timed for entry in entries):
         times.update(range(int(end)))
     results = [Series(False) for _ in entries]
     for time.seconds, world, is_brief in worlds(rows, times):
-        for entry, cause, series in zip(entries, causes, results, strict=True):
+        for entry, start, cause, series in zip(entries, opens, causes, results, strict=True):
             cause.look(time.seconds, world)
             if entry.kind == "eventually" or not is_brief or slack_seconds is None:
+                holds = entry.check.holds(world)
+                if start <= time.seconds < entry.from_seconds and holds == (entry.kind == "always"):
+                    entry.from_seconds = time.seconds  # The slack ends when the cluster has reached the state.
                 entry.judge(time.seconds, world)
-                series.add(time.seconds, entry.check.holds(world))
+                series.add(time.seconds, holds)
     return [
         ObservedExpectation(observation_of(entry, cause, rows), series, (entry.from_seconds, entry.by_seconds))
         for entry, cause, series in zip(entries, causes, results, strict=True)

@@ -7,6 +7,7 @@ from collections.abc import Hashable, Sequence
 from typing import Generic, TypeVar
 
 Value = TypeVar("Value", bound=Hashable)
+LOOP_JITTER = 1.25
 
 
 class Series(Generic[Value]):
@@ -30,6 +31,11 @@ class Series(Generic[Value]):
         """When it changed to this value."""
         return [time for time, each in zip(self._times[1:], self._values[1:], strict=True) if each == value]
 
+    def periods_of(self, value: Value, end: float) -> list[tuple[float, float]]:
+        """From when until when it had this value, in a run that ends at `end`."""
+        periods = zip(self._times, [*self._times[1:], end], self._values, strict=True)
+        return [(max(0, start), until) for start, until, each in periods if each == value and until > 0]
+
     def loops_at(self, seconds: float, step_times: Sequence[float]) -> bool:
         """Whether it has changed to one value three times, not because of the steps, and is due to do so again."""
         for value in set(self._values):
@@ -38,6 +44,12 @@ class Series(Generic[Value]):
                 continue
             first, second, third = times[-3:]
             steps = sum(first < time <= third for time in step_times)
-            if steps <= 1 and seconds - third <= 2 * (third - second) + 1:  # A back-off doubles.
+            if steps <= 1 and seconds - third <= _next_interval_max(second - first, third - second):
                 return True
         return False
+
+
+def _next_interval_max(before: float, last: float) -> float:
+    """How long a loop may take to repeat after these two intervals. A back-off at most doubles."""
+    expected = max(before, last + 2 * (last - before))
+    return min(expected * LOOP_JITTER, 2 * last) + 1

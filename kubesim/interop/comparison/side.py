@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import Counter
+from collections.abc import Sequence
 from functools import cached_property
 from typing import NamedTuple
 
@@ -95,6 +96,17 @@ class Side:
         return Counter(
             stable_name_of(Stored(0, row["object"])) for row in rows if not row["namespace"].startswith("kube-")
         )
+
+
+def share_shortest_silences(runs: Sequence[Side]) -> None:
+    """Gives each node failure the shortest time since the heartbeat that any of these runs of one cluster has.
+
+    The rest is the wait for the node controller's next check. The tolerance covers it, so more seeds must not add to it.
+    """
+    for number, failures in enumerate(zip(*(run.node_failures for run in runs), strict=False)):
+        silence = min(each.marked - each.last_heartbeat for each in failures)
+        for run, failure in zip(runs, failures, strict=True):
+            run.node_failures[number] = failure._replace(last_heartbeat=failure.marked - silence)
 
 
 def _may_change_cluster(step: Object) -> bool:

@@ -21,7 +21,8 @@ from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
-SEEDS = (6, 12)
+SEEDS_FOR_FREQUENCIES = 6
+SEEDS_IF_DIFFERENT = 12
 SEEDS_IF_BY_CHANCE = 30  # If those seeds have different results, the real one may be a rare one.
 
 
@@ -33,6 +34,7 @@ def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: 
     """Compares the real runs in one directory with simulated ones, which it records in the other.
 
     While there is a difference, it adds seeds: chance decides many results, such as the choice between equal nodes.
+    A counterexample always gets several, because its own seed was selected for its result.
     """
 
     def compare(seeds: int) -> Report:
@@ -42,9 +44,10 @@ def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: 
     report = compare(1)
     if rules.strict:
         return report
-    for seeds in SEEDS:
-        if report.differences:
-            report = compare(seeds)
+    if report.differences or report.depends_on_seed or loaded.scenario.spec.counterexample is not None:
+        report = compare(SEEDS_FOR_FREQUENCIES)
+    if report.differences:
+        report = compare(SEEDS_IF_DIFFERENT)
     return compare(SEEDS_IF_BY_CHANCE) if report.differences and report.depends_on_seed else report
 
 
@@ -76,10 +79,12 @@ def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:
     starts = [row["t"] for row in rows if "step" in row]
     if len(starts) != len(spec.steps):
         return loaded
-    steps = [
-        step if step.when else step.model_copy(update={"at": start, "after": None})
-        for step, start in zip(spec.steps, starts, strict=True)
-    ]
+    steps = []
+    follows_when = False  # Such a step keeps its distance, because each run meets the condition at its own time.
+    for step, before, start in zip(spec.steps, [0, *starts], starts, strict=False):
+        follows_when = step.when is not None or (follows_when and step.at is None)
+        time = {"at": None, "after": start - before} if follows_when else {"at": start, "after": None}
+        steps.append(step if step.when else step.model_copy(update=time))
     return with_spec(loaded, steps=steps, until=end_of(rows))
 
 

@@ -17,7 +17,7 @@ from kubesim.interop.comparison.times import Moment, compare_moments, lag_at_end
 from kubesim.lessons.scenario.outline import Outline
 
 NONE = "none"
-EXTRA_PODS_MIN = 3  # A run replaces Pods in a loop if it creates twice as many as the other, and this many more.
+EXTRA_PODS_MIN = 3  # Fewer additional Pods in one run are no sign of a loop.
 
 
 class StateResult(NamedTuple):
@@ -66,11 +66,18 @@ def _starts_differ(step: int, outline: Outline, a: Side, b: Side, rules: Rules) 
 
 
 def _replacement_findings(a: Side, b: Side) -> Iterator[Finding]:
-    """A loop in one run only can pass through the other run's state just when the step ends."""
+    """A loop in one run only can pass through the other run's state just when the step ends.
+
+    So the number of Pods differs if only one run still loops at the end, or if one has created over twice as many.
+    """
     for name in sorted(a.created_pods.keys() & b.created_pods.keys()):
         ours = a.created_pods[name]
         theirs = b.created_pods[name]
-        if max(ours, theirs) >= 2 * min(ours, theirs) + EXTRA_PODS_MIN:
+        extra = abs(ours - theirs)
+        if extra < EXTRA_PODS_MIN:
+            continue
+        has_ended = (name in a.looping_objects(a.end)) != (name in b.looping_objects(b.end))
+        if has_ended or extra >= min(ours, theirs) + EXTRA_PODS_MIN:
             last_step = min(len(a.run.steps), len(b.run.steps)) - 1
             yield Finding("different", "state", last_step, name, "Pods created during the run", str(ours), str(theirs))
 

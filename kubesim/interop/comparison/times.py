@@ -109,10 +109,16 @@ def _measurements(a: Moment, b: Moment, rules: Rules) -> Iterator[Measurement]:
         since_step = _after_fault(since_step, a.side, b.side, rules, has_node_failed=bool(failures))
     yield since_step
     yield from from_failures
-    # If no container has changed in this step, a timer may be running since an earlier one.
-    while step > 0 and not _waits_between(a, a.side.start_of(step)) and not _waits_between(b, b.side.start_of(step)):
+    while step > 0 and _may_continue_earlier_step(step, a, b):
         step = a.side.action_of(step - 1)
         yield _since_step(a, b, step, rules)
+
+
+def _may_continue_earlier_step(step: int, *moments: Moment) -> bool:
+    """Whether a Pod was already waiting when the step started, or only a timer can have been running since then."""
+    starts = [moment.side.start_of(step) for moment in moments]
+    waits = [(wait, at) for moment, at in zip(moments, starts, strict=True) for wait in _waits_between(moment, at)]
+    return not waits or any(wait.start - wait.timer_seconds < start - REORDERING_SECONDS for wait, start in waits)
 
 
 def _since_step(a: Moment, b: Moment, step: int, rules: Rules) -> Measurement:
@@ -153,8 +159,11 @@ def _slack(side: Side, own: list[Wait], others: list[Wait], rules: Rules) -> flo
         return rules.slack_seconds
     ours = seconds_by_stage(own)
     theirs = seconds_by_stage(others)
-    stages = [Stage.PROBING] if side.run.is_simulated else list(ours)
-    return min(sum(max(0, ours[stage] - theirs[stage]) for stage in stages), rules.slack_seconds)
+    extra = {stage: max(0, ours[stage] - theirs[stage]) for stage in ours}
+    if not side.run.is_simulated:
+        return min(sum(extra.values()), rules.slack_seconds)
+    last_periods = seconds_by_stage(wait._replace(start=wait.end - wait.probe_period) for wait in own)
+    return min(extra[Stage.PROBING], last_periods[Stage.PROBING], rules.slack_seconds)
 
 
 def _common_failures(a: Side, b: Side) -> Iterator[tuple[NodeFailure, NodeFailure]]:

@@ -18,7 +18,7 @@ from kubesim.history.compare.runs import Item, Report
 from kubesim.interop.comparison.chance import Pairs
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.expectations import compare_counterexample, compare_expectation, compare_output
-from kubesim.interop.comparison.side import Side
+from kubesim.interop.comparison.side import Side, share_shortest_silences
 from kubesim.interop.comparison.states import compare_states
 from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.expectations import track_expectations
@@ -31,10 +31,11 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
     """Turns the comparison of all events into that of a lesson. The runs must have their rows."""
     outline = outline_of(events)
     names = side_names(events.a[0], events.b[0])
-    pairs = Pairs(
-        [Side(names[0], run, outline, rules.slack_seconds) for run in events.a],
-        [Side(names[1], run, outline, rules.slack_seconds) for run in events.b],
-    )
+    ours = [Side(names[0], run, outline, rules.slack_seconds) for run in events.a]
+    theirs = [Side(names[1], run, outline, rules.slack_seconds) for run in events.b]
+    share_shortest_silences(ours)
+    share_shortest_silences(theirs)
+    pairs = Pairs(ours, theirs)
     rows = tuple(rows_of(outline, pairs, rules))
     states = [compare_states(outline, a, b, rules) for a, b in pairs.all]
     findings = [each.findings for each in states]

@@ -4,37 +4,17 @@ from __future__ import annotations
 
 import json
 from functools import partial
-from pkgutil import resolve_name
 
 import pytest
 from msgspec.structs import replace
 
-from kubesim.flags.extra_config import ExtraConfig
 from kubesim.kubelet.back_off import BackOff
+from tests.cli.comparison.planting import GRACE, flag, grace_period, result, returns, value
 from tests.cli.conftest import Call
 
 pytestmark = pytest.mark.full("searches")
 
 SECOND = 10**9
-
-
-def value(target, new):
-    return lambda patch: patch.setattr(f"kubesim.{target}", new)
-
-
-def returns(target, result):
-    return value(target, lambda *_, **__: result)
-
-
-def result(target, change):
-    """Changes what a function returns."""
-    original = resolve_name(f"kubesim.{target}")
-    return value(target, lambda *arguments, **keywords: change(original(*arguments, **keywords)))
-
-
-def flag(key, text):
-    """Sets a flag that the scenario does not ask for."""
-    return returns("cluster.sim_cluster._checked_flags", ExtraConfig({key: text}))
 
 
 def toleration(seconds):
@@ -45,14 +25,6 @@ def back_off(first, most):
     return lambda patch: patch.setattr(BackOff.__init__, "__defaults__", (first, most))
 
 
-def grace_period(change):
-    target = "kubelet.container.container_killer.ContainerKiller._stop"
-    stop = resolve_name(f"kubesim.{target}")
-    return value(
-        target, lambda self, pod, container, seconds, *rest: stop(self, pod, container, change(seconds), *rest)
-    )
-
-
 def limits(**changed):
     return result("controllers.deployment.plan.resolve_limits", partial(replace, **changed))
 
@@ -61,7 +33,6 @@ def without_spared(found):
     return replace(found, victims=found.victims + found.spared, spared=()) if hasattr(found, "victims") else found
 
 
-GRACE = "controller-manager.node-monitor-grace-period"
 DEPLOYMENT = "controllers.deployment"
 # The lesson, the fault, and words of the expectation or the state that must be reported.
 FAULTS = {
