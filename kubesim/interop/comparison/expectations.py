@@ -11,7 +11,14 @@ from kubesim.history.compare.expectation_rows import Observation, Row
 from kubesim.history.compare.pair import Rules, step_words
 from kubesim.interop.comparison.observing import observe_counterexample
 from kubesim.interop.comparison.side import Side
-from kubesim.interop.comparison.times import NO_TIMING, Measurement, Moment, compare_measurement, compare_moments
+from kubesim.interop.comparison.times import (
+    NO_TIMING,
+    REORDERING_SECONDS,
+    Measurement,
+    Moment,
+    compare_measurement,
+    compare_moments,
+)
 from kubesim.lessons.scenario.expectations import LASTING
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.schema import Counterexample, Timing
@@ -96,9 +103,18 @@ def _compare_timers(row: Row, timing: Timing, a: Side, b: Side, rules: Rules) ->
     if row.a.cause_at is None or row.b.cause_at is None:
         side = a if row.a.cause_at is None else b
         return replace(row, status="differs", remark=f"{side.name} met it before {timing.cause}")
-    seconds = ((row.a.at or 0) - row.a.cause_at, (row.b.at or 0) - row.b.cause_at)
+    causes = row.a.cause_at, row.b.cause_at
+    if timing.since == "heartbeat":
+        causes = _last_heartbeat(a, row.a), _last_heartbeat(b, row.b)
+    seconds = ((row.a.at or 0) - causes[0], (row.b.at or 0) - causes[1])
     status, remark = compare_measurement(Measurement(timing.cause, seconds), (a, b), rules, timing)
     return replace(row, status=status, remark=remark)
+
+
+def _last_heartbeat(side: Side, observation: Observation) -> float:
+    """The heartbeat that started a timer, as `share_shortest_silences` has placed it."""
+    marked = (each for each in side.node_failures if each.marked <= (observation.at or 0) + REORDERING_SECONDS)
+    return max([observation.cause_at or 0, *(each.last_heartbeat for each in marked)])
 
 
 def _compare_violations(row: Row, index: int, kind: str, a: Side, b: Side, rules: Rules) -> Row:

@@ -83,7 +83,7 @@ def observe_expectations(
     end = end_of(rows)
     entries = track_expectations(outline.expect, outline.until, time)
     timings = [expectation.timing or Timing() for expectation in outline.expect]
-    for entry, timing in zip(entries, timings, strict=True):
+    for entry in entries:
         entry.from_seconds = min(moved(entry.from_seconds, outline, rows), end)
         entry.by_seconds = (
             end if entry.by_seconds >= outline.until else min(moved(entry.by_seconds, outline, rows), end)

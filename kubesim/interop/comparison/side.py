@@ -101,7 +101,7 @@ class Side:
 def share_shortest_silences(runs: Sequence[Side]) -> None:
     """Gives each node failure the shortest time since the heartbeat that any of these runs of one cluster has.
 
-    The rest is the wait for the node controller's next check. The tolerance covers it, so more seeds must not add to it.
+    The rest is the wait for the node controller's next check. The tolerance covers it, and seeds must not add more.
     """
     for number, failures in enumerate(zip(*(run.node_failures for run in runs), strict=False)):
         silence = min(each.marked - each.last_heartbeat for each in failures)
