@@ -25,6 +25,7 @@ from kubesim.interop.realcluster.fitting import (
     node_map,
     without_skipped_commands,
 )
+from kubesim.interop.realcluster.new_cluster import NewCluster
 from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES
 from kubesim.interop.realcluster.requirements import (
     Requirements,
@@ -48,8 +49,7 @@ LARGE_MILLI_CPU = 1000
 NODE_VERBS = ("cordon", "uncordon", "drain", "taint")
 LOOKING_VERBS = ("get", "describe", "wait", "diff")
 UNPLANNED = ("certificate", "debug", "--kustomize", "--overrides", "--prune", "--raw", "--recursive")
-MORE_NODES = {
-    "minikube": "create a cluster with `minikube start --nodes {nodes}`, or run `minikube node add`",
+MORE_NODES = {  # For the tools other than minikube.
     "kind": "create a cluster with {nodes} nodes of `role: worker` in the file of `kind create cluster --config`",
     "k3d": "create a cluster with `k3d cluster create --agents {nodes}`",
     "kubesim": "create a cluster with `kubesim start --nodes {nodes}`",
@@ -114,7 +114,7 @@ class Plan(msgspec.Struct, frozen=True):
         return [*(f"before the first step: writing {pod.text}" for pod in self.static_pods), *steps]
 
 
-def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: str) -> Plan:
+def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: str, new_cluster: NewCluster) -> Plan:
     """Plans the replay on a cluster with these nodes. `tool` is the program that created the cluster."""
     settings = loaded.scenario.spec.replay
     required = requirements_of(loaded)
@@ -130,12 +130,12 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
         cpu = fit_cpu(milli(settings.free_cpu), schedulable, list(nodes.values()))
     too_few_nodes = ""
     if len(schedulable) < required.min_nodes or not set(required.named_nodes) <= set(nodes):
-        too_few_nodes = nodes_needed(required, len(schedulable), len(names), tool)
+        too_few_nodes = nodes_needed(required, len(schedulable), tool, new_cluster)
     unused = [node.name for node in cluster if node.name not in nodes.values()]
     plan = make_plan(loaded, driver, targets, len(schedulable))
     return msgspec.structs.replace(
         plan,
-        lacks=runtime_needed(plan, driver, cluster),
+        lacks=runtime_needed(plan, driver, cluster, new_cluster),
         nodes=nodes,
         aliases={f"other-{name}": name for name in unused if name in nodes},
         adaptations=adaptations_of(loaded, cpu),
@@ -149,24 +149,24 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
     )
 
 
-def runtime_needed(plan: Plan, driver: Driver, cluster: Sequence[RealNode]) -> list[str]:
+def runtime_needed(plan: Plan, driver: Driver, cluster: Sequence[RealNode], new_cluster: NewCluster) -> list[str]:
     """Says if a fault targets a runtime other than containerd, the only one that the built-in drivers can stop."""
     faults = [act.operation for step in plan.steps for act in step.acts]
     targets = {plan.nodes[fault.node] for fault in faults if fault.what == RUNTIME}
     others = [node for node in cluster if node.name in targets and not node.runtime_version.startswith("containerd:")]
     if not others or driver.name == "exec":
         return []
-    return ["needs containerd; create a cluster with `minikube start --container-runtime=containerd`"]
+    return [f"needs containerd; {new_cluster.advice}"]
 
 
-def nodes_needed(required: Requirements, present: int, written_for: int, tool: str) -> str:
+def nodes_needed(required: Requirements, present: int, tool: str, new_cluster: NewCluster) -> str:
     """Says which nodes a scenario needs, and how to create them."""
     problem = f"needs {pluralize(required.min_nodes, 'schedulable node')}, and the cluster has {present}"
     if present >= required.min_nodes:
         problem = (
             f"needs {pluralize(len(required.faulted_nodes), 'worker node')}, since the control plane must keep running"
         )
-    advice = MORE_NODES.get(tool, MORE_NODES["minikube"]).format(nodes=max(written_for, required.min_nodes))
+    advice = MORE_NODES[tool].format(nodes=new_cluster.nodes) if tool in MORE_NODES else new_cluster.advice
     return f"{problem}; {advice}"
 
 

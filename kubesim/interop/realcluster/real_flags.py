@@ -6,10 +6,11 @@ The control plane's are in the commands of its static Pods, and a kubelet serves
 from __future__ import annotations
 
 import asyncio
-import shlex
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import NamedTuple
+
+import msgspec
 
 from kubesim.api import json_codec
 from kubesim.api.errors import ApiError, TransportError
@@ -21,6 +22,7 @@ from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.flags.command_line import simulated_flags
 from kubesim.flags.table import FLAGS
+from kubesim.interop.realcluster.new_cluster import NewCluster
 
 READ_SECONDS_MAX = 5.0
 KUBELET_FIELDS = {
@@ -67,12 +69,12 @@ def flags_of_pod(pod: Object) -> dict[str, str]:
     return defaults | simulated_flags(component, words)
 
 
-def fit_flags(wanted: Mapping[str, str], real: list[Setting], nodes: int) -> FlagFit:
+def fit_flags(wanted: Mapping[str, str], real: list[Setting], new_cluster: NewCluster) -> FlagFit:
     """Compares the flags. A replay requires those that the scenario changes, and assumes the defaults of the rest."""
     expected = {key: text for key, text in DEFAULTS.items() if key not in LEADER_ELECTION} | dict(wanted)
     differing = {key: text for key, text in real if key in expected and not is_same(key, text, expected[key])}
-    special = {key: text for key, text in wanted.items() if key in LEADER_ELECTION or not is_default(key, text)}
-    advice = start_advice(special | {key: expected[key] for key in differing}, nodes)
+    special = required_flags(wanted)
+    advice = msgspec.structs.replace(new_cluster, flags=special | {key: expected[key] for key in differing}).advice
     differences = " and ".join(f"{key}={expected[key]} (the cluster has {text})" for key, text in differing.items())
     fit = FlagFit([], [])
     if differing.keys() & special.keys():
@@ -82,6 +84,11 @@ def fit_flags(wanted: Mapping[str, str], real: list[Setting], nodes: int) -> Fla
     if unknown := [key for key in special if key not in dict(real)]:
         fit.warnings.append(f"the cluster's {' and '.join(unknown)} could not be checked; if in doubt, {advice}")
     return fit
+
+
+def required_flags(wanted: Mapping[str, str]) -> dict[str, str]:
+    """Those of a scenario's flags that a cluster does not have by default."""
+    return {key: text for key, text in wanted.items() if key in LEADER_ELECTION or not is_default(key, text)}
 
 
 def is_same(key: str, one: str, other: str) -> bool:
@@ -95,18 +102,3 @@ def is_same(key: str, one: str, other: str) -> bool:
 def is_default(key: str, text: str) -> bool:
     """Whether a value is known to be the flag's default."""
     return key in DEFAULTS and is_same(key, text, DEFAULTS[key])
-
-
-def start_advice(flags: Mapping[str, str], nodes: int) -> str:
-    """How to get a minikube cluster with these flags."""
-    command = ["minikube", "start", f"--nodes={nodes}"]
-    fields = []
-    for key, text in flags.items():
-        if key in FLAGS and FLAGS[key].is_file_only:
-            fields.append(f"`{FLAGS[key].name}: {text}`")
-        else:
-            command.append(f"--extra-config={key}={text}")
-    advice = f"create a cluster with `{shlex.join(command)}`"
-    if fields:
-        advice += f", set {' and '.join(fields)} in each node's /var/lib/kubelet/config.yaml, and restart its kubelet"
-    return advice

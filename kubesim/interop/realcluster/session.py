@@ -57,9 +57,10 @@ from kubesim.interop.realcluster.fitting import (
     without_skipped_commands,
 )
 from kubesim.interop.realcluster.journal import Journal, NodeBefore, Undo, repair_patch
+from kubesim.interop.realcluster.new_cluster import new_cluster_for
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
-from kubesim.interop.realcluster.real_flags import fit_flags, is_default, read_flags
+from kubesim.interop.realcluster.real_flags import fit_flags, is_default, read_flags, required_flags
 from kubesim.interop.realcluster.renaming import RenamedTransport, Substitutions
 from kubesim.interop.realcluster.safety import check_permissions
 from kubesim.interop.realcluster.settling import Predict, settle
@@ -69,7 +70,6 @@ from kubesim.interop.realcluster.storage import HOST_PATH_VALUES, storage_needed
 from kubesim.kubectl.remote import access_of
 from kubesim.lessons.scenario import Line, Loaded, RunResult
 from kubesim.lessons.scenario.expectations import allow_slack
-from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.lessons.scenario.staged_run import StagedRun
@@ -147,11 +147,12 @@ class Session:
 
     async def plan(self, loaded: Loaded) -> Plan:
         """Plans the replay of a scenario on this cluster."""
-        plan = fit_plan(loaded, self.driver, await self.read_nodes(), safety.kind_of(self.access))
+        wanted = {key: str(text) for key, text in loaded.scenario.spec.cluster.extra_config.items()}
+        new_cluster = new_cluster_for(loaded, required_flags(wanted), self.access.context)
+        plan = fit_plan(loaded, self.driver, await self.read_nodes(), safety.kind_of(self.access), new_cluster)
         kubelets = [] if are_hollow(plan.real_nodes) else plan.nodes.values()
         real = await read_flags(self.client, self._transport, kubelets)
-        wanted = {key: str(text) for key, text in loaded.scenario.spec.cluster.extra_config.items()}
-        fit = fit_flags(wanted, real, len(node_names(loaded.scenario)))
+        fit = fit_flags(wanted, real, new_cluster)
         plan.lacks.extend(fit.lacks)
         plan.warnings.extend(fit.warnings)
         plan.flags.update((key, text) for key, text in real if not is_default(key, text))

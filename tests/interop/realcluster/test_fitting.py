@@ -23,6 +23,7 @@ from kubesim.interop.realcluster.fitting import (
     simulated_counterpart,
     with_spec,
 )
+from kubesim.interop.realcluster.new_cluster import new_cluster_for
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import missing_images, pull_error
 from kubesim.interop.realcluster.requirements import requirements_of
@@ -58,7 +59,9 @@ def lesson(name: str) -> Loaded:
 
 
 def plan(name: str, nodes: list[RealNode], tool: str = "minikube") -> Plan:
-    return fit_plan(lesson(name), choose(tool, Access("minikube", "c", "u", "https://127.0.0.1:1")), nodes, tool)
+    loaded = lesson(name)
+    driver = choose(tool, Access("minikube", "c", "u", "https://127.0.0.1:1"))
+    return fit_plan(loaded, driver, nodes, tool, new_cluster_for(loaded, {}, "minikube"))
 
 
 def test_on_two_nodes_the_worker_fails_and_not_the_control_plane() -> None:
@@ -81,8 +84,8 @@ def test_a_faulted_node_is_never_a_control_plane_node(roles: list[bool], faulted
 
 @pytest.mark.parametrize("name", ["node-failure", "drain", "kubelet-down", "bin-packing-or-spreading"])
 def test_a_lesson_that_needs_more_nodes_names_the_command(name: str) -> None:
-    assert (
-        "the cluster has 1; create a cluster with `minikube start --nodes 3`" in plan(name, minikube(1)).too_few_nodes
+    assert plan(name, minikube(1)).too_few_nodes.endswith(
+        "the cluster has 1; create a cluster with `minikube start -p replay-3 --nodes=3`, and use `--context replay-3`"
     )
     assert plan(name, minikube(3)).too_few_nodes == ""
 

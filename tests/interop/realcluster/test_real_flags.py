@@ -8,10 +8,13 @@ import pytest
 
 from kubesim.api.errors import ForbiddenError
 from kubesim.flags.table import FLAGS
+from kubesim.interop.realcluster.new_cluster import NewCluster
 from kubesim.interop.realcluster.real_flags import KUBELET_FIELDS, fit_flags, flags_of_pod, read_flags
 
 GRACE = "controller-manager.node-monitor-grace-period"
 LEASE = "kubelet.nodeLeaseDurationSeconds"
+ONE_NODE = NewCluster("minikube", 1)
+THREE_NODES = NewCluster("three", 3)
 
 
 def manager(*options: str) -> list[tuple[str, str]]:
@@ -22,34 +25,36 @@ def manager(*options: str) -> list[tuple[str, str]]:
 
 def test_the_command_has_the_missing_flag_and_keeps_the_others_of_the_scenario() -> None:
     wanted = {GRACE: "20s", "controller-manager.node-monitor-period": "2s"}
-    assert fit_flags(wanted, manager("--node-monitor-period=2s"), 3).lacks == [
-        f"needs {GRACE}=20s (the cluster has 50s); create a cluster with `minikube start --nodes=3 "
-        f"--extra-config={GRACE}=20s --extra-config=controller-manager.node-monitor-period=2s`"
+    profile = NewCluster("three", 3, flags=wanted).profile
+    assert fit_flags(wanted, manager("--node-monitor-period=2s"), THREE_NODES).lacks == [
+        f"needs {GRACE}=20s (the cluster has 50s); create a cluster with `minikube start -p {profile} --nodes=3 "
+        f"--extra-config={GRACE}=20s --extra-config=controller-manager.node-monitor-period=2s`, "
+        f"and use `--context {profile}`"
     ]
 
 
 @pytest.mark.parametrize("option", ["--node-monitor-grace-period=2m0s", "--node-monitor-grace-period 120s"])
 def test_flags_are_compared_by_value(option: str) -> None:
-    assert fit_flags({GRACE: "2m"}, manager(*option.split()), 1) == ([], [])
+    assert fit_flags({GRACE: "2m"}, manager(*option.split()), ONE_NODE) == ([], [])
 
 
 @pytest.mark.parametrize("defaults", [{}, {GRACE: "50s"}])
 def test_a_changed_flag_of_the_cluster_is_refused_only_if_the_scenario_changes_it(defaults: dict[str, str]) -> None:
     real = manager("--node-monitor-grace-period=20s")
-    assert f"--extra-config={GRACE}=40s" in fit_flags({GRACE: "40s"}, real, 1).lacks[0]
-    lacks, (warning,) = fit_flags(defaults, real, 1)
+    assert f"--extra-config={GRACE}=40s" in fit_flags({GRACE: "40s"}, real, ONE_NODE).lacks[0]
+    lacks, (warning,) = fit_flags(defaults, real, ONE_NODE)
     assert not lacks
     assert f"--extra-config={GRACE}=50s" in warning
 
 
 def test_leader_election_counts_only_if_the_scenario_sets_it() -> None:
-    assert fit_flags({}, manager(), 1) == ([], [])
-    assert fit_flags({"controller-manager.leader-elect": "true"}, manager(), 1).lacks
+    assert fit_flags({}, manager(), ONE_NODE) == ([], [])
+    assert fit_flags({"controller-manager.leader-elect": "true"}, manager(), ONE_NODE).lacks
 
 
 def test_a_flag_that_cannot_be_read_is_a_warning_unless_it_has_its_default() -> None:
-    assert fit_flags({GRACE: "50s"}, [], 1) == ([], [])
-    lacks, (warning,) = fit_flags({GRACE: "20s"}, [], 1)
+    assert fit_flags({GRACE: "50s"}, [], ONE_NODE) == ([], [])
+    lacks, (warning,) = fit_flags({GRACE: "20s"}, [], ONE_NODE)
     assert not lacks
     assert "could not be checked" in warning
 
@@ -65,5 +70,5 @@ async def test_every_readable_kubelet_must_have_a_setting(cluster) -> None:
         return b'{"kubeletconfig": {"nodeLeaseDurationSeconds": %d}}' % (40 if "/a/" in path else 20)
 
     real = await read_flags(cluster.client, SimpleNamespace(read=read, patience=1), "abc")
-    (lack,) = fit_flags({LEASE: "20"}, real, 3).lacks
-    assert "`minikube start --nodes=3`, set `nodeLeaseDurationSeconds: 20` in each node's" in lack
+    (lack,) = fit_flags({LEASE: "20"}, real, THREE_NODES).lacks
+    assert " --nodes=3`, set `nodeLeaseDurationSeconds: 20` in each node's" in lack

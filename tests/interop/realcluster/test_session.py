@@ -295,11 +295,15 @@ def test_a_batch_skips_aborts_and_records_each_scenario_separately(tmp_path: Pat
         async with playground(tmp_path) as here:
             scenarios = {name: here.scenario(head % spec) for name, spec in specs.items()}
             saved: list[tuple[str, bytes]] = []
+            access = msgspec.structs.replace(here.access, context="replay-3", provider="minikube.sigs.k8s.io")
             batch = Batch(
-                Simulation(3), here.access, here.options, scenarios, here.told.append, lambda *run: saved.append(run)
+                Simulation(3), access, here.options, scenarios, here.told.append, lambda *run: saved.append(run)
             )
             await batch.run(parallel=2)
-            assert batch.results["large"].skipped.startswith("needs 3 schedulable nodes, and the cluster has 2")
+            assert batch.results["large"].skipped == (
+                "needs 3 schedulable nodes, and the cluster has 2; create a cluster with "
+                "`minikube start -p replay-3-new --nodes=3`, and use `--context replay-3-new`"
+            )
             assert 'pods "nothing" not found' in batch.results["rejected"].error
             ((name, recording),) = saved
             assert name == "pulls"
