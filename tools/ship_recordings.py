@@ -1,6 +1,6 @@
 """Copies recordings of real replays into kubesim_fidelity/lessons, for `kubesim compare --recorded`.
 
-    python -m tools.ship_recordings "minikube 1.38.1 (podman driver)" KEEP/*/real/1.jsonl.gz
+    python -m tools.ship_recordings "minikube 1.38.1 (docker driver)" KEEP/*/real/1.jsonl.gz
 
 The first argument describes the cluster. What identifies the machine is removed, and so is what only takes space.
 """

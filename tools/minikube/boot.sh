@@ -23,7 +23,7 @@ mount --bind "$state/home" root
 mount -t proc proc proc
 mount -t sysfs -o ro sysfs sys
 # Container runtimes cannot keep their overlay file systems on another one.
-for directory in run tmp dev sys/fs/cgroup var/lib/containerd var/lib/containers var/lib/kubelet; do
+for directory in run tmp dev sys/fs/cgroup var/lib/containerd var/lib/docker var/lib/kubelet; do
   mkdir -p $directory
   mount -t tmpfs -o mode=755 tmpfs $directory
 done

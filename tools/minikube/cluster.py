@@ -1,6 +1,6 @@
 """Starts minikube on the machine, and runs a command of the host as its user.
 
-One node uses the none driver, which starts fastest. Several nodes are Podman containers.
+One node uses the none driver, which starts fastest. Several nodes are Docker containers.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ START_OPTIONS = (
     "--interactive=false",
     "--extra-config=kubeadm.ignore-preflight-errors=SystemVerification",
 )
-# Without --force, minikube does not run the podman driver as root.
-PODMAN_OPTIONS = ("--driver=podman", "--force", f"--base-image={BASE_IMAGE}", "--memory=3g")
+# Without --force, minikube does not run the docker driver as root.
+DOCKER_OPTIONS = ("--driver=docker", "--force", f"--base-image={BASE_IMAGE}", "--memory=3g")
 # The stand-in for minikube's kicbase image is the machine's root file system before its first boot.
 IMPORT_BASE_IMAGE = f"""
-tar --create --directory=/opt/node . | podman import --quiet \
+tar --create --directory=/opt/node . | docker import \
   --change 'ENTRYPOINT ["/usr/local/bin/entrypoint"]' --change 'STOPSIGNAL SIGRTMIN+3' - {BASE_IMAGE}
 """
 # CoreDNS 1.8 does not know the option `disable` of the cache plugin. Without the plugin, it caches nothing.
@@ -46,8 +46,9 @@ def start(machine: Machine, nodes: int, extra_config: Sequence[str]) -> None:
     if nodes == 1:
         machine.run("minikube", "start", "--driver=none", *options)
     else:
+        machine.run("systemctl", "start", "docker")
         machine.run("bash", "-o", "pipefail", "-c", IMPORT_BASE_IMAGE)
-        machine.run("minikube", "start", *PODMAN_OPTIONS, f"--nodes={nodes}", *options)
+        machine.run("minikube", "start", *DOCKER_OPTIONS, f"--nodes={nodes}", *options)
     machine.run("sh", "-ec", REMOVE_DNS_CACHE)
     machine.run("kubectl", "wait", "nodes", "--all", "--for=condition=Ready", "--timeout=5m")
     machine.run("kubectl", "-n", "kube-system", "rollout", "status", "deployment/coredns", "--timeout=5m")
@@ -57,7 +58,7 @@ def run(machine: Machine, command: Sequence[str]) -> int:
     """Runs a program of the host as a user of this minikube would, and returns its exit code."""
     programs = STATE / "bin"
     programs.mkdir()
-    for program in ("minikube", "sudo"):  # The node driver runs `sudo podman`.
+    for program in ("minikube", "docker"):  # The node driver runs both.
         machine.export(program, programs)
     environment = {name: value for name, value in os.environ.items() if not name.upper().endswith("_PROXY")}
     environment["PATH"] = f"{programs}:{environment['PATH']}"

@@ -16,17 +16,18 @@ CONDA_PACKAGES = (
     "etcd=3.4.16",
     "coredns=1.8.4",
 )
-DEBIAN_RELEASE = "bookworm"
+# The Docker of Debian 12 gives a privileged container all capabilities, and fails because the machine drops some.
+DEBIAN_RELEASE = "trixie"
 DEBIAN_PACKAGES = (
     "systemd,systemd-sysv,dbus,procps,kmod,sudo,openssh-server,ca-certificates",  # The operating system.
     "containerd,runc,containernetworking-plugins,iproute2,iptables,conntrack,ethtool,socat",  # For the kubelet.
-    "podman",  # For clusters with several nodes.
+    "docker.io,docker-cli",  # For clusters with several nodes.
     "busybox-static,catatonit,curl,nginx,memcached,nats-server",  # For the images.
 )
 # minikube starts the services that it needs, and logs in to a node as the user `docker`.
 CUSTOMIZATION = """
 find /etc/systemd/system -path '*.wants/*' ! -name ssh.service -delete
-useradd --create-home --shell /bin/bash docker
+useradd --create-home --gid docker --shell /bin/bash docker
 install -d -o docker -g docker -m 700 /home/docker/.ssh
 echo 'docker ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/docker
 mkdir -p /opt/cni /opt/conda /lib/modules /etc/cni/net.d
