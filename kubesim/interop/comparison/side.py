@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Sequence
 from functools import cached_property
 from typing import NamedTuple
 
+from kubesim.api.conditions import is_ready
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
 from kubesim.history.compare.findings import NOTHING
@@ -36,6 +38,7 @@ class NodeFailure(NamedTuple):
     node: str
     last_heartbeat: float
     marked: float
+    recovered: float  # Infinite if it never is Ready again.
 
 
 class Side:
@@ -49,11 +52,7 @@ class Side:
         self.states = states_before_steps(run.rows)
         self.outputs = outputs_of_steps(run.rows)
         self.waits = container_waits(run.rows)
-        self.node_failures = [
-            NodeFailure(row["lease_last"]["node"], float(row["lease_last"]["renewed_t"]), row["t"])
-            for row in run.rows
-            if "lease_last" in row
-        ]
+        self.node_failures = [_node_failure(row, run.rows) for row in run.rows if "lease_last" in row]
         self.actions = [number for number, (_, step) in enumerate(run.steps) if _may_change_cluster(step)]
 
     def step_at(self, seconds: float) -> int:
@@ -107,6 +106,13 @@ def share_shortest_silences(runs: Sequence[Side]) -> None:
         silence = min(each.marked - each.last_heartbeat for each in failures)
         for run, failure in zip(runs, failures, strict=True):
             run.node_failures[number] = failure._replace(last_heartbeat=failure.marked - silence)
+
+
+def _node_failure(row: Object, rows: Sequence[Object]) -> NodeFailure:
+    node = row["lease_last"]["node"]
+    changes = (each for each in rows if each.get("kind") == "Node" and each["name"] == node and each["t"] > row["t"])
+    recovered = next((each["t"] for each in changes if is_ready(each["object"])), math.inf)
+    return NodeFailure(node, float(row["lease_last"]["renewed_t"]), row["t"], recovered)
 
 
 def _may_change_cluster(step: Object) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from kubesim.api.meta import field
 from kubesim.history.compare.expectation_rows import RowStatus
 from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.container_waits import Stage, Wait, seconds_by_stage
@@ -19,6 +20,10 @@ NODE_MONITOR_SECONDS = 6.0  # The node controller checks every 5 s, so the time 
 HEARTBEAT_SECONDS = 10.0
 REORDERING_SECONDS = 0.25  # A recorder can see an effect just before its cause, because they come in different watches.
 NO_TIMING = Timing()
+ELECTED_COMPONENTS = ("scheduler", "controller-manager")
+LEADER_ELECTION = Timing(
+    earlier=18, because="minikube disables leader election, and kubesim's restarted component waits for the old Lease"
+)
 
 
 class Moment(NamedTuple):
@@ -46,6 +51,8 @@ class TimeResult(NamedTuple):
 
 def compare_moments(a: Moment, b: Moment, rules: Rules, timing: Timing = NO_TIMING) -> TimeResult:
     """Compares a moment whose cause is not named. It differs only if no possible cause fits."""
+    if not timing.because and _restarts_elected_component(a.side, a.side.step_at(a.at)):
+        timing = LEADER_ELECTION.model_copy(update={"tolerance": timing.tolerance})
     results = [compare_measurement(each, (a.side, b.side), rules, timing) for each in _measurements(a, b, rules)]
     if any(each.status == "agrees" for each in results):
         return TimeResult("agrees")
@@ -85,6 +92,8 @@ def lag_at_end_of_step(slow: Side, quick: Side, step: int, rules: Rules) -> floa
         for side, at in ends
     ]
     lag = rules.tolerance.seconds + _slack(slow, waits[0], waits[1], rules)
+    if slow.run.is_simulated and _restarts_elected_component(slow, step):
+        lag += LEADER_ELECTION.earlier
     for ours, theirs in _common_failures(slow, quick):
         if theirs.marked <= ends[1].at:  # The time of the last heartbeat before a fault is a matter of chance.
             behind = (ours.marked - ends[0].at) - (theirs.marked - ends[1].at)
@@ -108,10 +117,19 @@ def _measurements(a: Moment, b: Moment, rules: Rules) -> Iterator[Measurement]:
     if "fault" in (a.side.run.steps[step][1] if step >= 0 else ()):
         since_step = _after_fault(since_step, a.side, b.side, rules, has_node_failed=bool(failures))
     yield since_step
-    yield from from_failures
+    # The timers of a failure, such as a toleration, end when the node is Ready again.
+    yield from (
+        each for each, (ours, _) in zip(from_failures, reversed(failures), strict=True) if a.at < ours.recovered
+    )
     while step > 0 and _may_continue_earlier_step(step, a, b):
         step = a.side.action_of(step - 1)
         yield _since_step(a, b, step, rules)
+
+
+def _restarts_elected_component(side: Side, step: int) -> bool:
+    """Whether the last action up to this step starts a component that has to win a leader election."""
+    action = side.action_of(step)
+    return action >= 0 and field(side.run.steps[action][1], "fault.restart") in ELECTED_COMPONENTS
 
 
 def _may_continue_earlier_step(step: int, *moments: Moment) -> bool:
@@ -166,6 +184,9 @@ def _slack(side: Side, own: list[Wait], others: list[Wait], rules: Rules) -> flo
     return min(extra[Stage.PROBING], last_periods[Stage.PROBING], rules.slack_seconds)
 
 
-def _common_failures(a: Side, b: Side) -> Iterator[tuple[NodeFailure, NodeFailure]]:
-    """Pairs the failures in their order, because the nodes of two clusters can have different names."""
-    return zip(a.node_failures, b.node_failures, strict=False)
+def _common_failures(a: Side, b: Side) -> list[tuple[NodeFailure, NodeFailure]]:
+    """Pairs the failures of each node. If the clusters name their nodes differently, it goes by their order."""
+    ours, theirs = (sorted(side.node_failures) for side in (a, b))
+    if [each.node for each in ours] != [each.node for each in theirs]:
+        return list(zip(a.node_failures, b.node_failures, strict=False))
+    return sorted(zip(ours, theirs, strict=True), key=lambda pair: pair[0].marked)

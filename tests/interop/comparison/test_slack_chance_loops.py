@@ -131,6 +131,39 @@ def test_a_node_failure_is_measured_from_the_last_heartbeat_and_then_from_its_de
     assert cause in row.remark
 
 
+@pytest.mark.parametrize(("recovers", "status"), [(False, "agrees"), (True, "differs")])
+def test_a_moment_in_a_later_step_is_measured_from_a_failure_only_while_that_lasts(recovers, status):
+    def failure(marked):
+        recovery = [change(85, "Node", "node-2", status=IS_READY)] if recovers else []
+        return [
+            [{"t": marked, "lease_last": {"node": "node-2", "renewed_t": marked - 52}}, *recovery, ready(marked + 40)]
+        ]
+
+    given = {"expect": [{"eventually": READY}], "steps": [(20, {"fault": {"crash": "node-2"}}), (90, APPLY)]}
+    assert judged(failure(63), failure(71), **given).status == status
+
+
+def test_two_nodes_may_be_marked_in_another_order():
+    def failures(second, third):
+        rows = [
+            {"t": marked, "lease_last": {"node": node, "renewed_t": marked - 52}}
+            for node, marked in (("node-2", second), ("node-3", third))
+        ]
+        return [[*rows, ready(second)]]
+
+    given = {"expect": [{"eventually": READY}], "steps": [(20, {"fault": {"crash": ["node-2", "node-3"]}})]}
+    assert judged(failures(63, 68), failures(71, 66), **given).status == "agrees"
+
+
+@pytest.mark.parametrize(
+    ("component", "simulated", "status"),
+    [("scheduler", 36, "explained"), ("scheduler", 44, "differs"), ("kubelet/node-1", 36, "differs")],
+)
+def test_the_leader_election_after_a_restart_is_a_known_difference_without_timing(component, simulated, status):
+    given = {"expect": [{"eventually": READY}], "steps": [(20, {"fault": {"restart": component}})]}
+    assert judged([[ready(23)]], [[ready(simulated)]], **given).status == status
+
+
 def test_a_result_that_some_seeds_have_is_no_difference_and_is_counted():
     met, unmet = [ready(5)], [ready(5, 1)]
     report = judged([unmet] * 2, [met] * 4 + [unmet] * 2, expect=[{"inTheEnd": READY}])
