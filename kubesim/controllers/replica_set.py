@@ -7,7 +7,6 @@ why a Pod is missing. A deleted Pod, an evicted Pod and a scale-up all look the 
 `pod_owner.py` turns Pod events into syncs, `pod_ranking.py` chooses the Pods to delete, and `replica_set_status.py`
 calculates the status.
 
-Left out: upstream schedules no sync for `minReadySeconds` after a sync that has failed.
 Upstream: pkg/controller/replicaset/replica_set.go.
 """
 
@@ -85,7 +84,10 @@ class ReplicaSetController(PodOwnerController):
         if error is not None:
             self.decide(owner, REQUEST_FAILED(desired=self._desired_replicas(owner), error=str(error)))
         # Update the status after an error too: it reports the error as a ReplicaFailure condition.
-        await self._update_status(owner, active, terminating, error)
+        next_available_seconds = await self._update_status(owner, active, terminating, error)
+        if error is None and next_available_seconds is not None:
+            # After an error, only the retry notices that a Pod has become available, however long its backoff is.
+            self.queue.add_after(key, next_available_seconds)
         await self._throttle(self._desired_replicas(owner), len(active))
         if error is not None:
             raise error
@@ -140,14 +142,13 @@ class ReplicaSetController(PodOwnerController):
 
     async def _update_status(
         self, owner: Stored, active: Sequence[Stored], terminating: int, error: Exception | None
-    ) -> None:
+    ) -> float | None:
+        """Writes the status, and returns the seconds until the next ready Pod becomes available, if any."""
         spec = self.spec_of(owner)
         # The raw dict, unlike the view, survives status updates, so `Replica` can cache its match against it.
         template_labels = field(owner.object, "spec.template.metadata.labels") or {}
         now = self.sim.clock.unix_seconds()
         counts = count_replicas(active, terminating, template_labels, spec.min_ready_seconds, now)
-        if counts.next_available_seconds is not None:
-            self.queue.add_after(owner.key, counts.next_available_seconds)
         if unavailable := decide_availability(counts, spec.min_ready_seconds):
             self.decide(owner, unavailable)
         else:
@@ -159,6 +160,7 @@ class ReplicaSetController(PodOwnerController):
         status = calculate_status(counts, generation, conditions, terminating=self.counts_terminating)
         if status != old:  # Every write causes another sync, so the loop settles only if nothing is written.
             await self.write_status(owner, {"status": status})
+        return counts.next_available_seconds
 
     # -- informer handlers ----------------------------------------------------------------------------
 
