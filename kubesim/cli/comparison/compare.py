@@ -227,7 +227,8 @@ def lessons(names: tuple[str, ...], output: str, **given: Any) -> int:
 
 @compare.command(short_help="Search for differences with generated scenarios.")
 @click.argument("count", metavar="N", type=click.IntRange(1))
-@options("seed", *CLUSTER)
+@options("seed", *CLUSTER, "tolerance")
+@options("parallel", help="The maximum number of scenarios that run on the real cluster at once.")
 @options("keep", help="Save the scenarios that differ in this directory [default: kubesim-differences].")
 @output_option
 @reporting_errors()
@@ -240,7 +241,8 @@ def random(count: int, seed: int | None, output: str, **given: Any) -> int:
     """
     from kubesim.cli.comparison.random_scenarios import compare_random
 
-    return compare_random(real_runs(given), count, seed, output=output)
+    rules = comparison_rules(given | {"strict": False, "exact_nodes": False, "report": None})
+    return compare_random(real_runs(given), count, seed, rules, output=output)
 
 
 @compare.command(short_help="Check that the comparison works with your cluster.")

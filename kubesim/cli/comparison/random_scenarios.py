@@ -13,21 +13,22 @@ from kubesim.cli.comparison.real_options import print_message
 from kubesim.cli.main import FAILED
 from kubesim.cli.shared.service_options import print_json
 from kubesim.extras import install_advice
-from kubesim.interop.comparison.random_scenarios import compare_seeds
+from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.random_comparison.search import Verdict
+from kubesim.interop.random_comparison.seeds import compare_seeds
 from kubesim.sim.clock import wall_now
 from kubesim.system.processes import quote_path
 
 SHOWN_MAX = 5
 
 
-def compare_random(request: RealRuns, count: int, seed: int | None, *, output: str) -> int:
+def compare_random(request: RealRuns, count: int, seed: int | None, rules: Rules = Rules(), *, output: str) -> int:
     """Compares `count` scenarios. Returns 1 if one of them differs."""
     if find_spec("hypothesis") is None:
         raise click.ClickException(f"generating scenarios needs {install_advice('testing')}")
     first_seed = int(wall_now().timestamp() * 1000) % 1_000_000 if seed is None else seed
-    results = compare_seeds(request, range(first_seed, first_seed + count), print_message)
+    results = compare_seeds(request, range(first_seed, first_seed + count), rules, print_message)
     counts = Counter(result["verdict"] for result in results)
     if output == "json":
         print_json({"ok": not counts[Verdict.DIFFERENT], "seed": first_seed, "scenarios": results})
@@ -55,4 +56,4 @@ def print_summary(results: list[dict[str, Any]], counts: Counter[str]) -> None:
     else:
         click.echo(f"✔ no differences; scenarios: {len(results)}, steps compared: {steps}")
     if counts[Verdict.RACE]:
-        click.echo(f"{counts[Verdict.RACE]} of them ended early at a race: one run differed, but its repeats did not")
+        click.echo(f"{counts[Verdict.RACE]} of them had a race: one run differed, but its repeat did not")

@@ -1,7 +1,7 @@
 """A test case: a few workloads and a list of kubectl commands, and the smaller cases that it can be shrunk to.
 
 The Pods run the pause image, which starts and stops quickly on every node. A broken revision has a readiness gate that
-nothing sets, so it stays unready with any kubelet.
+nothing sets, so it stays unready with any kubelet. Only the Pods of a Job that exit by themselves run a shell.
 """
 
 from __future__ import annotations
@@ -15,6 +15,8 @@ from msgspec.structs import replace
 from kubesim.api.stored import Object
 
 IMAGE = "registry.k8s.io/pause:3.10"
+SHELL_IMAGE = "busybox:1.36"
+QUOTA = "pods"
 HOSTNAME = "kubernetes.io/hostname"
 TAINT = "kubesim.dev/random"
 APP = "app"
@@ -28,6 +30,7 @@ STATEFUL_SET = "StatefulSet"
 DAEMON_SET = "DaemonSet"
 REPLICA_SET = "ReplicaSet"
 JOB = "Job"
+RESOURCE_QUOTA = "ResourceQuota"
 NAMES = {DEPLOYMENT: "web", STATEFUL_SET: "db", DAEMON_SET: "agent", REPLICA_SET: "cache", JOB: "work"}
 
 
@@ -65,27 +68,30 @@ class Workload(msgspec.Struct, frozen=True):
 
 
 class Command(msgspec.Struct, frozen=True):
-    """A kubectl command, and the kind of the workload that it needs, if any."""
+    """A kubectl command, and the kind of the object that it needs, if any."""
 
     line: str
     kind: str = ""
 
 
 class Case(msgspec.Struct, frozen=True):
-    """The first step applies all workloads. Each command is one further step."""
+    """The first steps create the quota, if any, and apply all workloads. Each command is one further step."""
 
     workloads: tuple[Workload, ...]
     commands: tuple[Command, ...] = ()
+    quota_pods: int = 0  # 0 if the namespace has no ResourceQuota.
 
     @property
     def steps(self) -> list[str]:
         """The kubectl command of each step."""
         files = " ".join(f"-f {workload.file}" for workload in self.workloads)
-        return [f"apply {files}", *(command.line for command in self.commands)]
+        quota = [f"create quota {QUOTA} --hard=pods={self.quota_pods}"] if self.quota_pods else []
+        return [*quota, f"apply {files}", *(command.line for command in self.commands)]
 
     def first_steps(self, count: int) -> Case:
-        """The same case with only its first `count` steps."""
-        return replace(self, commands=self.commands[: count - 1])
+        """The same case with only its first `count` steps. The workloads are always applied."""
+        setup_steps = len(self.steps) - len(self.commands)
+        return replace(self, commands=self.commands[: max(0, count - setup_steps)])
 
 
 def manifests_of(workload: Workload) -> list[Object]:
@@ -115,8 +121,11 @@ def smaller_cases(case: Case) -> Iterator[tuple[str, Case]]:
     """Yields each simplification's name and result, the largest simplifications first."""
     if len(case.workloads) > 1:
         for workload in case.workloads:
-            commands = tuple(command for command in case.commands if command.kind in ("", workload.kind))
-            yield f"only the {workload.kind}", Case((workload,), commands)
+            commands = tuple(command for command in case.commands if command.kind in ("", RESOURCE_QUOTA, workload.kind))
+            yield f"only the {workload.kind}", replace(case, workloads=(workload,), commands=commands)
+    if case.quota_pods:
+        commands = tuple(command for command in case.commands if command.kind != RESOURCE_QUOTA)
+        yield "without the quota", Case(case.workloads, commands)
     if len(case.commands) > 2:
         yield "only the last command", replace(case, commands=case.commands[-1:])
     for index, command in enumerate(case.commands):

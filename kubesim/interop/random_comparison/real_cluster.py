@@ -1,25 +1,20 @@
-"""The real side of a random comparison. It uses a replay's session, so the same safety rules and clean-up apply."""
+"""Reads the nodes of the real cluster, and decides which of them a case may use and disrupt."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import NamedTuple
 
-from kubesim.api.errors import TransportError
 from kubesim.api.meta import field
 from kubesim.api.quantity import value
 from kubesim.api.stored import Object
-from kubesim.interop.random_comparison.case import HOSTNAME, IMAGE, Nodes
-from kubesim.interop.random_comparison.prediction import Prediction, StepResult
-from kubesim.interop.random_comparison.running import UnsettledError, run_predicted
+from kubesim.interop.random_comparison.case import HOSTNAME, IMAGE, SHELL_IMAGE, Nodes
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.fitting import CpuFit, RealNode, node_spec
 from kubesim.interop.realcluster.session import Session
-from kubesim.lessons.scenario import Loaded
 
 
 class RealNodes(NamedTuple):
-    """The nodes of the real cluster, as a scenario file describes them and as the strategies may use them."""
+    """The schedulable nodes of the real cluster, as a scenario file describes them and as the strategies may use them."""
 
     specs: list[Object]
     choices: Nodes
@@ -36,8 +31,10 @@ async def inspect_nodes(session: Session) -> RealNodes:
         raise RealClusterError(f"the cluster has no node without taints whose label {HOSTNAME} is its name")
     choices = Nodes(usable)
     if session.options.allow_disruption:
-        choices = Nodes(usable, usable, tuple(node.name for node in nodes if _is_empty(node)))
-    return RealNodes([node_spec(node, node.name, CpuFit(), [IMAGE]) for node in nodes], choices)
+        choices = Nodes(usable, usable, tuple(node.name for node in nodes if node.name in usable and _is_empty(node)))
+    # A replay keeps the names of a scenario's nodes only if all of them are schedulable.
+    specs = [node_spec(node, node.name, CpuFit(), [IMAGE, SHELL_IMAGE]) for node in nodes if node.is_schedulable]
+    return RealNodes(specs, choices)
 
 
 def _hostname(node: RealNode) -> str | None:
@@ -47,17 +44,3 @@ def _hostname(node: RealNode) -> str | None:
 
 def _is_empty(node: RealNode) -> bool:
     return node.free_pods == value(field(node.object, "status.allocatable.pods") or 0)
-
-
-async def run_case(
-    session: Session, loaded: Loaded, predictions: Sequence[Prediction], *, careful: bool
-) -> list[StepResult]:
-    """Runs the predicted steps in a new namespace; see `run_predicted`."""
-    plan = await session.plan(loaded)
-    await session.check(plan)
-    try:
-        return await session.run(
-            loaded, plan, lambda stage, _: run_predicted(stage, loaded, predictions, careful=careful)
-        )
-    except (TransportError, UnsettledError) as error:
-        raise RealClusterError(f"the real cluster: {error}") from None

@@ -1,37 +1,34 @@
-"""Compares one case on both clusters, rules out races, and shrinks a difference.
+"""Compares cases as ordinary scenarios, and shrinks one that differs.
 
-Hypothesis's own shrinker tries hundreds of candidates, and each real run takes about half a minute. This one tries only
+Hypothesis's own shrinker tries hundreds of candidates, and each real run takes about a minute. This one tries only
 the few simplifications that `smaller_cases` lists.
 """
 
 from __future__ import annotations
 
-import tempfile
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+import re
+from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
 from pathlib import Path
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 
 from kubesim.api.stored import Object
+from kubesim.history.compare.findings import Finding
+from kubesim.history.compare.lesson_results import LessonResult
+from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.recorded_run import checked_lines
+from kubesim.history.compare.runs import REAL, SIMULATED, Report
+from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.recordings import SUFFIX, compared
 from kubesim.interop.random_comparison.case import Case, smaller_cases
-from kubesim.interop.random_comparison.prediction import Difference, Prediction, StepResult, differences
-from kubesim.interop.random_comparison.running import simulate
-from kubesim.interop.random_comparison.scenario_files import write_case, write_difference
-from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.random_comparison.scenario_files import Evidence, write_case, write_difference
+from kubesim.interop.random_comparison.trials import Plan, plan_case
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 
-SIMULATED_RUNS = 6
-SIMULATED_RUNS_TO_CONFIRM = 30  # A value that kubesim produces in any of these runs is not a difference.
-REAL_REPEATS = 2
+FIRST_RUN = f"1{SUFFIX}"
 
-
-class RealCluster(Protocol):
-    """The cluster that kubesim is compared with."""
-
-    def __call__(self, loaded: Loaded, predictions: Sequence[Prediction], *, careful: bool) -> list[StepResult]:
-        """Runs the predicted steps in a new namespace; see `run_predicted`."""
-        ...
+# Compares scenarios as `LessonComparison` does, and leaves the recordings of each in its directory.
+CompareScenarios = Callable[[dict[str, Loaded]], Sequence[LessonResult]]
 
 
 class Verdict(StrEnum):
@@ -42,90 +39,117 @@ class Verdict(StrEnum):
     DIFFERENT = "different"
 
 
-class Comparison(NamedTuple):
-    """A case as far as it was run, its results on both clusters, and the differences after its last step."""
+class Difference(NamedTuple):
+    """A moment, an output or a part of the state after a step that differs between the clusters."""
 
-    case: Case
-    real: list[StepResult]
-    simulated: list[StepResult]
-    differences: list[Difference]
+    step: int
+    subject: str  # Without the number of the step, which changes when a case is shrunk.
+    real: str
+    simulated: str
+    remark: str = ""
+
+    @property
+    def text(self) -> str:
+        """`step 2: Deployment/web: readyReplicas at the end of the step: 3 on the real cluster, 2 in kubesim`."""
+        values = self.remark or f"{self.real} on the real cluster, {self.simulated} in kubesim"
+        return f"step {self.step + 1}: {self.subject}: {values}"
+
+
+class Comparison(NamedTuple):
+    """The result of a case. For a race, the report is that of the first real run."""
+
+    plan: Plan
+    folder: Path  # Has the scenario and the recordings.
+    verdict: Verdict
+    report: Report
+
+    @property
+    def differences(self) -> list[Difference]:
+        """The differences, in the order of their steps."""
+        remarks = {row.text: row.remark for row in self.report.expectations or ()}
+        found = (_difference_of(item.finding, remarks) for item in self.report.differences)
+        return sorted(found, key=lambda difference: difference.step)
 
     def shares_a_difference(self, other: Comparison) -> bool:
-        """Whether the same fact differs in both."""
-        return not {each.fact for each in self.differences}.isdisjoint(each.fact for each in other.differences)
+        """Whether both differ, and in the same subject."""
+        subjects = {each.subject for each in self.differences}
+        are_different = self.verdict is other.verdict is Verdict.DIFFERENT
+        return are_different and any(each.subject in subjects for each in other.differences)
+
+
+def _difference_of(finding: Finding, remarks: Mapping[str, str]) -> Difference:
+    if finding.aspect != "expectation":
+        return Difference(finding.step, f"{finding.object}: {finding.what}", finding.expected, finding.found)
+    numbered = re.fullmatch(r"step (\d+): (.*)", finding.what)
+    step, subject = (int(numbered[1]) - 1, numbered[2]) if numbered else (finding.step, finding.what)
+    return Difference(step, subject, finding.expected, finding.found, remarks.get(finding.what, ""))
 
 
 class Search:
-    """Compares cases on `nodes`, which are given as in a scenario file. `progress` is called before slow work."""
+    """Compares cases on `nodes`, which are given as in a scenario file. Each gets a subdirectory of `workspace`."""
 
-    def __init__(self, nodes: Sequence[Object], real: RealCluster, progress: Callable[[str], None]) -> None:
+    def __init__(
+        self, nodes: Sequence[Object], compare_scenarios: CompareScenarios, rules: Rules, workspace: Path,
+        progress: Callable[[str], None],
+    ) -> None:  # fmt: skip
         self._nodes = nodes
-        self._real = real
+        self._compare_scenarios = compare_scenarios
+        self._rules = rules
+        self._workspace = workspace
         self._progress = progress
 
-    def compare(self, case: Case) -> tuple[Verdict, Comparison]:
-        """Runs the case, and repeats it if it differs."""
-        first = self._run(case)
-        if not first.differences:
-            return Verdict.SAME, first
-        self._progress(f"step {len(first.real)} differs; repeating it to rule out a race")
-        confirmed = self._confirm(first)
-        return (Verdict.RACE, first) if confirmed is None else (Verdict.DIFFERENT, confirmed)
+    def compare(self, cases: Mapping[str, Case]) -> list[Comparison]:
+        """Compares cases, each under a name that has not been used yet."""
+        plans = {}
+        scenarios = {}
+        for name, case in cases.items():
+            plans[name] = plan_case(case, self._load(name, Plan(case, [1] * len(case.steps))))
+            scenarios[name] = self._load(name, plans[name])
+        return [self._comparison_of(plans[result.name], result) for result in self._compare_scenarios(scenarios)]
 
-    def shrink(self, confirmed: Comparison) -> Comparison:
+    def shrink(self, different: Comparison) -> Comparison:
         """Returns the smallest case that it finds with one of the same differences."""
-        smallest = confirmed
+        smallest = different
         failed: set[str] = set()  # A simplification that lost the difference is not tried again.
-        while remaining := [each for each in smaller_cases(smallest.case) if each[0] not in failed]:
-            name, candidate = remaining[0]
-            self._progress(f"shrinking: {name}")
-            attempt = self._run(candidate)
+        attempts = 0
+        while remaining := [each for each in _simplifications(smallest) if each[0] not in failed]:
+            simplification, candidate = remaining[0]
+            self._progress(f"shrinking: {simplification}")
+            attempts += 1
+            (attempt,) = self.compare({f"{different.folder.name}-{attempts}": candidate})
             if attempt.shares_a_difference(smallest):
                 smallest = attempt
             else:
-                failed.add(name)
-        if smallest is confirmed:
-            return confirmed
-        self._progress("repeating the smallest scenario")
-        return self._confirm(smallest) or confirmed
+                failed.add(simplification)
+        return smallest
 
     def save(self, comparison: Comparison, folder: Path) -> Path:
         """Writes a scenario that reproduces the differences, and returns its path."""
-        case, real, simulated, found = comparison
-        return write_difference(case, self._nodes, folder, real, simulated, found)
+        real, simulated = (list(checked_lines(comparison.folder / side / FIRST_RUN)) for side in (REAL, SIMULATED))
+        rows = [row for row in comparison.report.expectations or () if row.status == "differs"]
+        texts = [difference.text for difference in comparison.differences]
+        return write_difference(comparison.plan, self._nodes, folder, Evidence(real, simulated, rows, texts))
 
-    def _confirm(self, suspect: Comparison) -> Comparison | None:
-        """Keeps the differences that every further run shows at the same step. Returns None if there is none."""
-        remaining = suspect.differences
-        with self._loaded(suspect.case) as loaded:
-            predictions = simulate(loaded, SIMULATED_RUNS_TO_CONFIRM)
-            real = suspect.real
-            for repeat in range(1 + REAL_REPEATS):
-                if repeat:
-                    real = self._real(loaded, predictions, careful=True)
-                repeated = _compared(suspect.case, predictions, real)
-                remaining = [each for each in repeated.differences if any(map(each.repeats, remaining))]
-                if not remaining or repeated.case != suspect.case:
-                    return None
-        return repeated._replace(differences=remaining)
+    def _load(self, name: str, plan: Plan) -> Loaded:
+        try:
+            return load_scenario(write_case(plan, self._nodes, self._workspace / name))
+        except ScenarioError as error:
+            raise ComparisonError(f"the nodes of this cluster cannot be simulated: {error}") from None
 
-    def _run(self, case: Case) -> Comparison:
-        with self._loaded(case) as loaded:
-            predictions = simulate(loaded, SIMULATED_RUNS)
-            return _compared(case, predictions, self._real(loaded, predictions, careful=False))
-
-    @contextmanager
-    def _loaded(self, case: Case) -> Iterator[Loaded]:
-        with tempfile.TemporaryDirectory(prefix="kubesim-random-") as folder:
-            try:
-                loaded = load_scenario(write_case(case, self._nodes, Path(folder)))
-            except ScenarioError as error:
-                raise RealClusterError(f"the nodes of this cluster cannot be simulated: {error}") from None
-            yield loaded
+    def _comparison_of(self, plan: Plan, result: LessonResult) -> Comparison:
+        folder = self._workspace / result.name
+        if result.report is None:
+            raise ComparisonError(f"{result.name}: {result.summary}")
+        if result.report.differences:
+            return Comparison(plan, folder, Verdict.DIFFERENT, result.report)
+        if not result.report.is_repeated:
+            return Comparison(plan, folder, Verdict.SAME, result.report)
+        first = compared((str(folder / REAL / FIRST_RUN),), (str(folder / SIMULATED),), self._rules)
+        return Comparison(plan, folder, Verdict.RACE, first)
 
 
-def _compared(case: Case, predictions: Sequence[Prediction], real: Sequence[StepResult]) -> Comparison:
-    count = min(len(real), len(predictions))
-    last = real[count - 1]
-    found = differences(predictions[count - 1], last.error, last.state)
-    return Comparison(case.first_steps(count), list(real[:count]), [each.result for each in predictions[:count]], found)
+def _simplifications(comparison: Comparison) -> list[tuple[str, Case]]:
+    case = comparison.plan.case
+    shorter = case.first_steps(comparison.differences[0].step + 1)
+    shortened = [] if shorter == case else [("without the steps after the first difference", shorter)]
+    return [*shortened, *smaller_cases(case)]

@@ -1,6 +1,6 @@
-"""The state of a namespace as facts that do not depend on generated names, addresses or times.
+"""The state of a namespace as facts that do not depend on generated names, addresses or placement.
 
-Every fact can be written as checks of a scenario, so a saved difference states what the real cluster did.
+Every value of a fact can be written as a check, so the expectations of a case are about these facts.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ def _status(*names: str) -> tuple[str, ...]:
 
 
 def _conditions(*types: str) -> tuple[str, ...]:
-    return tuple(f"status.conditions[{type_}].{part}" for type_ in types for part in ("status", "reason"))
+    return tuple(f"status.conditions[{type_}].reason" for type_ in types)  # The reason implies the status.
 
 
 REPLICAS = ("spec.replicas", *_status("replicas", "readyReplicas", "availableReplicas"))
@@ -30,15 +30,19 @@ REVISION = "metadata.annotations[deployment.kubernetes.io/revision]"
 FIELDS = {
     "Deployment": (
         *REPLICAS, *_status("updatedReplicas", "unavailableReplicas"), REVISION,
-        *_conditions("Available", "Progressing"),
+        *_conditions("Available", "Progressing", "ReplicaFailure"),
     ),
-    "ReplicaSet": (*REPLICAS, REVISION),
+    "ReplicaSet": (*REPLICAS, REVISION, *_conditions("ReplicaFailure")),
     "StatefulSet": (*REPLICAS, *_status("currentReplicas", "updatedReplicas")),
     "DaemonSet": _status(
         "desiredNumberScheduled", "currentNumberScheduled", "updatedNumberScheduled", "numberMisscheduled",
         "numberReady", "numberAvailable", "numberUnavailable",
     ),
-    "Job": (*_status("active", "ready", "succeeded", "failed"), *_conditions("Suspended")),
+    "Job": (
+        *_status("active", "ready", "succeeded", "failed"),
+        *_conditions("Suspended", "FailureTarget", "Failed", "Complete"),
+    ),
+    "ResourceQuota": ("status.used[pods]",),
     "PodDisruptionBudget": (
         *_status("expectedPods", "desiredHealthy", "currentHealthy", "disruptionsAllowed"),
         *_conditions("DisruptionAllowed"),
@@ -53,6 +57,7 @@ FILTERS = {
     "running": ("status.phase", "Running"),
     "owned": ("metadata.ownerReferences[0].controller", True),
 }
+EVICTED = ("status.conditions[DisruptionTarget].reason", "DeletionByTaintManager")
 
 
 class Measure(StrEnum):
@@ -61,7 +66,7 @@ class Measure(StrEnum):
     COUNT = "count"  # `detail` is empty or a key of FILTERS.
     FIELD = "field"  # `detail` is the path of a field of the only object.
     LENGTH = "length"  # `detail` is the path of a list of the only object.
-    NODES = "nodes"  # The nodes of the Pods, sorted.
+    EVICTION = "eviction"  # Whether the taint eviction controller is deleting any of the Pods.
 
 
 class Fact(NamedTuple):
@@ -80,7 +85,7 @@ class Fact(NamedTuple):
             return " ".join(filter(None, ("number of", self.detail, group)))
         if self.measure is Measure.LENGTH:
             return f"length of {self.detail} of {group}"
-        return f"{self.detail or 'nodes'} of {group}"
+        return f"{self.detail or self.measure} of {group}"
 
 
 State = dict[Fact, Any]  # A fact is left out if its value is zero, empty or absent.
@@ -90,15 +95,14 @@ def state_of(world: World) -> State:
     """The facts about the objects of a case."""
     groups: dict[tuple[str, str, str], list[Object]] = {}
     for kind in KINDS:
-        for stored in objects_of(world, kind):
+        for stored in _objects_of(world, kind):
             for get, selector in _groups_of(kind, stored):
                 groups.setdefault((kind, get, selector), []).append(stored.object)
     measured = (each for group, objects in sorted(groups.items()) for each in _measure(*group, objects))
     return {fact: value for fact, value in measured if value and value is not MISSING}
 
 
-def objects_of(world: World, kind: str) -> list[Stored]:
-    """The objects of this kind that belong to the case."""
+def _objects_of(world: World, kind: str) -> list[Stored]:
     known = world.get(kind, {}).values()
     return [stored for stored in known if stored.namespace == NAMESPACE and stored.name != "kubernetes"]
 
@@ -123,7 +127,7 @@ def _measure(kind: str, get: str, selector: str, objects: list[Object]) -> Itera
         for name, (path, value) in FILTERS.items():
             yield Fact(Measure.COUNT, get, selector, name), sum(value_at(obj, path) == value for obj in objects)
     if kind == "Pod" and selector:
-        yield Fact(Measure.NODES, get, selector), sorted(filter(None, (obj["spec"].get("nodeName") for obj in objects)))
+        yield Fact(Measure.EVICTION, get, selector), any(value_at(obj, EVICTED[0]) == EVICTED[1] for obj in objects)
     elif len(objects) == 1:
         for path in FIELDS.get(kind, ()):
             yield Fact(Measure.FIELD, get, selector, path), value_at(objects[0], path)
@@ -132,23 +136,22 @@ def _measure(kind: str, get: str, selector: str, objects: list[Object]) -> Itera
             yield Fact(Measure.LENGTH, get, selector, path), len(entries) if isinstance(entries, list) else 0
 
 
-def checks_of(fact: Fact, value: Any) -> list[Object]:
-    """The checks of a scenario that all pass if the fact has this value. None stands for a fact that is left out."""
+def check_of(fact: Fact, value: Any) -> Object:
+    """The check that passes if the fact has this value. None stands for a fact that is left out."""
     group = {"get": fact.get, **({"selector": fact.selector} if fact.selector else {})}
 
     def counted(count: int, where: Object) -> Object:
         return {**group, **({"where": where} if where else {}), "count": count}
 
     if fact.measure is Measure.COUNT:
-        return [counted(value or 0, dict([FILTERS[fact.detail]]) if fact.detail else {})]
-    if fact.measure is Measure.NODES:
-        nodes = value or []
-        on_each = [counted(nodes.count(node), {"spec.nodeName": node}) for node in dict.fromkeys(nodes)]
-        return [*on_each, counted(len(nodes), {"spec.nodeName": {"exists": True}})]
+        return counted(value or 0, dict([FILTERS[fact.detail]]) if fact.detail else {})
+    if fact.measure is Measure.EVICTION:
+        return {**group, "where": dict([EVICTED])} if value else counted(0, dict([EVICTED]))
     if fact.measure is Measure.LENGTH:
-        no_more = counted(0, {f"{fact.detail}[{value or 0}]": {"exists": True}})
-        return [counted(1, {f"{fact.detail}[{value - 1}]": {"exists": True}}), no_more] if value else [no_more]
+        if not value:
+            return counted(0, {f"{fact.detail}[0]": {"exists": True}})
+        return counted(1, {f"{fact.detail}[{value - 1}]": {"exists": True}, f"{fact.detail}[{value}]": {"exists": False}})
     if value:
-        return [counted(1, {fact.detail: value})]
-    is_text = "[" in fact.detail  # A label, an annotation or a part of a condition. The other fields are numbers.
-    return [counted(0, {fact.detail: {"exists": True} if is_text else {"above": 0}})]
+        return counted(1, {fact.detail: value})
+    is_text = "[" in fact.detail  # A label, an annotation, a quantity or a part of a condition. The others are numbers.
+    return counted(0, {fact.detail: {"exists": True} if is_text else {"above": 0}})
