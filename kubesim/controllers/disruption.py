@@ -115,14 +115,14 @@ class DisruptionController(Controller):
             # Upstream prints the namespace twice, instead of the PDB's name.
             message = f"Pod was expected by PDB {pdb.namespace}/{pdb.namespace} to be deleted but it wasn't"
             self.recorder.event(pod, WARNING, "NotDeleted", message)
-        if disrupted.recheck_seconds is not None:
-            self.queue.add_after(pdb.key, disrupted.recheck_seconds + BASE_DELAY_SECONDS)
         unhealthy = find_unhealthy_pods(pods, disrupted.pods)
         healthy = len(pods) - len(unhealthy)
         status = new_status(pdb, expected, healthy, disrupted.pods, self.sim.clock.timestamp())
         with self.decide(pdb, decide_budget(view.spec, expected, len(pods), unhealthy)):
             if status is not None:
                 await self._write_pdb_status(pdb, status)
+        if disrupted.recheck_seconds is not None:
+            self.queue.add_after(pdb.key, disrupted.recheck_seconds + BASE_DELAY_SECONDS)
 
     async def _fail_safe(self, pdb: Stored, message: str) -> None:
         """Allows no disruptions while the status cannot be calculated or written."""

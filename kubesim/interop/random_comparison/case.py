@@ -121,7 +121,9 @@ def smaller_cases(case: Case) -> Iterator[tuple[str, Case]]:
     """Yields each simplification's name and result, the largest simplifications first."""
     if len(case.workloads) > 1:
         for workload in case.workloads:
-            commands = tuple(command for command in case.commands if command.kind in ("", RESOURCE_QUOTA, workload.kind))
+            commands = tuple(
+                command for command in case.commands if command.kind in ("", RESOURCE_QUOTA, workload.kind)
+            )
             yield f"only the {workload.kind}", replace(case, workloads=(workload,), commands=commands)
     if case.quota_pods:
         commands = tuple(command for command in case.commands if command.kind != RESOURCE_QUOTA)

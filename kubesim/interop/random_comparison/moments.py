@@ -24,7 +24,7 @@ class Moment(NamedTuple):
     def text(self) -> str:
         """`step 2: status.availableReplicas of deployment/web becomes 3`."""
         change = "begins" if self.value is True else f"becomes {self.value or 'none'}"
-        return f"step {self.step + 1}: {self.fact.text} {change}"
+        return f"step {self.step}: {self.fact.text} {change}"
 
 
 def moments_of(step: int, timeline: Timeline, end_seconds: float) -> dict[Moment, float]:

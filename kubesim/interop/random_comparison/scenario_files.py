@@ -82,7 +82,7 @@ def _real_states(starts: Sequence[float], evidence: Evidence) -> Iterator[Object
     for step, (real, simulated) in enumerate(states):
         facts = [fact for fact in sorted({*real, *simulated}) if real.get(fact) != simulated.get(fact)]
         for fact in facts:
-            say = f"after step {step + 1}, the {fact.text} is the same as on the real cluster"
+            say = f"after step {step}, the {fact.text} is the same as on the real cluster"
             end = starts[step + 1]
             yield {"eventually": check_of(fact, real.get(fact)), **_window(end - 1, end), "say": say}
         if facts:

@@ -52,7 +52,7 @@ class Difference(NamedTuple):
     def text(self) -> str:
         """`step 2: Deployment/web: readyReplicas at the end of the step: 3 on the real cluster, 2 in kubesim`."""
         values = self.remark or f"{self.real} on the real cluster, {self.simulated} in kubesim"
-        return f"step {self.step + 1}: {self.subject}: {values}"
+        return f"step {self.step}: {self.subject}: {values}"
 
 
 class Comparison(NamedTuple):
@@ -81,7 +81,7 @@ def _difference_of(finding: Finding, remarks: Mapping[str, str]) -> Difference:
     if finding.aspect != "expectation":
         return Difference(finding.step, f"{finding.object}: {finding.what}", finding.expected, finding.found)
     numbered = re.fullmatch(r"step (\d+): (.*)", finding.what)
-    step, subject = (int(numbered[1]) - 1, numbered[2]) if numbered else (finding.step, finding.what)
+    step, subject = (int(numbered[1]), numbered[2]) if numbered else (finding.step, finding.what)
     return Difference(step, subject, finding.expected, finding.found, remarks.get(finding.what, ""))
 
 

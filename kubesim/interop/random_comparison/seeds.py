@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 import tempfile
 from collections.abc import Iterator
@@ -29,11 +30,12 @@ def compare_seeds(request: RealRuns, seeds: range, rules: Rules, progress: Progr
     """Compares the scenario of each seed, and returns the results as they appear in the JSON output."""
     directory = request.keep or DIRECTORY
     check_writable(directory)
-    nodes = read_nodes(request, progress)
+    report_once = functools.cache(progress)
+    nodes = read_nodes(request, report_once)
     if not request.allow_disruption:
         progress("taints, cordons and drains are left out; --allow-disruption includes them")
     with output_directory(None) as workspace:
-        comparisons = Comparisons(request, rules, nodes, workspace, progress)
+        comparisons = Comparisons(request, rules, nodes, workspace, progress, report_once)
         # Cases that stay in their namespaces run at the same time. The others run alone.
         batches = (seeds[start : start + request.parallel] for start in range(0, len(seeds), request.parallel))
         return [result for batch in batches for result in comparisons.run(batch, seeds)]
@@ -64,13 +66,16 @@ def read_nodes(request: RealRuns, progress: Progress) -> RealNodes:
 class Comparisons:
     """Compares scenarios in batches. A difference that an earlier scenario showed is not shrunk again."""
 
-    def __init__(self, request: RealRuns, rules: Rules, nodes: RealNodes, workspace: Path, progress: Progress) -> None:
+    def __init__(
+        self, request: RealRuns, rules: Rules, nodes: RealNodes, workspace: Path, progress: Progress,
+        report_once: Progress,
+    ) -> None:  # fmt: skip
         self._request = request
         self._rules = rules
         self._nodes = nodes
         self._progress = progress
         self._search = Search(nodes.specs, self._compare_scenarios, rules, workspace, self._report_step)
-        self._reported: set[str] = set()
+        self._report_once = report_once
         self._saved: list[Comparison] = []
 
     def run(self, batch: range, seeds: range) -> Iterator[dict[str, Any]]:
@@ -105,13 +110,12 @@ class Comparisons:
 
     def _compare_scenarios(self, scenarios: dict[str, Loaded]) -> list[LessonResult]:
         directories = {name: loaded.folder for name, loaded in scenarios.items()}
-        return LessonComparison(self._request, scenarios, self._rules, directories, self._report_once).run()
+        return LessonComparison(self._request, scenarios, self._rules, directories, self._report_replay).run()
 
-    def _report_once(self, text: str) -> None:
+    def _report_replay(self, text: str) -> None:
         """Reports warnings and errors, but not the routine messages of every replay."""
-        if text not in self._reported and not ROUTINE.search(text):
-            self._reported.add(text)
-            self._report_step(text)
+        if not ROUTINE.search(text):
+            self._report_once(text)
 
     def _report_step(self, text: str) -> None:
         self._progress(f"    {text}")

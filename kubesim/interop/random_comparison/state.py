@@ -150,7 +150,9 @@ def check_of(fact: Fact, value: Any) -> Object:
     if fact.measure is Measure.LENGTH:
         if not value:
             return counted(0, {f"{fact.detail}[0]": {"exists": True}})
-        return counted(1, {f"{fact.detail}[{value - 1}]": {"exists": True}, f"{fact.detail}[{value}]": {"exists": False}})
+        return counted(
+            1, {f"{fact.detail}[{value - 1}]": {"exists": True}, f"{fact.detail}[{value}]": {"exists": False}}
+        )
     if value:
         return counted(1, {fact.detail: value})
     is_text = "[" in fact.detail  # A label, an annotation, a quantity or a part of a condition. The others are numbers.

@@ -229,6 +229,21 @@ async def test_min_ready_seconds_delay_availability(sim: Simulation, make_world:
         assert world.one(REPLICA_SETS, "web")["status"]["availableReplicas"] == 1
 
 
+async def test_after_a_failed_sync_only_the_retry_counts_a_pod_as_available(
+    sim: Simulation, make_world: Any, make_replica_set: Make
+) -> None:
+    async with make_world(sim) as world:
+        await world.client.create(REPLICA_SETS, make_replica_set(1, minReadySeconds=13))
+        await world.run_for(1)
+        world.refuse(ForbiddenError("exceeded quota: q"), "create", PODS)
+        await world.client.merge_patch(REPLICA_SETS, "web", {"spec": {"replicas": 2}}, "default")
+        await world.run_for(30)
+        available_at = next(
+            at for at, _, stored in world.seen if "availableReplicas" in stored.object.get("status", ())
+        )
+        assert available_at == world.refused_at[-1] == 0
+
+
 async def test_a_large_replica_set_creates_no_surplus_pods(
     sim: Simulation, make_world: Any, make_replica_set: Make
 ) -> None:

@@ -1,28 +1,40 @@
 """The search for differences, with a second simulated cluster in the place of the real one."""
 
+import io
+from contextlib import contextmanager, nullcontext
+
 import pytest
 
-from kubesim.interop.random_comparison import search as searching
+from kubesim.controllers import replica_set
+from kubesim.controllers.replica_set_status import count_replicas
+from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.recorded_run import LESSON, REPLAY
+from kubesim.interop.comparison import lessons
+from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.request import RealRuns
+from kubesim.interop.random_comparison import trials
 from kubesim.interop.random_comparison.case import (
     DAEMON_SET,
     DEPLOYMENT,
+    IMAGE,
     JOB,
+    SHELL_IMAGE,
     STATEFUL_SET,
+    TAINT,
     Case,
     Command,
     Nodes,
     Workload,
 )
-from kubesim.interop.random_comparison.prediction import Difference, StepResult, differences, predict
-from kubesim.interop.random_comparison.running import run_predicted, simulate
-from kubesim.interop.random_comparison.scenario_files import write_case, write_difference
+from kubesim.interop.random_comparison.scenario_files import write_case
 from kubesim.interop.random_comparison.search import Search, Verdict
-from kubesim.interop.random_comparison.state import Fact, Measure, checks_of
+from kubesim.interop.random_comparison.state import Fact, Measure, check_of, state_of
 from kubesim.interop.random_comparison.strategies import generate_case
-from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.random_comparison.trials import Plan, plan_case
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import Check
 from kubesim.sim import run
@@ -30,152 +42,182 @@ from kubesim.sim import run
 pytestmark = pytest.mark.full("searches")
 
 NAMES = ("node-1", "node-2")
-NODES = [{"name": name} for name in NAMES]
-NO_COLLECTOR = ["garbage-collector-controller"]
+NODES = [{"name": name, "images": [IMAGE, SHELL_IMAGE]} for name in NAMES]
 SERVICE = {"Service": {"selector": {"app": "web"}, "ports": [{"port": 80}]}}
 DELETE = Command("delete deployment/web --wait=false", DEPLOYMENT)
 CASE = Case(
-    (Workload(JOB), Workload(DEPLOYMENT, 2, {"revisionHistoryLimit": 1}, companions=SERVICE)),
+    (Workload(JOB), Workload(DEPLOYMENT, 2, {"minReadySeconds": 8}, companions=SERVICE)),
     (Command("cordon node-1"), DELETE, Command("uncordon node-1")),
 )
 
 
 @pytest.fixture(autouse=True)
 def _few_runs(monkeypatch):
-    monkeypatch.setattr(searching, "SIMULATED_RUNS", 2)
-    monkeypatch.setattr(searching, "SIMULATED_RUNS_TO_CONFIRM", 3)
+    monkeypatch.setattr(trials, "TRIALS", 3)
+    monkeypatch.setattr(lessons, "SEEDS", (2,))
 
 
-def other_cluster(*withouts):
-    """Each run lacks the next of these lists of components; the last one repeats."""
-    remaining = list(withouts)
+def no_fault():
+    return nullcontext([])
 
-    def run_case(loaded, predictions, *, careful):
-        without = remaining.pop(0) if len(remaining) > 1 else remaining[0]
 
-        async def main():
-            async with cluster_of(loaded.scenario, 1, loaded.folder, without=without) as cluster:
-                return await run_predicted(cluster, loaded, predictions, careful=careful)
+def no_collector():
+    return nullcontext(["garbage-collector-controller"])
 
+
+@contextmanager
+def early_availability():
+    """Pods become available after a quarter of minReadySeconds."""
+
+    def count_early(active, terminating, labels, min_ready_seconds, now):
+        return count_replicas(active, terminating, labels, min_ready_seconds // 4, now)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(replica_set, "count_replicas", count_early)
+        yield []
+
+
+def run_with(fault, loaded, recording=None):
+    """Returns the result and the final objects. A fault yields the components that the cluster lacks."""
+
+    async def main():
+        async with cluster_of(loaded.scenario, 50, loaded.folder, without=without) as cluster:
+            played = ScenarioRun(loaded, lambda _: None, cluster=cluster, trace_to=recording)
+            played.recording_meta = {REPLAY: {}, LESSON: Outline.of(loaded).as_object()}
+            return await played.play(), dict(cluster.observer.latest)
+
+    with fault() as without:
         return run(main)
 
-    return run_case
+
+@pytest.fixture
+def search_with(tmp_path, monkeypatch):
+    """Each run of the other cluster has the next of the given faults; the last one repeats."""
+
+    def make(*faults):
+        remaining = list(faults)
+
+        def replay(comparison, names):
+            for name in names:
+                recording = io.BytesIO()
+                run_with(remaining.pop(0) if len(remaining) > 1 else remaining[0], comparison._lessons[name], recording)
+                comparison._save(name, recording.getvalue())
+
+        def compare(scenarios):
+            directories = {name: loaded.folder for name, loaded in scenarios.items()}
+            return lessons.LessonComparison(RealRuns(), scenarios, Rules(), directories, print).run()
+
+        monkeypatch.setattr(lessons.LessonComparison, "_replay", replay)
+        return Search(NODES, compare, Rules(), tmp_path / "workspace", print)
+
+    return make
 
 
-def passes(path, without):
-    loaded = load_scenario(path)
-
-    async def main():
-        async with cluster_of(loaded.scenario, 1, loaded.folder, without=without) as cluster:
-            return await ScenarioRun(loaded, lambda _: None, cluster=cluster).play()
-
-    return run(main).ok
+def unplanned(case, folder, seconds=1):
+    return load_scenario(write_case(Plan(case, [seconds] * len(case.steps)), NODES, folder / "random"))
 
 
-def test_equal_clusters_agree_in_every_step():
-    verdict, comparison = Search(NODES, other_cluster([]), print).compare(CASE)
-    assert verdict is Verdict.SAME
-    assert comparison.case == CASE
+def planned(case, folder):
+    return plan_case(case, unplanned(case, folder))
 
 
-def test_a_difference_is_shrunk_and_saved_as_a_scenario_that_only_the_other_cluster_passes(tmp_path):
-    search = Search(NODES, other_cluster(NO_COLLECTOR), print)
-    verdict, comparison = search.compare(CASE)
-    assert verdict is Verdict.DIFFERENT
+def test_equal_clusters_agree_in_every_step(search_with):
+    (comparison,) = search_with(no_fault).compare({"random": CASE})
+    assert (comparison.verdict, comparison.plan.case) == (Verdict.SAME, CASE)
+    assert {row.status for row in comparison.report.expectations} == {"agrees"}
+
+
+@pytest.mark.parametrize(
+    ("fault", "smallest_case", "subject"),
+    [
+        (no_collector, Case((Workload(DEPLOYMENT),), (DELETE,)), "number of pods with app=web,version=v1 becomes none"),
+        (
+            early_availability,
+            Case((Workload(DEPLOYMENT, spec={"minReadySeconds": 8}),)),
+            "status.availableReplicas of deployment/web becomes 1",
+        ),
+    ],
+)
+def test_a_difference_is_shrunk_and_saved_as_a_scenario_that_only_the_other_cluster_passes(
+    fault, smallest_case, subject, search_with, tmp_path
+):
+    search = search_with(fault)
+    (comparison,) = search.compare({"random": CASE})
+    assert comparison.verdict is Verdict.DIFFERENT
     smallest = search.shrink(comparison)
-    assert smallest.case == Case((Workload(DEPLOYMENT),), (DELETE,))
-    assert smallest.differences[0].text == (
-        "number of pods with app=web,version=v1: 1 on the real cluster, none in kubesim"
-    )
-    path = search.save(smallest, tmp_path / "random-1")
-    assert passes(path, NO_COLLECTOR)
-    assert not passes(path, [])
+    assert smallest.plan.case == smallest_case
+    assert subject in [difference.subject for difference in smallest.differences]
+    saved = load_scenario(search.save(smallest, tmp_path / "random-1"))
+    assert run_with(fault, saved)[0].ok
+    assert not run_with(no_fault, saved)[0].ok
 
 
-def test_a_difference_that_does_not_repeat_is_a_race():
-    verdict, _ = Search(NODES, other_cluster(NO_COLLECTOR, NO_COLLECTOR, []), print).compare(CASE)
-    assert verdict is Verdict.RACE
+def test_a_difference_that_does_not_repeat_is_a_race(search_with):
+    (comparison,) = search_with(no_collector, no_fault).compare({"random": CASE})
+    assert comparison.verdict is Verdict.RACE
+    assert {difference.step for difference in comparison.differences} == {2, 3}
 
 
-def test_only_what_all_simulated_runs_agree_on_is_predicted():
-    count = Fact(Measure.COUNT, "pods", "app=web")
-    nodes = Fact(Measure.NODES, "pods", "app=web")
-    first = [StepResult("", {count: 1, nodes: ["node-1"]}, 0), StepResult("", {}, 0)]
-    second = [StepResult("", {count: 1, nodes: ["node-2"]}, 0), StepResult("timed out", {}, 0)]
-    (prediction,) = predict([first, second])
-    assert differences(prediction, "", {count: 1, nodes: ["node-3"]}) == []
-    assert differences(prediction, "", {count: 2}) == [(count, 2, 1)]
-    assert differences(prediction, "forbidden", {count: 1}) == [(None, "forbidden", "")]
-    (pinned, _) = predict([first])
-    assert differences(pinned, "", {count: 1, nodes: ["node-2"]}) == [(nodes, ["node-2"], ["node-1"])]
-    assert differences(pinned, "", {count: 2, nodes: ["node-1", "node-2"]}) == [(count, 2, 1)]
+def test_a_step_lasts_until_its_timers_have_expired_and_a_case_ends_after_about_a_minute(tmp_path):
+    toleration = {"key": TAINT, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 8}
+    taint = Command(f"taint node node-1 node-2 {TAINT}=true:NoSchedule {TAINT}=true:NoExecute")
+    workload = Workload(DEPLOYMENT, pod_spec={"tolerations": [toleration]})
+    plan = planned(Case((workload,), (taint, *[Command("cordon node-1")] * 20)), tmp_path)
+    assert plan.durations_seconds == [6, 14, *[5] * 11]
+    assert "step 1: eviction of pods with app=web,version=v1 begins" in [moment.text for moment in plan.moments]
 
 
-def test_the_node_on_which_a_daemon_set_rollout_begins_is_not_predicted(tmp_path):
+def test_a_case_ends_before_a_step_that_depends_on_where_a_daemon_set_rollout_begins(tmp_path):
     template = '{"metadata":{"labels":{"version":"broken"}},"spec":{"readinessGates":[{"conditionType":"a.b/c"}]}}'
-    case = Case((Workload(DAEMON_SET),), (Command(f"""patch ds agent -p '{{"spec":{{"template":{template}}}}}'"""),))
-    created, stuck = simulate(load_scenario(write_case(case, NODES, tmp_path)), 2)
-    assert created.varying == set()
-    assert stuck.varying == {Fact(Measure.NODES, "pods", f"app=agent,version={each}") for each in ("v1", "broken")}
+    rollout = Command(f"""patch ds agent -p '{{"spec":{{"template":{template}}}}}'""")
+    case = Case((Workload(DAEMON_SET),), (rollout, Command(f"taint node node-1 {TAINT}=true:NoExecute")))
+    assert planned(case, tmp_path).case.commands == (rollout,)
 
 
-def test_a_race_between_the_requests_of_one_command_and_a_controller_is_not_predicted(tmp_path):
-    """The revision of the new ReplicaSet depends on whether it is created between the two deletions."""
-    revisions = set()
-    for version in ("v2", "v3", "v4"):  # kubectl deletes in the order of the names, which are hashes.
-        commands = (Command(f"set env deployment/web VERSION={version}"), Command("delete replicasets -l app=web"))
-        last = simulate(load_scenario(write_case(Case((Workload(DEPLOYMENT),), commands), NODES, tmp_path)), 3)[-1]
-        revisions |= {fact.get for fact in last.varying if "revision" in fact.detail}
-    assert "deployment/web" in revisions
-
-
-def test_the_checks_of_a_fact_pass_only_for_its_value(tmp_path):
+def test_the_check_of_a_fact_passes_only_for_its_value(tmp_path):
     budget = {"PodDisruptionBudget": {"selector": {"matchLabels": {"app": "db"}}, "minAvailable": 1}}
-    case = Case((Workload(DEPLOYMENT, 2, companions=SERVICE), Workload(STATEFUL_SET, companions=budget)))
-    loaded = load_scenario(write_case(case, NODES, tmp_path))
-
-    async def main():
-        async with cluster_of(loaded.scenario, 1, loaded.folder) as cluster:
-            (result,) = await run_predicted(cluster, loaded, predictions, careful=False)
-            return result.state, dict(cluster.observer.latest)
-
-    predictions = simulate(loaded, 1)
-    state, world = run(main)
+    case = Case((Workload(DEPLOYMENT, 2, companions=SERVICE), Workload(STATEFUL_SET, companions=budget)), quota_pods=5)
+    _, world = run_with(no_fault, unplanned(case, tmp_path, 10))
+    state = state_of(world)
 
     def holds(fact, value):
-        return all(parse_check(Check.model_validate(check)).holds(world) for check in checks_of(fact, value))
+        return parse_check(Check.model_validate(check_of(fact, value))).holds(world)
 
-    assert {fact.measure for fact in state} == set(Measure)
+    assert {fact.measure for fact in state} == set(Measure) - {Measure.EVICTION}
     for fact, value in state.items():
         assert holds(fact, value), fact
         assert not holds(fact, None), fact
         assert not holds(fact, value * 2), fact
-    assert holds(Fact(Measure.FIELD, "poddisruptionbudget/db", detail="status.disruptionsAllowed"), None)
-    every_difference = [Difference(fact, real, None) for fact, value in state.items() for real in (value, None)]
-    results = [predictions[0].result]
-    load_scenario(write_difference(case, NODES, tmp_path / "saved", results, results, every_difference))
+    for absent in (
+        Fact(Measure.FIELD, "poddisruptionbudget/db", detail="status.disruptionsAllowed"),
+        Fact(Measure.EVICTION, "pods", "app=web"),
+    ):
+        assert holds(absent, None)
+        assert not holds(absent, 1)
 
 
 def test_a_seed_gives_one_valid_case_that_disrupts_only_what_is_allowed(tmp_path):
     careful = Nodes(NAMES, disruptable=NAMES, empty=("node-2",))
-    lines = []
-    for seed in range(25):
-        case = generate_case(careful, seed)
-        load_scenario(write_case(case, NODES, tmp_path))
-        lines += case.steps
+    cases = [generate_case(careful, seed) for seed in range(40)]
+    for seed, case in enumerate(cases):
+        unplanned(case, tmp_path)
         assert not [line for line in generate_case(Nodes(NAMES), seed).steps if "node" in line.split()[1]]
-    assert generate_case(careful, 24) == case
-    assert {line.split()[0] for line in lines} >= {"scale", "patch", "rollout", "delete", "taint", "cordon", "drain"}
-    assert {line.split()[2] for line in lines if "NoExecute" in line} == {"node-2"}
+    assert generate_case(careful, 24) == cases[24]
+    lines = [line for case in cases for line in case.steps]
+    verbs = {"create", "scale", "patch", "rollout", "delete", "taint", "cordon", "drain"}
+    assert {line.split()[0] for line in lines} >= verbs
+    assert not [line for line in lines if "NoExecute" in line and "node-1" in line]
+    fields = "minReadySeconds progressDeadlineSeconds activeDeadlineSeconds backoffLimit tolerationSeconds NoExecute"
+    assert [field for field in fields.split() if field not in repr(cases)] == []
 
 
-def test_generated_steps_issue_no_warnings(tmp_path, recwarn):
+def test_generated_steps_issue_no_warnings(search_with, recwarn):
     lines = ("set env deployment/web A=1", "rollout pause deployment/web", "rollout undo deployment/web")
     case = Case((Workload(DEPLOYMENT),), tuple(Command(line, DEPLOYMENT) for line in lines))
-    simulate(load_scenario(write_case(case, NODES, tmp_path)), 1)
+    search_with(no_fault).compare({"random": case})
     assert not recwarn
 
 
-def test_a_node_that_cannot_be_simulated_is_an_error_of_the_real_cluster():
-    with pytest.raises(RealClusterError, match="is reserved"):
-        Search([{"name": "control-plane"}], None, print).compare(Case((Workload(JOB),)))
+def test_a_node_that_cannot_be_simulated_is_an_error(tmp_path):
+    with pytest.raises(ComparisonError, match="is reserved"):
+        Search([{"name": "control-plane"}], None, Rules(), tmp_path, print).compare({"random": Case((Workload(JOB),))})
