@@ -114,6 +114,17 @@ async def test_an_evicted_pod_that_is_not_deleted_counts_again_after_two_minutes
         assert await counts(cluster) == (2, 1, 2, 1)
 
 
+async def test_a_failed_sync_schedules_no_recheck_of_an_evicted_pod(sim, plane):
+    async with plane(sim, CONTROLLERS, [PDBS]) as cluster:
+        await cluster.pod("a", ready="True")
+        await create(cluster, PDBS, "web", spec={"selector": SELECTOR, "minAvailable": 0})
+        await cluster.at(119)
+        cluster.refuse("update", PDBS, times=100)
+        await patch_status(cluster, PDBS, "web", disruptedPods={"a": "2024-01-13T09:00:00Z"})
+        await cluster.at(121)
+        assert sorted({at for at in cluster.sent("update", PDBS) if at > 119.5}) == [119.635, 120.275]
+
+
 async def test_a_stale_disruption_target_condition_is_reset(sim, plane):
     async with plane(sim, CONTROLLERS) as cluster:
         await cluster.pod("a")

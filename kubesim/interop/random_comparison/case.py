@@ -117,6 +117,15 @@ def _object(api_version: str, kind: str, name: str, spec: Object) -> Object:
     return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, "spec": spec}
 
 
+def for_older_release(case: Case) -> Case:
+    """Removes a StatefulSet's `minReadySeconds`, for which releases before v1.36 can wait up to twice as long."""
+    workloads = (
+        replace(workload, spec=_without(workload.spec, "minReadySeconds")) if workload.kind == STATEFUL_SET else workload
+        for workload in case.workloads
+    )
+    return replace(case, workloads=tuple(workloads))
+
+
 def smaller_cases(case: Case) -> Iterator[tuple[str, Case]]:
     """Yields each simplification's name and result, the largest simplifications first."""
     if len(case.workloads) > 1:
@@ -143,8 +152,11 @@ def _simpler_workloads(workload: Workload) -> Iterator[tuple[str, Workload]]:
     for field in ("companions", "pod_spec", "spec"):
         options = getattr(workload, field)
         for omitted in options:
-            fewer = {name: value for name, value in options.items() if name != omitted}
-            yield f"without {omitted}", replace(workload, **{field: fewer})
+            yield f"without {omitted}", replace(workload, **{field: _without(options, omitted)})
     if workload.kind != DAEMON_SET:
         for replicas in range(1, workload.replicas):
             yield f"with replicas: {replicas}", replace(workload, replicas=replicas)
+
+
+def _without(options: Object, omitted: str) -> Object:
+    return {name: value for name, value in options.items() if name != omitted}

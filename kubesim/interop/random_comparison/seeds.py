@@ -15,6 +15,7 @@ from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.lessons import LessonComparison, Progress
 from kubesim.interop.comparison.recordings import output_directory
 from kubesim.interop.comparison.request import RealRuns, connect
+from kubesim.interop.random_comparison.case import for_older_release
 from kubesim.interop.random_comparison.real_cluster import RealNodes, inspect_nodes
 from kubesim.interop.random_comparison.search import Comparison, Search, Verdict
 from kubesim.interop.realcluster.interruption import run_until_interrupted
@@ -83,6 +84,8 @@ class Comparisons:
         from kubesim.interop.random_comparison.strategies import generate_case  # Imports Hypothesis.
 
         cases = {f"random-{seed}": generate_case(self._nodes.choices, seed) for seed in batch}
+        if self._nodes.is_older_release:
+            cases = {name: for_older_release(case) for name, case in cases.items()}
         for seed, case in zip(batch, cases.values(), strict=True):
             kinds = " and ".join(workload.kind for workload in case.workloads)
             self._progress(f"[{seeds.index(seed) + 1}/{len(seeds)}] seed {seed}: {kinds}")

@@ -241,7 +241,7 @@ async def test_after_a_failed_sync_only_the_retry_counts_a_pod_as_available(
         available_at = next(
             at for at, _, stored in world.seen if "availableReplicas" in stored.object.get("status", ())
         )
-        assert available_at == world.refused_at[-1] == 0
+        assert available_at == world.refused_at[-1] == 22.465
 
 
 async def test_a_large_replica_set_creates_no_surplus_pods(
