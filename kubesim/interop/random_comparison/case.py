@@ -93,6 +93,10 @@ class Case(msgspec.Struct, frozen=True):
         setup_steps = len(self.steps) - len(self.commands)
         return replace(self, commands=self.commands[: max(0, count - setup_steps)])
 
+    def without_quota(self) -> Case:
+        """The same case without the quota and its changes."""
+        return Case(self.workloads, tuple(command for command in self.commands if command.kind != RESOURCE_QUOTA))
+
 
 def manifests_of(workload: Workload) -> list[Object]:
     """The workload's object, followed by its companions."""
@@ -120,7 +124,9 @@ def _object(api_version: str, kind: str, name: str, spec: Object) -> Object:
 def for_older_release(case: Case) -> Case:
     """Removes a StatefulSet's `minReadySeconds`, for which releases before v1.36 can wait up to twice as long."""
     workloads = (
-        replace(workload, spec=_without(workload.spec, "minReadySeconds")) if workload.kind == STATEFUL_SET else workload
+        replace(workload, spec=_without(workload.spec, "minReadySeconds"))
+        if workload.kind == STATEFUL_SET
+        else workload
         for workload in case.workloads
     )
     return replace(case, workloads=tuple(workloads))
@@ -135,8 +141,7 @@ def smaller_cases(case: Case) -> Iterator[tuple[str, Case]]:
             )
             yield f"only the {workload.kind}", replace(case, workloads=(workload,), commands=commands)
     if case.quota_pods:
-        commands = tuple(command for command in case.commands if command.kind != RESOURCE_QUOTA)
-        yield "without the quota", Case(case.workloads, commands)
+        yield "without the quota", case.without_quota()
     if len(case.commands) > 2:
         yield "only the last command", replace(case, commands=case.commands[-1:])
     for index, command in enumerate(case.commands):

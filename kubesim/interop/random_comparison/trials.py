@@ -11,12 +11,13 @@ import gc
 import math
 from collections.abc import Sequence
 from contextlib import suppress
-from itertools import accumulate
+from itertools import accumulate, count
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from kubesim.api.errors import ApiError
+from kubesim.api.errors import ApiError, NotFoundError
+from kubesim.api.resources import DAEMON_SETS, JOBS, REPLICA_SETS, STATEFUL_SETS
 from kubesim.client.client import Client
 from kubesim.client.observer import RECORDED, Change, Observer
 from kubesim.cluster import ADMIN, SimCluster
@@ -55,19 +56,21 @@ class TrialStep(NamedTuple):
 
 def plan_case(case: Case, loaded: Loaded) -> Plan:
     """Plans a case, of which `loaded` has the nodes and the manifests."""
-    watched = run_trial(loaded, case.steps, [WATCH_SECONDS] * len(case.steps), 0)
+    watched = run_trial(loaded, case, [WATCH_SECONDS] * len(case.steps), 0)
     durations = [math.ceil(step.busy_seconds) + REST_SECONDS for step in watched]
-    case = case.first_steps(sum(end <= CASE_SECONDS_MAX for end in accumulate(durations)))
-    steps = list(zip(*(run_trial(loaded, case.steps, durations, number) for number in range(TRIALS)), strict=True))
+    planned = case.first_steps(sum(end <= CASE_SECONDS_MAX for end in accumulate(durations)))
+    steps = list(zip(*(run_trial(loaded, planned, durations, number) for number in range(TRIALS)), strict=True))
     gc.collect()  # A finished cluster is cyclic garbage, and the command line disables automatic collection.
     is_race = [any(each.state != trials[0].state for each in trials) for trials in steps]
-    case = case.first_steps([*is_race, True].index(True))
-    count = len(case.steps)
-    moments = [moment for trials in steps[:count] for moment in common_moments([each.moments for each in trials])]
-    return Plan(case, durations[:count], moments)
+    planned = planned.first_steps([*is_race, True].index(True))
+    kept = len(planned.steps)
+    if is_race[kept - 1] and case.quota_pods:  # Even the step that applies the workloads depends on a retry.
+        return plan_case(case.without_quota(), loaded)
+    moments = [moment for trials in steps[:kept] for moment in common_moments([each.moments for each in trials])]
+    return Plan(planned, durations[:kept], moments)
 
 
-def run_trial(loaded: Loaded, lines: Sequence[str], durations_seconds: Sequence[int], number: int) -> list[TrialStep]:
+def run_trial(loaded: Loaded, case: Case, durations_seconds: Sequence[int], number: int) -> list[TrialStep]:
     """Trial 0 has the default settings. The others shuffle simultaneous events, and add delays.
 
     They also rotate the nodes' names, because kubesim takes nodes in the order of their names where Kubernetes iterates
@@ -88,11 +91,13 @@ def run_trial(loaded: Loaded, lines: Sequence[str], durations_seconds: Sequence[
             tasks.spawn(observer.run(), "observer")
             await observer.wait_synced()
             _add_delays(cluster, number)
+            if number == 1 and case.quota_pods:
+                tasks.spawn(_trigger_syncs(client, observer), "syncs")
             await asyncio.sleep(number / TRIALS)  # Timers start from timestamps, which have whole seconds.
             kubectl = Kubectl(client, loaded.folder)
             return [
                 await _run_step(kubectl, observer, step, line, durations_seconds[step])
-                for step, line in enumerate(lines)
+                for step, line in enumerate(case.steps)
             ]
 
     return run(main, permute_seed=number or None)
@@ -105,6 +110,17 @@ def _add_delays(cluster: SimCluster, number: int) -> None:
         cluster.sim.network.link(cluster.client.name, "apiserver").latency_seconds = 0.1
     if number >= TRIALS // 2:
         cluster.faults.slow("controller-manager", "apiserver", 0.005 * number)
+
+
+async def _trigger_syncs(client: Client, observer: Observer) -> None:
+    """Keeps failed syncs from backing off. A real backoff depends on how many events the work queue has merged."""
+    for second in count():
+        await asyncio.sleep(1)
+        patch = {"metadata": {"annotations": {"kubesim.dev/sync": str(second)}}}
+        for resource in (REPLICA_SETS, STATEFUL_SETS, DAEMON_SETS, JOBS):
+            for name in [stored.name for stored in observer.latest.get(resource.kind, {}).values()]:
+                with suppress(NotFoundError):
+                    await client.merge_patch(resource, name, patch, NAMESPACE)
 
 
 async def _run_step(kubectl: Kubectl, observer: Observer, step: int, line: str, seconds: int) -> TrialStep:

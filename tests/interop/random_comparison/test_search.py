@@ -18,6 +18,7 @@ from kubesim.interop.random_comparison.case import (
     DEPLOYMENT,
     IMAGE,
     JOB,
+    RESOURCE_QUOTA,
     SHELL_IMAGE,
     STATEFUL_SET,
     TAINT,
@@ -25,6 +26,7 @@ from kubesim.interop.random_comparison.case import (
     Command,
     Nodes,
     Workload,
+    for_older_release,
 )
 from kubesim.interop.random_comparison.scenario_files import write_case
 from kubesim.interop.random_comparison.search import Search, Verdict
@@ -172,6 +174,21 @@ def test_a_case_ends_before_a_step_that_depends_on_where_a_daemon_set_rollout_be
     rollout = Command(f"""patch ds agent -p '{{"spec":{{"template":{template}}}}}'""")
     case = Case((Workload(DAEMON_SET),), (rollout, Command(f"taint node node-1 {TAINT}=true:NoExecute")))
     assert planned(case, tmp_path).case.commands == (rollout,)
+
+
+def test_nothing_is_compared_that_waits_for_the_retry_of_a_failed_sync(tmp_path):
+    """The ReplicaSet notices a higher quota, and the end of minReadySeconds, only at its next retry."""
+    raise_quota = Command("""patch quota/pods -p '{"spec":{"hard":{"pods":4}}}'""", RESOURCE_QUOTA)
+    blocked = Case((Workload(DEPLOYMENT, 4),), (raise_quota,), quota_pods=3)
+    assert planned(blocked, tmp_path).case == Case(blocked.workloads, quota_pods=3)
+    delayed = Case((Workload(DEPLOYMENT, 4, {"minReadySeconds": 3}),), (raise_quota,), quota_pods=3)
+    assert planned(delayed, tmp_path).case == Case(delayed.workloads)
+
+
+def test_an_older_release_gets_min_ready_seconds_except_in_a_stateful_set():
+    delayed = Workload(DEPLOYMENT, spec={"minReadySeconds": 3})
+    case = Case((delayed, Workload(STATEFUL_SET, spec={"minReadySeconds": 3, "revisionHistoryLimit": 1})))
+    assert for_older_release(case).workloads == (delayed, Workload(STATEFUL_SET, spec={"revisionHistoryLimit": 1}))
 
 
 def test_the_check_of_a_fact_passes_only_for_its_value(tmp_path):
