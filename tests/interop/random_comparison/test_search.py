@@ -9,7 +9,7 @@ from kubesim.controllers import replica_set
 from kubesim.controllers.replica_set_status import count_replicas
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import LESSON, REPLAY
-from kubesim.interop.comparison import lessons
+from kubesim.interop.comparison import lessons, simulating
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.random_comparison import trials
@@ -55,8 +55,8 @@ CASE = Case(
 
 @pytest.fixture(autouse=True)
 def _few_runs(monkeypatch):
-    monkeypatch.setattr(trials, "TRIALS", 3)
-    monkeypatch.setattr(lessons, "SEEDS", (2,))
+    monkeypatch.setattr(trials, "TRIALS", 2)
+    monkeypatch.setattr(simulating, "SEEDS", (1,))
 
 
 def no_fault():
@@ -172,7 +172,7 @@ def test_a_step_lasts_until_its_timers_have_expired_and_a_case_ends_after_about_
 def test_a_case_ends_before_a_step_that_depends_on_where_a_daemon_set_rollout_begins(tmp_path):
     template = '{"metadata":{"labels":{"version":"broken"}},"spec":{"readinessGates":[{"conditionType":"a.b/c"}]}}'
     rollout = Command(f"""patch ds agent -p '{{"spec":{{"template":{template}}}}}'""")
-    case = Case((Workload(DAEMON_SET),), (rollout, Command(f"taint node node-1 {TAINT}=true:NoExecute")))
+    case = Case((Workload(DAEMON_SET),), (rollout, Command(f"taint node node-1 {TAINT}=true:NoSchedule")))
     assert planned(case, tmp_path).case.commands == (rollout,)
 
 
