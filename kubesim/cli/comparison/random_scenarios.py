@@ -23,7 +23,7 @@ from kubesim.system.processes import quote_path
 SHOWN_MAX = 5
 
 
-def compare_random(request: RealRuns, count: int, seed: int | None, rules: Rules = Rules(), *, output: str) -> int:
+def compare_random(request: RealRuns, count: int, seed: int | None, rules: Rules, *, output: str) -> int:
     """Compares `count` scenarios. Returns 1 if one of them differs."""
     if find_spec("hypothesis") is None:
         raise click.ClickException(f"generating scenarios needs {install_advice('testing')}")

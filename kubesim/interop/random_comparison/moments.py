@@ -39,10 +39,18 @@ def moments_of(step: int, timeline: Timeline, end_seconds: float) -> dict[Moment
         seen = []
         for (seconds, value), end in zip(values, ends, strict=True):
             is_eviction = fact.measure is Measure.EVICTION
-            if seen and value not in seen and (is_eviction or end - seconds >= LASTING_SECONDS):
+            if seen and not _was_passed(value, seen) and (is_eviction or end - seconds >= LASTING_SECONDS):
                 found[Moment(step, fact, value)] = seconds
             seen.append(value)
     return found
+
+
+def _was_passed(value: Any, seen: Sequence[Any]) -> bool:
+    """A real counter may report every number between two values, where a simulated one jumps."""
+    if all(isinstance(each, int | None) for each in (value, *seen)):
+        numbers = [each or 0 for each in seen]
+        return min(numbers) <= (value or 0) <= max(numbers)
+    return value in seen
 
 
 def common_moments(runs: Sequence[dict[Moment, float]]) -> list[Moment]:

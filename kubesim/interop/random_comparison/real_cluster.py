@@ -14,7 +14,7 @@ from kubesim.interop.realcluster.session import Session
 
 
 class RealNodes(NamedTuple):
-    """The schedulable nodes of the real cluster, as a scenario file describes them and as the strategies may use them."""
+    """The schedulable nodes of the real cluster, as a scenario describes them and as the strategies may use them."""
 
     specs: list[Object]
     choices: Nodes

@@ -13,6 +13,10 @@ def test_a_moment_is_the_first_time_of_a_new_value_that_lasts():
     assert moments_of(2, timeline, 20) == {Moment(2, READY, 1): 1.5, Moment(2, READY, None): 12}
 
 
+def test_a_number_that_a_counter_has_jumped_over_is_not_new():
+    assert moments_of(0, [(0, {}), (1, {READY: 2}), (4, {READY: 1})], 10) == {Moment(0, READY, 2): 1}
+
+
 def test_an_eviction_is_a_moment_however_brief_it_is():
     assert moments_of(0, [(0, {}), (4, {EVICTION: True}), (4.1, {})], 10) == {Moment(0, EVICTION, True): 4}
 

@@ -57,6 +57,7 @@ CASE = Case(
 def _few_runs(monkeypatch):
     monkeypatch.setattr(trials, "TRIALS", 2)
     monkeypatch.setattr(simulating, "SEEDS", (1,))
+    monkeypatch.setattr(simulating, "SEEDS_IF_BY_CHANCE", 2)
 
 
 def no_fault():
@@ -172,7 +173,7 @@ def test_a_step_lasts_until_its_timers_have_expired_and_a_case_ends_after_about_
 def test_a_case_ends_before_a_step_that_depends_on_where_a_daemon_set_rollout_begins(tmp_path):
     template = '{"metadata":{"labels":{"version":"broken"}},"spec":{"readinessGates":[{"conditionType":"a.b/c"}]}}'
     rollout = Command(f"""patch ds agent -p '{{"spec":{{"template":{template}}}}}'""")
-    case = Case((Workload(DAEMON_SET),), (rollout, Command(f"taint node node-1 {TAINT}=true:NoSchedule")))
+    case = Case((Workload(DAEMON_SET),), (rollout, Command("delete pods --field-selector spec.nodeName=node-1")))
     assert planned(case, tmp_path).case.commands == (rollout,)
 
 
