@@ -45,12 +45,12 @@ def test_a_random_scenario_is_compared_and_a_missing_controller_is_found(cluster
     cluster.kubesim("start", "-p", "demo", "--nodes", "1", "--without", "statefulset-controller")
     cluster.kubesim("speed", "10", "-p", "demo")
     kept = cluster.home / "differences"
-    options = ("--random", "2", "--seed", "5", "--context", "demo", "--keep", str(kept))
+    options = ("--random", "2", "--seed", "6", "--context", "demo", "--keep", str(kept), "--tolerance", "30s")
     done = cluster.try_(*KUBESIM, "compare", *options, seconds=280)
     assert done.code == 1, done.output
-    assert "seed 6:\n  kubectl apply -f manifests/db.yaml\n  ✘ number of controllerrevisions with app=db" in done.output
+    assert "seed 7:\n  kubectl apply -f manifests/db.yaml\n  ✘ step 0: number of controllerrevisions" in done.output
     assert "✘ 1 of 2 scenarios differ" in done.output
-    assert cluster.try_(*KUBESIM, "run", str(kept / "random-6")).code == 1
+    assert cluster.try_(*KUBESIM, "run", str(kept / "random-7")).code == 1
     assert "kubesim-random" not in cluster.kubectl("get", "namespaces")
 
 

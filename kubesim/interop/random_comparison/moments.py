@@ -36,7 +36,7 @@ def moments_of(step: int, timeline: Timeline, end_seconds: float) -> dict[Moment
             if state.get(fact) != values[-1][1]:
                 values.append((seconds, state.get(fact)))
         ends = [*(seconds for seconds, _ in values[1:]), end_seconds]
-        seen = []
+        seen: list[Any] = []
         for (seconds, value), end in zip(values, ends, strict=True):
             is_eviction = fact.measure is Measure.EVICTION
             if seen and not _was_passed(value, seen) and (is_eviction or end - seconds >= LASTING_SECONDS):
