@@ -56,7 +56,8 @@ CASE = Case(
 @pytest.fixture(autouse=True)
 def _few_runs(monkeypatch):
     monkeypatch.setattr(trials, "TRIALS", 2)
-    monkeypatch.setattr(simulating, "SEEDS", (1,))
+    monkeypatch.setattr(simulating, "SEEDS_FOR_FREQUENCIES", 1)
+    monkeypatch.setattr(simulating, "SEEDS_IF_DIFFERENT", 1)
     monkeypatch.setattr(simulating, "SEEDS_IF_BY_CHANCE", 2)
 
 
