@@ -72,6 +72,10 @@ def workload_facts(kind: str, stored: Stored) -> Iterator[Fact]:
             yield name, f"replicas of revision {revision}", field(obj, "spec.replicas")
         return
     name = label(kind, stored.namespace, stored.name)
+    annotations = obj["metadata"].get("annotations") or {}
+    if kind == "ReplicaSet" and (template := stored.metadata.labels.get("pod-template-hash")):
+        # The Deployment has orphaned it. Releases calculate different hashes.
+        name = f"{name.removesuffix(template)}<revision {annotations.get(DEPLOYMENT_REVISION)}>"
     yield name, EXISTS, 1
     yield from ((name, what, value) for what, value in (counters(kind, obj) or {}).items() if what not in IGNORED)
     for entry in field(obj, "status.conditions") or ():

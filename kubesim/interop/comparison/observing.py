@@ -196,7 +196,7 @@ def outputs_of_steps(rows: Sequence[Object]) -> list[str]:
     for row in rows:
         if "step" in row:
             outputs.append([])
-        elif outputs and field(row, "line.style") == "output":
+        elif outputs and field(row, "line.style") == "output" and "due" not in row["line"]:  # Not a countdown.
             outputs[-1].append(str(field(row, "line.text")))
     return ["\n".join(lines) for lines in outputs]
 

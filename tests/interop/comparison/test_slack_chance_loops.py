@@ -9,6 +9,7 @@ from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import run_of
 from kubesim.history.compare.runs import as_object, compare_runs
 from kubesim.interop.comparison.container_waits import container_waits, seconds_by_stage
+from kubesim.interop.comparison.observing import outputs_of_steps
 from kubesim.interop.comparison.verdict import judge_lesson
 
 READY = {"get": "deployment/web", "where": {"status.readyReplicas": 2}}
@@ -210,3 +211,21 @@ def test_a_state_that_changes_as_a_step_ends_may_lag_by_the_tolerance(simulated,
 def test_a_real_state_that_a_controller_corrects_at_once_violates_nothing(seconds, status):
     real = [ready(1), ready(50, 1), ready(50 + seconds)]
     assert judged([real], [[ready(1)]], expect=[{"always": READY, "from": "5s"}]).status == status
+
+
+def test_an_orphaned_replica_set_is_identified_without_its_hash():
+    def orphan(template, replicas):
+        metadata = {
+            "labels": {"pod-template-hash": template},
+            "annotations": {"deployment.kubernetes.io/revision": "1"},
+        }
+        return [[change(1, "ReplicaSet", f"web-{template}", metadata=metadata, status={"replicas": replicas})]]
+
+    assert judged(orphan("abc", 2), orphan("xyz", 2)).status == "agrees"
+    assert judged(orphan("abc", 2), orphan("xyz", 3)).status == "differs"
+
+
+def test_a_countdown_of_the_narration_is_no_output_of_a_command():
+    lines = [{"text": "node/node-1 tainted"}, {"text": "in 8 s Pod web is evicted", "due": 8}]
+    rows = [{"t": 0, "step": APPLY, "n": 0}, *({"t": 0, "line": {"style": "output", **line}} for line in lines)]
+    assert outputs_of_steps(rows) == ["node/node-1 tainted"]
