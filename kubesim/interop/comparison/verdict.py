@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 from pydantic import ValidationError
 
+from kubesim.api.conditions import condition
 from kubesim.history.compare.expectation_rows import Observation, Row
 from kubesim.history.compare.findings import Finding
 from kubesim.history.compare.pair import Rules
@@ -23,8 +24,6 @@ from kubesim.interop.comparison.states import compare_states
 from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.expectations import track_expectations
 from kubesim.lessons.scenario.outline import Outline
-
-BUSY = " The real API server was slow, so repeat the comparison when its machine is idle."
 
 
 def judge_lesson(events: Report, rules: Rules) -> Report:
@@ -48,7 +47,7 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
         events,
         names=names,
         expectations=rows,
-        allowance=allowance_of(rules) + (BUSY if differences and events.widened else ""),
+        allowance=" ".join([allowance_of(rules), *(doubts_about(events) if differences else ())]),
         widened=0,
         changes=tuple(outline.changes),
         by_chance=tuple(pairs.states_by_chance(findings)),
@@ -86,6 +85,22 @@ def allowance_of(rules: Rules) -> str:
         f"{tolerance} A real cluster also gets the extra time that its containers took as slack, "
         f"up to {rules.slack_seconds:g} s (--slack)."
     )
+
+
+def doubts_about(events: Report) -> Iterator[str]:
+    """Yields the reasons why a difference may be none, which more seeds cannot rule out."""
+    if events.widened:
+        yield "The real API server was slow; if that cluster is the later one, repeat this when its machine is idle."
+    if all(map(has_failed_sync, (*events.a, *events.b))):
+        yield (
+            "A ReplicaSet could not create its Pods. The time of its next retry varies between real runs, but not "
+            "between seeds, so a difference that depends on that retry may be chance."
+        )
+
+
+def has_failed_sync(run: RecordedRun) -> bool:
+    """Whether a ReplicaSet has had the condition ReplicaFailure."""
+    return any(row.get("kind") == "ReplicaSet" and condition(row["object"], "ReplicaFailure") for row in run.rows)
 
 
 def outline_of(events: Report) -> Outline:

@@ -229,3 +229,11 @@ def test_a_countdown_of_the_narration_is_no_output_of_a_command():
     lines = [{"text": "node/node-1 tainted"}, {"text": "in 8 s Pod web is evicted", "due": 8}]
     rows = [{"t": 0, "step": APPLY, "n": 0}, *({"t": 0, "line": {"style": "output", **line}} for line in lines)]
     assert outputs_of_steps(rows) == ["node/node-1 tainted"]
+
+
+def test_a_difference_beside_a_failing_replica_set_says_that_its_retry_may_be_chance():
+    failing = change(1, "ReplicaSet", "web", status={"conditions": [{"type": "ReplicaFailure", "status": "True"}]})
+    reports = [
+        judged([[failing, ready(19)]], [[failing, ready(at)]], expect=[{"eventually": READY}]) for at in (19, 26)
+    ]
+    assert ["may be chance" in report.basis for report in reports] == [False, True]
