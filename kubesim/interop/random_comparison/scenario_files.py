@@ -68,7 +68,10 @@ def _real_times(plan: Plan, starts: Sequence[float], rows: Sequence[Row]) -> Ite
             continue
         start, end = starts[moment.step : moment.step + 2]
         real, simulated = (side.at if side.is_met and side.at is not None else math.inf for side in (row.a, row.b))
-        window = _window(start, min((real + simulated) / 2, end))
+        limit = round(min((real + simulated) / 2, end), 1)
+        if limit <= start:  # One side had the value long before this step, so an earlier step shows the difference.
+            continue
+        window = _window(start, limit)
         check = check_of(moment.fact, moment.value)
         if real < simulated:
             yield {"eventually": check, **window, "say": f"{moment.text} as early as on the real cluster"}
