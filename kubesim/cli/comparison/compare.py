@@ -12,7 +12,7 @@ import click
 from click.shell_completion import CompletionItem
 from typing_extensions import override
 
-from kubesim.cli.comparison.options import CLUSTER, RULES, comparison_rules, options, real_runs
+from kubesim.cli.comparison.options import ACCESS, CLUSTER, RULES, comparison_rules, options, real_runs
 from kubesim.cli.shared.completion_items import scenario_names
 from kubesim.cli.shared.output import output_option
 from kubesim.cli.shared.output_files import YAML_SUFFIXES
@@ -110,7 +110,7 @@ def reporting_errors() -> Iterator[None]:
     "-a", "--more-a", "more_a", metavar="A", multiple=True, help="More runs of A: files, directories or glob patterns."
 )
 @click.option("-b", "--more-b", "more_b", metavar="B", multiple=True, help="More runs of B, as for --more-a.")
-@options(*RULES, "everything")
+@options(*RULES, "slack_seconds", "everything")
 @output_option
 # Released scripts select a subcommand with an option.
 @click.option("--scenario", "name", hidden=True, shell_complete=scenario_names)
@@ -118,7 +118,7 @@ def reporting_errors() -> Iterator[None]:
 @click.option("--all-lessons", is_flag=True, hidden=True)
 @click.option("--lessons", hidden=True)
 @click.option("--random", "count", type=click.IntRange(1), hidden=True)
-@options(*CLUSTER, "recorded", "runs", "parallel", "keep", "seed", hidden=True)
+@options(*ACCESS, "recorded", "runs", "parallel", "keep", "seed", hidden=True)
 @reporting_errors()
 def compare(a: str | None, b: str | None, more_a: tuple[str, ...], more_b: tuple[str, ...], **given: Any) -> int:
     """Compare kubesim with a real cluster, or compare two recordings of one scenario.

@@ -86,16 +86,8 @@ OPTIONS: dict[str, Callable[..., Callable[[Command], Command]]] = {
                       help="Write an HTML page with both runs side by side."),
     "everything": partial(click.option, "--all", "everything", is_flag=True, help="Also show notes and matches."),
 }  # fmt: skip
-CLUSTER = (
-    "context",
-    "kubeconfig",
-    "driver",
-    "allowed",
-    "allow_disruption",
-    "skip_impossible",
-    "any_version",
-    "slack_seconds",
-)
+ACCESS = ("context", "kubeconfig", "driver", "allowed", "allow_disruption", "skip_impossible", "any_version")
+CLUSTER = (*ACCESS, "slack_seconds")
 RULES = ("tolerance", "strict", "exact_nodes", "report")
 
 

@@ -157,14 +157,17 @@ def worlds(rows: Sequence[Object], times: set[float]) -> Iterator[tuple[float, M
     """Yields the objects after each instant with a change, and at each of `times` before that instant's changes.
 
     The last value says whether that state is brief: the next change follows as fast as a controller's reaction.
+    The state that starts a step with `when` is yielded too, and is never brief, although the step may end it at once.
     """
-    changes = [row for row in with_appendix(rows) if "verb" in row]
+    changes = [row for row in with_appendix(rows) if "verb" in row or is_triggered_step(row)]
     ordered = sorted([*changes, *({"t": each} for each in times)], key=order_of)
     instants = [(key, list(instant)) for key, instant in groupby(ordered, order_of)]
     world: MutableWorld = {}
     brief_since: float | None = None
     for number, ((seconds, is_change), instant) in enumerate(instants):
         for row in instant:
+            if is_triggered_step(row):
+                yield seconds, world, False
             apply_change(world, row)
         began = seconds if brief_since is None else brief_since
         is_followed = number + 1 < len(instants) and instants[number + 1][0][0] - seconds < REACTION_SECONDS
@@ -173,9 +176,14 @@ def worlds(rows: Sequence[Object], times: set[float]) -> Iterator[tuple[float, M
         yield seconds, world, is_brief
 
 
+def is_triggered_step(row: Object) -> bool:
+    """Whether a row is the start of a step with `when`."""
+    return "when" in row.get("step", ())
+
+
 def order_of(row: Object) -> tuple[float, bool]:
     """The time of a row, and whether it is a change during the run. An initial object has the time of its creation."""
-    return (0.0, False) if row.get("initial") else (row["t"], "verb" in row)
+    return (0.0, False) if row.get("initial") else (row["t"], "verb" in row or "step" in row)
 
 
 def apply_change(world: MutableWorld, row: Object) -> None:

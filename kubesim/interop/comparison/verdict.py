@@ -78,7 +78,7 @@ def rows_of(outline: Outline, pairs: Pairs, rules: Rules) -> Iterator[Row]:
 def allowance_of(rules: Rules) -> str:
     """States the tolerance."""
     share = f" or {rules.tolerance.share:.0%}" if rules.tolerance.share else ""
-    tolerance = f"Times may differ by {rules.tolerance.seconds:g} s{share}, unless the lesson allows more."
+    tolerance = f"Times may differ by {rules.tolerance.seconds:g} s{share}, unless an expectation allows more."
     if rules.has_fixed_slack:
         return f"{tolerance} Where no timer is measured, a real cluster may take {rules.slack_seconds:g} s longer."
     return (
@@ -89,7 +89,7 @@ def allowance_of(rules: Rules) -> str:
 
 def doubts_about(events: Report) -> Iterator[str]:
     """Yields the reasons why a difference may be none, which more seeds cannot rule out."""
-    if events.widened:
+    if events.widened and not any("recordedOn" in run.replay for run in (*events.a, *events.b)):
         yield "The real API server was slow; if that cluster is the later one, repeat this when its machine is idle."
     if all(map(has_failed_sync, (*events.a, *events.b))):
         yield (

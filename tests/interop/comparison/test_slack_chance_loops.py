@@ -237,3 +237,15 @@ def test_a_difference_beside_a_failing_replica_set_says_that_its_retry_may_be_ch
         judged([[failing, ready(19)]], [[failing, ready(at)]], expect=[{"eventually": READY}]) for at in (19, 26)
     ]
     assert ["may be chance" in report.basis for report in reports] == [False, True]
+
+
+@pytest.mark.parametrize(("kind", "is_met"), [("eventually", True), ("never", False)])
+def test_the_state_that_starts_a_step_is_seen_although_the_step_ends_it_at_once(kind, is_met):
+    def side(delay, *, real):
+        recorded = run([ready(5)], real=real, expect=[{kind: READY}])
+        step = {"t": 5 + delay, "step": {**APPLY, "when": READY}, "n": 1}
+        rows = (*recorded.rows[:-1], step, ready(5 + 2 * delay, 1), recorded.rows[-1])
+        return [replace(run_of(rows, "run"), rows=rows)]
+
+    (row,) = judge_lesson(compare_runs(side(0.01, real=True), side(0, real=False), Rules()), Rules()).expectations
+    assert (row.status, row.a.is_met, row.b.is_met) == ("agrees", is_met, is_met)
