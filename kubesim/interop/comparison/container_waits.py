@@ -29,6 +29,7 @@ class Stage(Enum):
     PROBING = "probing"
     RUNNING = "running"
     STOPPING = "stopping"
+    REMOVING = "removing"  # The containers have stopped, and the kubelet removes the sandbox.
     ENDED = "ended"
 
 
@@ -37,7 +38,8 @@ NEXT_STAGES = {
     Stage.STARTING: (Stage.STARTING, Stage.PROBING, Stage.RUNNING, Stage.ENDED),
     Stage.PROBING: (Stage.RUNNING, Stage.ENDED),
     Stage.RUNNING: (Stage.ENDED,),
-    Stage.STOPPING: (Stage.ENDED,),
+    Stage.STOPPING: (Stage.REMOVING, Stage.ENDED),
+    Stage.REMOVING: (Stage.ENDED,),
 }
 
 
@@ -87,10 +89,10 @@ def seconds_by_stage(waits: Iterable[Wait]) -> dict[Stage, float]:
 def _stage_of(pod: Object, before: Stage, *, is_deleted: bool) -> Stage:
     if not field(pod, "spec.nodeName"):
         return Stage.UNSCHEDULED
-    if is_deleted and before is not Stage.STOPPING:
-        return Stage.UNSCHEDULED  # A forced deletion waits for nothing.
+    if is_deleted:  # A forced deletion waits for nothing.
+        return Stage.ENDED if before in (Stage.STOPPING, Stage.REMOVING) else Stage.UNSCHEDULED
     if field(pod, "metadata.deletionTimestamp"):
-        return Stage.ENDED if is_deleted else Stage.STOPPING
+        return Stage.REMOVING if has_terminated(pod) else Stage.STOPPING
     if has_terminated(pod):
         return Stage.ENDED
     containers = field(pod, "status.containerStatuses") or ()

@@ -60,6 +60,13 @@ def test_waits_that_overlap_count_once_and_one_that_never_ends_does_not_count():
     assert seconds_waited(*start(0, 4), *start(2, 5, "b"), pod(0, {}, "stuck")) == {"starting": 5}
 
 
+def test_the_wait_for_containers_to_stop_ends_before_their_pod_is_removed():
+    deleted = {"deletionTimestamp": "2026-01-01T00:00:00Z", "deletionGracePeriodSeconds": 30}
+    stopped = {"phase": "Succeeded"}
+    rows = [pod(0, IS_READY, metadata=deleted), pod(9, stopped, metadata=deleted), pod(10, stopped, verb="DELETED")]
+    assert seconds_waited(*rows) == {"stopping": 9, "removing": 1}
+
+
 def test_a_timer_is_no_part_of_a_wait():
     probe = {"readinessProbe": {"initialDelaySeconds": 10}}
     assert seconds_waited(pod(0, RUNNING, **probe), pod(13, IS_READY, **probe)) == {"probing": 3}
