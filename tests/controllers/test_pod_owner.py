@@ -238,4 +238,4 @@ async def test_a_status_update_is_retried_once(sim):
     test = harness(sim, 1, pod("a", SET, ready=3), minReadySeconds=10)
     test.errors["status"] = ConflictError("stale")
     assert (await test.sync(), type(test.error)) == (["status", "status"], ConflictError)
-    assert test.requeues == {7}
+    assert test.requeues == set()  # As upstream, a failed sync schedules no check of minReadySeconds; its retry does.
