@@ -24,8 +24,6 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:  # At run time only where a test needs it: the plugin is loaded in every run of an environment.
-    from hypothesis import settings
-
     from kubesim.cluster import SimCluster
     from kubesim.sim import Simulation
     from kubesim.testing.server import Server
@@ -281,6 +279,7 @@ def pytest_dependent_fixture_setup(
 def world_per_example(item: pytest.Function) -> Iterator[None]:
     """Gives every example of a `@given` test a new environment, and disables the deadline."""
     from kubesim.private_names.hypothesis import changed_settings
+    from kubesim.testing.search_settings import settings_for_clusters
 
     test = getattr(item.obj, "__func__", item.obj)
     inner = test.hypothesis.inner_test
@@ -306,12 +305,3 @@ def world_per_example(item: pytest.Function) -> Iterator[None]:
             yield
     finally:
         test.hypothesis.inner_test = inner
-
-
-def settings_for_clusters(own: settings) -> settings:
-    """A test's settings, without the deadline and the health checks that do not apply to a cluster per example."""
-    from hypothesis import HealthCheck, settings
-
-    checks = {*own.suppress_health_check, HealthCheck.function_scoped_fixture, HealthCheck.too_slow}
-    checks.add(HealthCheck.differing_executors)  # Each pytest session of a sweep has a new instance of a test class.
-    return settings(own, deadline=None, suppress_health_check=checks)

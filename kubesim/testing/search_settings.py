@@ -1,0 +1,19 @@
+"""The settings of Hypothesis for tests in which every example gets a new cluster."""
+
+from __future__ import annotations
+
+from hypothesis import HealthCheck, Phase, settings
+
+
+def settings_for_clusters(own: settings) -> settings:
+    """A test's settings, without the deadline, the health checks and the phase that do not suit such a test."""
+    checks = {*own.suppress_health_check, HealthCheck.function_scoped_fixture, HealthCheck.too_slow}
+    checks.add(HealthCheck.differing_executors)  # Each pytest session of a sweep has a new instance of a test class.
+    return settings(own, deadline=None, suppress_health_check=checks, phases=_phases_of(own))
+
+
+def _phases_of(own: settings) -> list[Phase]:
+    """The phase `explain` traces every line of the simulator, so it runs only if the user has listed it."""
+    default = settings.get_profile("default").phases
+    is_inherited = own.phases is default and set(default) == set(Phase)  # A list of the same phases is another object.
+    return [phase for phase in own.phases if not (is_inherited and phase is Phase.explain)]
