@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import Any
@@ -13,6 +13,10 @@ from hypothesis import settings
 from kubesim.private_names import needed_to, wanted_to
 
 LIBRARY = "hypothesis"
+
+
+class OutOfChoicesError(Exception):
+    """A repeated example draws more than it did when it was recorded."""
 
 
 def allow_own_settings(machine: Any) -> None:
@@ -75,3 +79,31 @@ def wrap_integer_draws(data: Any, wrapper: Callable[..., int]) -> None:
     with needed_to("run a state machine with a fixed seed", LIBRARY):
         provider = data.conjecture_data.provider
         provider.draw_integer = partial(wrapper, provider.draw_integer)
+
+
+def choices_so_far() -> tuple[Any, ...]:
+    """The values that the current example has drawn, from which Hypothesis builds all others."""
+    with needed_to("repeat an example", LIBRARY):
+        from hypothesis.control import current_build_context
+
+        return tuple(current_build_context().data.choices)
+
+
+@contextmanager
+def replaying(test: Any, choices: Sequence[Any], report: Callable[[Any], None]) -> Iterator[Any]:
+    """Yields a `data` that draws these choices. `report` gets the steps and draws that Hypothesis would print."""
+    with ExitStack() as stack:
+        with needed_to("repeat an example", LIBRARY):
+            from hypothesis.control import BuildContext
+            from hypothesis.errors import StopTest
+            from hypothesis.internal.conjecture.data import ConjectureData
+            from hypothesis.reporting import with_reporter
+            from hypothesis.strategies import DataObject
+
+            data = ConjectureData.for_choices(choices)
+            stack.enter_context(with_reporter(report))
+            stack.enter_context(BuildContext(data, is_final=True, wrapped_test=test))
+        try:
+            yield DataObject(data)
+        except StopTest:
+            raise OutOfChoicesError from None

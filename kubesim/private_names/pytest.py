@@ -1,8 +1,9 @@
-"""The private names of pytest, for `kubesim sweep` and for fixtures under `@given`."""
+"""The private names of pytest, for `kubesim sweep`, for `--kubesim-context` and for fixtures under `@given`."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import Any
 
@@ -11,7 +12,7 @@ import pytest
 from kubesim.private_names import needed_to, wanted_to
 
 
-def unreported_runner() -> Callable[[pytest.Item], list[pytest.TestReport]]:
+def unreported_runner() -> Callable[..., list[pytest.TestReport]]:
     """A function that runs a test with new fixtures, and returns its reports without passing them to the plugins.
 
     After the public hook, pytest would count one run's failed subtest against all later runs of the test.
@@ -20,6 +21,29 @@ def unreported_runner() -> Callable[[pytest.Item], list[pytest.TestReport]]:
         from _pytest.runner import runtestprotocol
 
         return partial(runtestprotocol, log=False, nextitem=None)
+
+
+def run_unreported(item: pytest.Item) -> list[pytest.TestReport]:
+    """Like `unreported_runner`, but keeps the fixtures of wider scopes until `tear_down_until`."""
+    return unreported_runner()(item, nextitem=item.parent)
+
+
+def tear_down_until(item: pytest.Item, nextitem: pytest.Item | None) -> pytest.TestReport | None:
+    """Ends the fixtures that the next test does not share. Returns a report if that fails."""
+    with needed_to("run a test several times", "pytest"):
+        tear_down = partial(item.session._setupstate.teardown_exact, nextitem)
+    call = pytest.CallInfo.from_call(tear_down, when="teardown", reraise=KeyboardInterrupt)
+    return None if call.excinfo is None else pytest.TestReport.from_item_and_call(item, call)
+
+
+@contextmanager
+def uncaptured(config: pytest.Config) -> Iterator[None]:
+    """Lets output reach the terminal while a test runs, as live logging does."""
+    with ExitStack() as stack:
+        if (capture := config.pluginmanager.get_plugin("capturemanager")) is not None:
+            with wanted_to("show progress during a test", "pytest"):
+                stack.enter_context(capture.global_and_fixture_disabled())
+        yield
 
 
 def is_overridden(fixture: pytest.FixtureDef[Any], item: pytest.Function) -> bool:

@@ -23,14 +23,19 @@ def run_in_wall_time(main: Callable[[Simulation], Coroutine[None, None, Result]]
     """Runs `main` in real time. Like `run`, it ends at the first unhandled exception."""
 
     async def begin() -> Result:
-        loop = asyncio.get_running_loop()
-        assert isinstance(loop, SimLoop), "sim.run makes one"
-        now = wall_now()
-        # Two processes must not draw the same identities, even if they begin in the same instant.
-        seed = int(now.timestamp() * 1_000_000) * PIDS_MAX + os.getpid()
-        sim = Simulation(seed, epoch=now.replace(microsecond=0))
-        await asyncio.sleep(now.microsecond / 1_000_000)  # The epoch is a whole second; jump over the fraction.
-        loop.pace(1.0)
-        return await main(sim)
+        return await main(await begin_in_wall_time())
 
     return run(begin)
+
+
+async def begin_in_wall_time() -> Simulation:
+    """Switches a new loop to real time, and returns a simulation on it."""
+    loop = asyncio.get_running_loop()
+    assert isinstance(loop, SimLoop), "sim.run makes one"
+    now = wall_now()
+    # Two processes must not draw the same identities, even if they begin in the same instant.
+    seed = int(now.timestamp() * 1_000_000) * PIDS_MAX + os.getpid()
+    sim = Simulation(seed, epoch=now.replace(microsecond=0))
+    await asyncio.sleep(now.microsecond / 1_000_000)  # The epoch is a whole second; jump over the fraction.
+    loop.pace(1.0)
+    return sim

@@ -22,7 +22,6 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.cluster.waiting import is_true
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.others import RecoveringCluster
-from kubesim.testing.watched_cluster import WatchedCluster
 
 Arguments = ParamSpec("Arguments")
 Check = Coroutine[Any, Any, None]
@@ -111,26 +110,17 @@ def check_on_changes(see: Callable[[object], None]) -> None:
 
 def subscribe(cluster: SimCluster, see: Callable[[object], None]) -> Callable[[], None]:
     """Calls `see` after every change of an object, and when a node fails. Returns a function that unsubscribes."""
-    network = cluster.sim.network
     is_subscribed = True
-    failed: list[str] = []
 
     def flush_and_see() -> None:
         cluster.observer.flush()
         if is_subscribed:
             see(None)
 
-    def on_network_change() -> None:
-        """The API shows a node's failure only after 50 s, and a shorter failure not at all."""
-        nonlocal failed
-        before = failed
-        failed = [node for node in cluster.runtimes if network.is_cut("outside", node)]
-        if failed != before:
-            cluster.sim.loop.call_at_end_of_instant(flush_and_see)
-
     from_objects = cluster.observer.listen(see)
-    from_network = network.subscribe(on_network_change)
-    cache_listeners = cluster.cache_listeners if isinstance(cluster, WatchedCluster) else []
+    is_simulated = isinstance(cluster, SimCluster)  # With --kubesim-context, it may only look like one.
+    from_network = on_node_failure(cluster, flush_and_see) if is_simulated else lambda: None
+    cache_listeners = getattr(cluster, "cache_listeners", [])  # See `WatchedCluster`.
     cache_listeners.append(flush_and_see)
 
     def unsubscribe() -> None:
@@ -141,6 +131,21 @@ def subscribe(cluster: SimCluster, see: Callable[[object], None]) -> Callable[[]
         cache_listeners.remove(flush_and_see)
 
     return unsubscribe
+
+
+def on_node_failure(cluster: SimCluster, see: Callable[[], None]) -> Callable[[], None]:
+    """The API shows a node's failure only after 50 s, and a shorter failure not at all."""
+    network = cluster.sim.network
+    failed: list[str] = []
+
+    def on_network_change() -> None:
+        nonlocal failed
+        before = failed
+        failed = [node for node in cluster.runtimes if network.is_cut("outside", node)]
+        if failed != before:
+            cluster.sim.loop.call_at_end_of_instant(see)
+
+    return network.subscribe(on_network_change)
 
 
 def always(holds: Holds, what: str = "") -> None:
@@ -201,6 +206,7 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
     check_within(within)
     cluster = present()
     text = what or f"{source_of(cause)} leads to {source_of(effect)}"
+    loop = cluster.observer.sim.loop
     due: asyncio.TimerHandle | None = None
     decided = asyncio.Event()
     decided.set()
@@ -210,9 +216,9 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
         nonlocal due
         rest = cluster.recovered_at + within - cluster.sim.clock.now() if isinstance(cluster, RecoveringCluster) else 0
         if rest > 1e-6:
-            due = cluster.sim.loop.call_later(rest, late)
+            due = loop.call_later(rest, late)
             return
-        cluster.sim.loop.call_at_ns(cluster.sim.loop.now_ns + 1, fail_if_still_due, due)  # The deadline is in time.
+        loop.call_at_ns(loop.now_ns + 1, fail_if_still_due, due)  # The deadline is in time.
 
     def fail_if_still_due(expired: asyncio.TimerHandle | None) -> None:
         if due is expired:
@@ -231,7 +237,7 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
         nonlocal due, was_true
         has_cause = is_true(cause(cluster))
         if due is None and has_cause and not was_true:
-            due = cluster.sim.loop.call_later(within, late)
+            due = loop.call_later(within, late)
             decided.clear()
         if due is not None and is_true(effect(cluster)):
             stop_waiting()

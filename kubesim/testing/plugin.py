@@ -36,16 +36,34 @@ WORLD: pytest.StashKey[World] = pytest.StashKey()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Adds the `kubesim_async` setting and `--kubesim-report`."""
-    parser.addoption("--kubesim-report", metavar="FILE", type=Path, help="write the coverage of `simulate` as JSON")
+    """Adds the `kubesim_async` setting and the options."""
     parser.addini("kubesim_async", "auto: run every async test in kubesim's virtual time", default="strict")
+    add = parser.getgroup("kubesim").addoption
+    add("--kubesim-report", metavar="FILE", type=Path, help="write the coverage of `simulate` as JSON")
+    add("--kubesim-context", metavar="NAME", help="repeat one example of each test on this real cluster")
+    add("--kubesim-runs", metavar="N", type=int, default=3, help="the most runs on the real cluster (default: 3)")
+    add("--kubesim-seeds", metavar="N", type=int, default=20, help="the runs in kubesim to compare with (default: 20)")
+    add("--kubesim-allow-context", metavar="NAME", action="append", default=[], help="allow a context of any name")
+    add("--kubesim-allow-disruption", action="store_true", help="allow faults and changes of cluster-scoped objects")
+    add("--kubesim-driver", metavar="NAME", default="auto", help="how to inject faults, as for `kubesim replay`")
+    add("--kubesim-any-version", action="store_true", help="allow a cluster of any Kubernetes version")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Registers the `cluster` marker."""
+    """Registers the `cluster` marker, and the plugin for `--kubesim-context`."""
     config.addinivalue_line(
         "markers", "cluster(**arguments): `addons` and SimCluster arguments for the `cluster` fixture"
     )
+    if (context := config.getoption("kubesim_context")) is None:
+        return
+    if not context:  # An unset shell variable must not select the current context.
+        raise pytest.UsageError("--kubesim-context needs the name of a context")
+    from kubesim.testing.sweep_runs import is_sweep_worker
+
+    if not is_sweep_worker():
+        from kubesim.testing.repeating.plugin import Repeating
+
+        config.pluginmanager.register(Repeating(config))
 
 
 @pytest.fixture
@@ -181,9 +199,9 @@ def has_world(item: pytest.Item) -> bool:
 
 def make_world(item: pytest.Item) -> World:
     """Creates a test's environment from its `cluster` marker."""
-    from kubesim.testing.world import World
+    from kubesim.testing.world import open_world
 
-    return World(cluster_options(item))
+    return open_world(cluster_options(item))
 
 
 def cluster_options(item: pytest.Item) -> dict[str, Any]:

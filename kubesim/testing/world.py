@@ -6,12 +6,14 @@ Time stops between them, so a fixture can build on the cluster, and a test does 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from contextlib import ExitStack, suppress
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubesim.cluster import SimCluster
 from kubesim.private_names import UnsupportedVersionError
+from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.sim import Simulation, collecting_rarely, resume, virtual_loop
 from kubesim.testing.clusters import Invariants
 from kubesim.testing.conditions import PRESENT, SCOPE
@@ -28,6 +30,8 @@ Result = TypeVar("Result")
 
 class World:
     """Creates a test's simulation or cluster on first use. `options` are those of the `cluster` marker."""
+
+    saves_counterexamples = True
 
     def __init__(self, options: dict[str, Any]) -> None:
         self._options = dict(options)
@@ -68,10 +72,14 @@ class World:
             self._sim = self.run(self._begin())
         return self._sim
 
-    def check(self, *, settle: bool = True) -> None:
-        """Checks the invariants and the conditions after a test. `settle=False` skips those of a settled cluster."""
+    def check(self, *, allows_faults: bool = False) -> None:
+        """Checks the invariants and the conditions after a test.
+
+        With `allows_faults`, those of a settled cluster are skipped while a fault is active.
+        """
         if self._invariants is not None:
-            self.run(self._invariants.check_at_end(settle=settle and self._settles))
+            is_broken = allows_faults and active_faults(self.cluster)
+            self.run(self._invariants.check_at_end(settle=self._settles and not is_broken))
 
     def check_now(self) -> None:
         """Checks the invariants that hold at every moment."""
@@ -112,16 +120,16 @@ class World:
         """Ends the cluster and everything else here."""
         with self._ending:
             if self._cluster is not None:
-                self.run(self._cluster.stop())
+                resume(self._loop, self._cluster.stop())
 
-    async def _boot(self) -> SimCluster:
+    async def _boot(self) -> TestedCluster:
         self._cluster = TestedCluster(**self._options)
         self._sim = self._cluster.sim
         self._invariants = Invariants(self._cluster)
         self._story = Story(self._cluster)
         await self._cluster.start()
         try:
-            self._final_run = record_if_final(self._cluster)
+            self._final_run = record_if_final(self._cluster) if self.saves_counterexamples else None
         except UnsupportedVersionError as error:
             self._why_not_recorded = str(error)
         if self._final_run is not None:
@@ -130,3 +138,14 @@ class World:
 
     async def _begin(self) -> Simulation:
         return Simulation(seed=self._options["seed"])
+
+
+# Takes the cluster's options, and the class of the state machine if the world is for one.
+WorldFactory = Callable[[dict[str, Any], type | None], World]
+OPEN_WORLD: ContextVar[WorldFactory | None] = ContextVar("kubesim_open_world", default=None)
+
+
+def open_world(options: dict[str, Any], machine: type | None = None) -> World:
+    """A new world. Only `--kubesim-context` replaces its class."""
+    factory = OPEN_WORLD.get()
+    return World(options) if factory is None else factory(options, machine)

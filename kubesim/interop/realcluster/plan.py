@@ -256,10 +256,8 @@ def check_command(loaded: Loaded, command: Command, line: str, planned: PlannedS
         planned.impossible.append(
             f"kubectl {line}: a replay is limited to its own namespace and cannot use all namespaces"
         )
-    if unplanned := [word for word in (verb, *(f"--{name}" for name in command.flags)) if word in UNPLANNED]:
-        planned.impossible.append(
-            f"kubectl {line}: the effects of {unplanned[0]} cannot be determined before the replay"
-        )
+    if word := unplanned_word(command):
+        planned.impossible.append(f"kubectl {line}: the effects of {word} cannot be determined before the replay")
         return
     if verb in NODE_VERBS:
         planned.disrupts.append(f"kubectl {line}")
@@ -276,6 +274,12 @@ def check_command(loaded: Loaded, command: Command, line: str, planned: PlannedS
             planned.impossible.append(
                 f"kubectl {line}: an object is in namespace {where}, outside the replay's namespace"
             )
+
+
+def unplanned_word(command: Command) -> str:
+    """The verb or flag that makes a command's effects unknown in advance, or ""."""
+    words = (*command.words[:1], *(f"--{name}" for name in command.flags))
+    return next((word for word in words if word in UNPLANNED), "")
 
 
 def written_resources(loaded: Loaded, command: Command) -> list[tuple[Resource, str]]:

@@ -53,6 +53,10 @@ class Substitutions(msgspec.Struct, frozen=True):
 NO_SUBSTITUTIONS = Substitutions()
 
 
+class RefusedWriteError(ForbiddenError):
+    """The write was not sent, because a replay may not make it."""
+
+
 class Renaming:
     """Replaces names in strings. Only whole words match; `-` is part of a word, and so is a `.` inside one."""
 
@@ -272,6 +276,6 @@ def with_run_label(obj: Object, run: str) -> Object:
     return {**obj, "metadata": {**metadata, "labels": {**(metadata.get("labels") or {}), RUN_LABEL: run}}}
 
 
-def refusal(resource: Resource, why: str) -> ForbiddenError:
+def refusal(resource: Resource, why: str) -> RefusedWriteError:
     """The error for a rejected write."""
-    return ForbiddenError(f"{resource.qualified}: {why}")
+    return RefusedWriteError(f"{resource.qualified}: {why}")

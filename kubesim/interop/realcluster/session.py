@@ -217,7 +217,7 @@ class Session:
 
         async def replay(stage: RealStage, description: Object) -> RunResult:
             played = StagedRun(
-                without_skipped_commands(loaded, impossible), narrate, stage, lambda fault: self._inject(plan, fault),
+                without_skipped_commands(loaded, impossible), narrate, stage, lambda fault: self.inject(plan, fault),
                 trace_to=trace_to, everything=everything,
             )  # fmt: skip
             played.server = self.version.text
@@ -314,14 +314,17 @@ class Session:
                 "aborting the replay"
             ) from None
 
-    async def _inject(self, plan: Plan, fault: Fault) -> None:
-        """Injects a fault with the driver's commands. Unsupported faults were reported earlier."""
+    async def inject(self, plan: Plan, fault: Fault) -> None:
+        """Injects a fault with the driver's commands. Raises RealClusterError if it is not planned, or not allowed."""
+        planned = [act.operation for step in plan.steps for act in step.acts]
         for operation in operations(fault) or ():
             node = plan.control_plane if operation.node == CONTROL_PLANE else plan.nodes.get(operation.node, "")
             commands = self.driver.commands(operation, node) if node else None
             if commands is None:
                 self._tell(f"left out: {operation.text}")
                 continue
+            if operation not in planned or not self.options.allow_disruption:
+                raise RealClusterError(f"the fault {operation.text} was not planned, or needs --allow-disruption")
             assert self._journal is not None, "the journal is created with the namespace"
             if operation.what == NODE and operation.verb in ("crash", "stop"):
                 self._stopped[node] = await self._journal.look(node)

@@ -1,0 +1,90 @@
+"""Follows what a cluster does during a run, to tell whether the run's result can be due to its speed."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import re
+from contextlib import suppress
+
+from kubesim.api.conditions import condition, has_terminated, is_ready
+from kubesim.api.meta import field
+from kubesim.api.stored import Object
+from kubesim.client.observer import Change, Observer, is_heartbeat
+from kubesim.interop.realcluster.requirements import images_in
+from kubesim.presentation.picture.entries import total_requests
+from kubesim.testing.repeating.verdict import REACTION_SECONDS, Ending
+
+WATCH_SECONDS = 10  # After the end of a run. A real kubelet reports some progress of a container within this time.
+QUIET_SECONDS = 0.3  # Real controllers react to each other's writes within this time.
+CATCH_UP_SECONDS_MAX = 1.0
+INSUFFICIENT = re.compile(r"Insufficient ([\w./-]*\w)")
+
+
+class Activity:
+    """Counts the changes of objects, apart from heartbeats and Events."""
+
+    def __init__(self, observer: Observer) -> None:
+        self.changes = 0
+        self.images: dict[str, None] = {}
+        self.insufficient: set[str] = set()  # The resources for which a Pod did not fit on a node.
+        self.largest_milli_cpu = 0
+        self.has_cron_jobs = False
+        self._observer = observer
+        self._clock = observer.sim.clock
+        self._began = self._clock.now()
+        self._changed_at = -math.inf
+        self._written_at = -math.inf
+        self._changed = asyncio.Event()
+        observer.listen(self._see, needs_heartbeats=False)
+
+    @property
+    def seconds(self) -> float:
+        """The cluster's time since the run began."""
+        return self._clock.now() - self._began
+
+    def note_write(self) -> None:
+        """Called after each write of the test."""
+        self._written_at = self._clock.now()
+
+    async def catch_up(self) -> None:
+        """Lets the controllers react to the test's last write. Those of kubesim need no time for that."""
+        deadline = self._written_at + CATCH_UP_SECONDS_MAX
+        while self._clock.now() < deadline:
+            quiet_at = max(self._written_at, self._changed_at) + QUIET_SECONDS
+            if not await self._changes_within(min(quiet_at, deadline) - self._clock.now()):
+                return
+
+    async def ending(self) -> Ending:
+        """The state of the cluster now, and whether it changes soon."""
+        seconds = self.seconds
+        is_early = self._clock.now() - self._written_at < REACTION_SECONDS
+        busy_pods = sum(_is_busy(pod.object) for pod in self._observer.latest.get("Pod", {}).values())
+        return Ending(seconds, is_early, await self._changes_within(WATCH_SECONDS), busy_pods)
+
+    async def _changes_within(self, seconds: float) -> bool:
+        self._changed.clear()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._changed.wait()
+        return self._changed.is_set()
+
+    def _see(self, change: Change) -> None:
+        if change.kind in ("Lease", "Event") or is_heartbeat(change):
+            return
+        self.changes += 1
+        self._changed_at = self._clock.now()
+        self._changed.set()
+        self.has_cron_jobs |= change.kind == "CronJob"
+        if change.kind == "Pod" and change.new.key.startswith("default/"):
+            pod = change.object
+            self.images.update(dict.fromkeys(images_in([pod])))
+            self.insufficient.update(INSUFFICIENT.findall(condition(pod, "PodScheduled").get("message", "")))
+            self.largest_milli_cpu = max(self.largest_milli_cpu, total_requests(pod["spec"], "cpu"))
+
+
+def _is_busy(pod: Object) -> bool:
+    """Whether a Pod's containers are starting or stopping."""
+    if field(pod, "metadata.deletionTimestamp"):
+        return True
+    return bool(field(pod, "spec.nodeName")) and not is_ready(pod) and not has_terminated(pod)

@@ -1,0 +1,167 @@
+"""The `cluster` of a repeated test: the part of SimCluster that a real cluster can offer."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any, NoReturn, Protocol, TypeVar
+
+from kubesim.api.connection import Login
+from kubesim.api.resources import Resource
+from kubesim.api.session import Session
+from kubesim.api.stored import Object, Stored
+from kubesim.api.wire import Request, Response, Transport, WatchStream
+from kubesim.client.client import Client
+from kubesim.client.observer import Observer
+from kubesim.cluster import SimCluster
+from kubesim.cluster.reader import ClusterReader
+from kubesim.kubectl import Kubectl, KubectlError
+from kubesim.kubectl.command import Command, parse_words
+from kubesim.kubectl.terminal import Terminal
+from kubesim.kubelet import NodeConfig
+from kubesim.sim import Faults
+from kubesim.testing.repeating.limits import only_simulated, why_no_command, why_no_read
+
+Result = TypeVar("Result")
+FAULT_VERBS = ("crash", "stop", "restart", "pause", "resume", "partition", "repair")
+
+
+class Backing(Protocol):
+    """The simulated or the real cluster behind a `PortableCluster`."""
+
+    def run(self, work: Coroutine[Any, Any, Result]) -> Result:
+        """Runs the event loop until `work` is done."""
+
+    def refuse(self, reason: str) -> NoReturn:
+        """Ends the run. It does not count, even if the test catches the error."""
+
+    def read(self, resource: Resource) -> ClusterReader | None:
+        """The reader for a kind that the observer does not watch."""
+
+    async def send(self, request: Request, sending: Callable[[Request], Awaitable[Result]]) -> Result:
+        """Sends a request if it is allowed."""
+
+    async def wait(self, method: str, *arguments: Any, **named: Any) -> None:
+        """Implements `run_for`, `run_until` and `settle`."""
+
+    def inject(self, verb: str, arguments: dict[str, Any]) -> Awaitable[None] | None:
+        """Injects a fault if it is allowed."""
+
+
+class PortableCluster(ClusterReader):
+    """Has SimCluster's methods for reading, writing, waiting and node faults. Any other ends the run."""
+
+    def __init__(
+        self, backing: Backing, observer: Observer, client: Client, nodes: Sequence[NodeConfig], kubectl: Kubectl
+    ) -> None:
+        self._backing = backing
+        self.observer = observer
+        self.nodes = nodes
+        self.cache_listeners: list[Callable[[], None]] = []  # See `WatchedCluster`.
+        self.client = Client(GuardedTransport(client.transport, backing), client.name, client.credential)
+        self.client.make_transport = partial(self._impersonate, client)
+        self.kubectl = GuardedKubectl(self.client, kubectl, backing)
+        self.faults = PortableFaults(backing)
+        self.run = backing.run
+        self.run_for = partial(backing.wait, "run_for")
+        self.run_until = partial(backing.wait, "run_until")
+        self.settle = partial(backing.wait, "settle")
+
+    apply = SimCluster.apply
+
+    def get(self, resource: Resource, key: str) -> Stored | None:
+        """See `ClusterReader.get`."""
+        self._check_read(resource, key)
+        return super().get(resource, key)
+
+    def all(self, resource: Resource) -> list[Stored]:
+        """See `ClusterReader.all`."""
+        self._check_read(resource)
+        return super().all(resource)
+
+    @property
+    def apiserver(self) -> NoReturn:
+        """A real cluster's API server is not a Python object."""
+        self._backing.refuse(only_simulated("cluster.apiserver"))
+
+    def __getattr__(self, name: str) -> NoReturn:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        self._backing.refuse(only_simulated(f"cluster.{name}"))
+
+    def _check_read(self, resource: Resource, key: str = "") -> None:
+        if reason := why_no_read(resource, key):
+            self._backing.refuse(reason)
+        self._backing.read(resource)
+
+    def _served(self, resource: Resource) -> Collection[Stored]:
+        reader = self._backing.read(resource)
+        return () if reader is None else reader.all(resource)
+
+    def _impersonate(self, client: Client, login: Login) -> Transport:
+        connect = client.make_transport or client.make_connection
+        assert connect is not None, "the clients of both sides can impersonate"
+        return GuardedTransport(connect(login), self._backing)
+
+
+class GuardedTransport:
+    """Sends every request through the backing."""
+
+    def __init__(self, inner: Transport, backing: Backing) -> None:
+        self._inner = inner
+        self._backing = backing
+
+    async def request(self, request: Request) -> Response:
+        """Sends a request with any verb except watch."""
+        return await self._backing.send(request, self._inner.request)
+
+    async def watch(self, request: Request) -> WatchStream:
+        """Starts a watch."""
+        return await self._backing.send(request, self._inner.watch)
+
+    async def connect(self, request: Request) -> Session:
+        """Opens a stream to a process through the API server."""
+        return await self._backing.send(request, self._inner.connect)
+
+
+class GuardedKubectl(Kubectl):
+    """A kubectl that has only the commands of a scenario's steps. It reads files where `original` does."""
+
+    def __init__(self, client: Client, original: Kubectl, backing: Backing) -> None:
+        super().__init__(client, original.folder)
+        self._backing = backing
+
+    async def main(self, words: Sequence[str], terminal: Terminal, objects: list[Object] | None = None) -> int:
+        """See `Kubectl.main`."""
+        with suppress(KubectlError):  # The command reports it.
+            self._guard(parse_words(words))
+        return await super().main(words, terminal, objects)
+
+    async def execute(self, command: Command, *arguments: Any, **named: Any) -> list[str]:
+        """See `Kubectl.execute`."""
+        self._guard(command)
+        return await super().execute(command, *arguments, **named)
+
+    def _guard(self, command: Command) -> None:
+        if reason := why_no_command(command):
+            self._backing.refuse(reason)
+
+
+class PortableFaults:
+    """The methods of `Faults` for which a driver can have commands."""
+
+    def __init__(self, backing: Backing) -> None:
+        self._backing = backing
+
+    def __getattr__(self, verb: str) -> Callable[..., Awaitable[None] | None]:
+        if verb.startswith("_"):
+            raise AttributeError(verb)
+        if verb not in FAULT_VERBS:
+            self._backing.refuse(only_simulated(f"cluster.faults.{verb}"))
+        return partial(self._inject, verb)
+
+    def _inject(self, verb: str, /, *arguments: object, **named: object) -> Awaitable[None] | None:
+        bound = inspect.signature(partial(getattr(Faults, verb), None)).bind(*arguments, **named)
+        return self._backing.inject(verb, dict(bound.arguments))

@@ -1,0 +1,90 @@
+"""What a repeated test may not do. Each function returns the reason, or "".
+
+A test is a program, and can act differently in every run. So each action is checked when it happens, on both sides.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+import pytest
+
+from kubesim.api.resources import LEASES, NAMESPACES, Resource
+from kubesim.api.wire import Request
+from kubesim.interop.realcluster.drivers import Driver, Operation, undo_of
+from kubesim.interop.realcluster.drivers.driver import UNDOES
+from kubesim.interop.realcluster.journal import name_of
+from kubesim.interop.realcluster.plan import unplanned_word
+from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES, WRITES, is_cluster_wide
+from kubesim.kubectl import Kubectl, KubectlError
+from kubesim.kubectl.command import Command
+
+NEEDS_PERMISSION = "affects the whole cluster, so it needs --kubesim-allow-disruption"
+OWN_NAMESPACE = "a real run has only the namespace default"
+REPLAY_OPTION = re.compile(r"--(?=(?:allow-context|allow-disruption|any-version|context|driver)\b)")
+
+
+class NotPortable(pytest.skip.Exception):  # type: ignore[misc,name-defined]
+    """The test cannot run on the real cluster. Like a skip, it passes through `except Exception` and Hypothesis."""
+
+
+def only_simulated(name: str) -> str:
+    """The reason for an attribute that a real cluster lacks."""
+    return f"it uses {name}, which only a simulated cluster has"
+
+
+def why_no_command(command: Command) -> str:
+    """Commands whose effects the guard of the requests cannot see."""
+    if command.verb.function:
+        try:
+            Kubectl.check(command)
+        except KubectlError:
+            return f"kubectl {' '.join(command.words)} needs a kubeconfig, an editor, a port or local files"
+    if word := unplanned_word(command):
+        return f"the effects of kubectl's {word} cannot be checked in advance"
+    if command.switch("all-namespaces"):
+        return f"it uses --all-namespaces, and {OWN_NAMESPACE}"
+    return ""
+
+
+def why_no_request(request: Request, *, may_disrupt: bool) -> str:
+    """Requests outside the run's namespace."""
+    resource = request.resource
+    is_heartbeat = (resource, request.namespace) == (LEASES, NODE_LEASES) and request.verb not in WRITES
+    if resource.namespaced and request.namespace not in ("", DEFAULT) and not is_heartbeat:
+        return f"it uses the namespace {request.namespace}, and {OWN_NAMESPACE}"
+    if resource == NAMESPACES and request.verb in WRITES:
+        is_own = request.verb == "patch" and name_of(request) == DEFAULT
+        return "" if is_own else f"it creates, replaces or deletes a namespace, and {OWN_NAMESPACE}"
+    if is_cluster_wide(request) and not may_disrupt:
+        return f"a change of {resource.qualified} {NEEDS_PERMISSION}"
+    return ""
+
+
+def why_no_read(resource: Resource, key: str = "") -> str:
+    """Objects that the watches of a real run do not cover."""
+    namespace = key.rpartition("/")[0]
+    if resource.custom:
+        return f"it reads the custom kind {resource.kind} from a cache; use `await cluster.client.list` or `get`"
+    if namespace not in ("", DEFAULT, NODE_LEASES):
+        return f"it reads from the namespace {namespace}, and {OWN_NAMESPACE}"
+    return ""
+
+
+def why_no_fault(operation: Operation, earlier: Sequence[Operation], driver: Driver, *, may_disrupt: bool) -> str:
+    """Faults that the driver cannot inject, or may not."""
+    if driver.commands(operation, operation.node) is None:
+        cause = f"since {driver.limit}" if driver.limit else "so choose another with --kubesim-driver"
+        return f"the driver {driver.name} cannot {operation.text}, {cause}"
+    if not may_disrupt:
+        return f"the fault {operation.text} {NEEDS_PERMISSION}"
+    others = [each for each in undo_of(earlier) if each.node == operation.node and each.what != operation.what]
+    if operation.verb in UNDOES.values() and operation not in undo_of(earlier) and others:
+        return f"a driver undoes only the fault of the same target, so {operation.text} must be {others[0].text}"
+    return ""
+
+
+def with_pytest_options(message: str) -> str:
+    """A message of a replay, with the names that its options have in pytest."""
+    return REPLAY_OPTION.sub("--kubesim-", message).replace("this scenario", "it").replace("the scenario", "the test")

@@ -1,0 +1,26 @@
+"""Finds the lines of the user's code in a stack."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterable
+from types import FrameType
+
+LIBRARIES = ("kubesim", "hypothesis", "pytest", "pluggy", "__main__")
+
+
+def own_lines(frames: Iterable[tuple[FrameType, int]]) -> tuple[str, ...]:
+    """`FILE:LINE` of each frame that belongs to the test or its helpers."""
+    return tuple(place(frame.f_code.co_filename, line) for frame, line in frames if _is_own(frame))
+
+
+def place(file: str, line: int) -> str:
+    """`test_web.py:16`."""
+    return f"{file.removeprefix(os.getcwd() + os.sep)}:{line}"
+
+
+def _is_own(frame: FrameType) -> bool:
+    package = frame.f_globals.get("__name__", "").partition(".")[0]
+    is_library = package in LIBRARIES or package in sys.stdlib_module_names or package.startswith("hypothesis_")
+    return not is_library and "site-packages" not in frame.f_code.co_filename

@@ -1,0 +1,178 @@
+"""The pytest plugin behind `--kubesim-context`. It is loaded only with that option."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from kubesim.client.kubeconfig import KubeconfigError, access_of, load
+from kubesim.interop.realcluster.drivers import choose
+from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.interruption import InterruptedRunError, run_until_interrupted
+from kubesim.interop.realcluster.safety import check_context
+from kubesim.interop.realcluster.session import Options, Session
+from kubesim.plurals import pluralize
+from kubesim.private_names import UnsupportedVersionError
+from kubesim.private_names.pytest import tear_down_until, uncaptured
+from kubesim.sim import Simulation
+from kubesim.testing.errors import BROKEN_INVARIANTS, is_finding
+from kubesim.testing.plugin import cluster_options, is_given
+from kubesim.testing.repeating.examples import Example, Recorded, Recorder
+from kubesim.testing.repeating.limits import only_simulated, with_pytest_options
+from kubesim.testing.repeating.repetition import NotRunError, Repetition, Target
+from kubesim.testing.repeating.reruns import Reruns
+from kubesim.testing.repeating.runs import message_of
+
+
+def target_of(config: pytest.Config) -> Target:
+    """Reads the options. Raises UsageError if the context may not be used."""
+    option = config.option
+    if getattr(option, "numprocesses", None) or getattr(option, "tx", None):
+        raise pytest.UsageError("--kubesim-context cannot be used with -n, because the tests would share the nodes")
+    if min(option.kubesim_seeds, option.kubesim_runs) < 1:
+        raise pytest.UsageError("--kubesim-seeds and --kubesim-runs must be at least 1")
+    options = Options(
+        driver=option.kubesim_driver,
+        allowed_contexts=tuple(option.kubesim_allow_context),
+        allow_disruption=option.kubesim_allow_disruption,
+        any_version=option.kubesim_any_version,
+    )
+    try:
+        access = access_of(load(None), option.kubesim_context)
+        check_context(access, options.allowed_contexts)
+        return Target(access, options, choose(options.driver, access), option.kubesim_seeds, option.kubesim_runs)
+    except (KubeconfigError, RealClusterError) as error:
+        raise pytest.UsageError(with_pytest_options(str(error))) from None
+
+
+class Repeating:
+    """Runs each test as usual, repeats one of its examples, and only then reports the test."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._config = config
+        self._target = target_of(config)
+        self._context = self._target.access.context
+        self._reruns = Reruns()
+        self._summary: list[str] = []
+        self._told: set[str] = set()
+        self._other_tests = 0
+        config.pluginmanager.register(self._reruns)
+
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
+        """Checks that the cluster can be reached, before any search takes time."""
+
+        async def connect(sim: Simulation) -> None:
+            async with Session(sim, self._target.access, self._target.options, lambda _: None):
+                pass
+
+        if session.items and not self._config.option.collectonly:
+            try:
+                run_until_interrupted(connect)
+            except RealClusterError as error:
+                raise pytest.UsageError(with_pytest_options(str(error))) from None
+            except InterruptedRunError:
+                raise KeyboardInterrupt from None
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
+        """The fixtures of wider scopes stay until the last repetition has ended."""
+        if not isinstance(item, pytest.Function):
+            return None
+        item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+        recorder = Recorder(item)
+        reports, error = self._reruns.run(item, recorder.open_world, around=recorder.run_example)
+        try:
+            if len(reports) == 3 and (not reports[1].skipped or hasattr(reports[1], "wasxfail")):
+                self._repeat(item, recorder, error, reports[1])
+            reports[-1] = tear_down_until(item, nextitem) or reports[-1]
+        finally:
+            for report in reports:
+                item.ihook.pytest_runtest_logreport(report=report)
+            item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+        return True
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        """Prints the verdicts."""
+        lines = list(self._summary)
+        if self._other_tests:
+            tests = pluralize(self._other_tests, "test")
+            lines += ["", f"Not repeated: {tests} with neither the fixture cluster nor a ClusterMachine."]
+        if lines:
+            terminalreporter.section(f"kubesim and {self._context}")
+            terminalreporter.line("\n".join(lines[1:]))
+
+    def _repeat(
+        self, item: pytest.Function, recorder: Recorder, error: BaseException | None, report: pytest.TestReport
+    ) -> None:
+        if not (recorder.has_cluster or _why_only_simulated(item)):
+            self._other_tests += 1
+            return
+        for failure in _leaves(error):
+            heading = f"{item.nodeid} {'passes' if failure is None else 'fails'} in kubesim"
+            repetition = Repetition(item, self._reruns, self._target, self._tell)
+            result = [f"INTERRUPTED on {self._context}."]
+            try:
+                recorded = _example_of(item, recorder, failure)
+                self._print(heading)
+                judgement = repetition.run(recorded, has_failed=failure is not None)
+                counts = f"It fails in {judgement.simulated} in kubesim, and in {judgement.real} on {self._context}."
+                result = [counts, f"{judgement.verdict.value}: {judgement.sentence}"]
+                if report.passed and (judgement.simulated.failed or judgement.real.failed):
+                    report.outcome = "failed"
+                    report.longrepr = "\n".join(["It fails when it is repeated.", *repetition.lines, *result])
+            except (NotRunError, UnsupportedVersionError) as reason:
+                place = getattr(reason, "place", "") or f"{item.location[0]}:{(item.location[1] or 0) + 1}"
+                result = [f"NOT RUN on {self._context}: {place}: {reason}."]
+            finally:
+                self._summary += ["", heading, *(f"  {line}" for line in (*repetition.lines, *result))]
+
+    def _tell(self, text: str) -> None:
+        if text not in self._told and not text.startswith(("clean up: deleting", "clean up: restoring")):
+            self._print(f"  {text}")
+        if text.startswith("warning: "):
+            self._told.add(text)
+
+    def _print(self, line: str) -> None:
+        reporter = self._config.pluginmanager.get_plugin("terminalreporter")
+        if reporter is not None:
+            with uncaptured(self._config):
+                reporter.ensure_newline()
+                if self._config.get_terminal_writer().width_of_current_line:  # With -q, after the results so far.
+                    reporter.line("")
+                reporter.line(line)
+                reporter.flush()
+
+
+def _leaves(error: BaseException | None) -> Iterator[BaseException | None]:
+    """Hypothesis can report several failures of one test."""
+    if isinstance(error, BaseExceptionGroup) and "kubesim_example" not in vars(error):
+        for each in error.exceptions:
+            yield from _leaves(each)
+    else:
+        yield error
+
+
+def _why_only_simulated(item: pytest.Function) -> str:
+    if hasattr(item.obj, "is_simulated"):
+        return "`simulate` runs your operator in simulated clusters"
+    name = next((name for name in ("sim", "kubesim_server") if name in item.fixturenames), None)
+    return only_simulated(f"the fixture {name}") if name else ""
+
+
+def _example_of(item: pytest.Function, recorder: Recorder, error: BaseException | None) -> Recorded:
+    """The example to repeat: the shrunk one, or the one with the most changes. Raises NotRunError."""
+    if reason := _why_only_simulated(item):
+        raise NotRunError(reason)
+    if recorder.has_uncopied_arguments:
+        raise NotRunError("its arguments cannot be copied with `copy.deepcopy`")
+    if error is not None and not is_finding(error):
+        raise NotRunError(f"it ended with {message_of(error)}")
+    if str(error).startswith(BROKEN_INVARIANTS):
+        raise NotRunError("it breaks the invariants that kubesim checks in a simulated cluster")
+    recorded: Recorded | None = recorder.busiest if error is None else vars(error).get("kubesim_example")
+    if recorded is None and "cluster" in item.fixturenames and not is_given(item):
+        return Recorded(Example(), cluster_options(item)["seed"])
+    if recorded is None:
+        raise NotRunError("its result does not belong to a run with a cluster")
+    return recorded

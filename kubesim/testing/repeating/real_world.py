@@ -1,0 +1,182 @@
+"""A run of a repeated test on a real cluster. A task keeps the session of a replay open while the test runs."""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Any, TypeVar
+
+from kubesim.api.errors import TransportError
+from kubesim.api.resources import Resource
+from kubesim.api.stored import Object
+from kubesim.api.wire import Request
+from kubesim.client.kubeconfig import Access
+from kubesim.cluster.waiting import Waiter
+from kubesim.interop.realcluster.drivers import Operation, choose
+from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.fitting import seconds_until_start
+from kubesim.interop.realcluster.plan import Plan
+from kubesim.interop.realcluster.renaming import RefusedWriteError
+from kubesim.interop.realcluster.session import Options, Session
+from kubesim.interop.realcluster.stage import RealStage
+from kubesim.kubectl import Kubectl
+from kubesim.sim import resume
+from kubesim.sim.real_time import begin_in_wall_time
+from kubesim.testing.repeating.cluster import PortableCluster
+from kubesim.testing.repeating.limits import with_pytest_options
+from kubesim.testing.repeating.needs import Needs
+from kubesim.testing.repeating.portable_world import PortableWorld
+
+Result = TypeVar("Result")
+PROGRESS_SECONDS = 30
+NOT_PLANNED = "did not occur in kubesim, so it was not planned"
+
+
+class RealWorld(PortableWorld):
+    """`tell` is called with the progress. The first Ctrl-C ends the run with its cleanup, and a second one without."""
+
+    _session: Session
+    _plan: Plan
+    _waiter: Waiter
+
+    def __init__(self, access: Access, options: Options, needs: Needs, settles: bool, tell: Callable[[str], None]):
+        super().__init__({"settle": settles}, choose(options.driver, access), may_disrupt=options.allow_disruption)
+        self.is_interrupted = False
+        self._access = access
+        self._permissions = options
+        self._needs = needs
+        self._tell = tell
+        self._opened: asyncio.Future[PortableCluster] = self._loop.create_future()
+        self._is_over = asyncio.Event()
+        self._holder: asyncio.Task[None] | None = None
+        self._last_fault: asyncio.Task[None] | None = None
+
+    def read(self, resource: Resource) -> None:
+        """The observer watches all kinds that the rehearsals have read."""
+        if not self._waiter.observer.follows(resource):
+            self.refuse(f"this read of {resource.qualified} {NOT_PLANNED}")
+
+    async def wait(self, method: str, *arguments: Any, **named: Any) -> None:
+        """Waits in real time, from the moment when the driver has injected all faults."""
+        await self._when_ready()
+        await (self._run_for if method == "run_for" else getattr(self._waiter, method))(*arguments, **named)
+
+    def inject(self, verb: str, arguments: dict[str, Any]) -> Awaitable[None] | None:
+        """Returns at once, although a driver takes time. The next wait or request begins when it is done."""
+        if (operation := self._admit_fault(verb, arguments)) is not None:
+            if operation not in self._needs.faults:
+                self.refuse(f"the fault {operation.text} {NOT_PLANNED}")
+            self._last_fault = self._loop.create_task(self._drive(operation, self._last_fault))
+        return self._when_ready() if verb == "stop" else None  # Only that method of `Faults` is async.
+
+    def close(self) -> None:
+        """Ends the run, and cleans up."""
+        with self._ending:
+            try:
+                self.end_conditions()
+                if self._portable is not None and (others := self.activity.insufficient - self._needs.insufficient):
+                    self.abort(f"the real nodes have too little free {min(others)} for its Pods")
+            finally:
+                self._release()
+
+    def _connect(self) -> PortableCluster:
+        self._loop.add_signal_handler(signal.SIGINT, self._interrupt)
+        self._holder = self._holder or self._loop.create_task(self._hold(), name="session")
+
+        async def opened() -> PortableCluster:
+            return await asyncio.shield(self._opened)
+
+        return self.run(opened())
+
+    async def _hold(self) -> None:
+        try:
+            async with Session(await begin_in_wall_time(), self._access, self._permissions, self._tell) as session:
+                self._session = session
+                await session.clean_leftovers()
+                self._plan = await self._needs.plan(session)
+                for note in (*self._plan.warnings, *self._plan.adaptations):
+                    self._tell(f"warning: {with_pytest_options(note)}")
+                await session.run(self._needs.as_scenario(), self._plan, self._serve)
+        except RealClusterError as error:
+            self.abort(with_pytest_options(str(error)))
+        except Exception as error:  # Otherwise the test would wait forever.
+            self.abort(f"internal error: {type(error).__name__}: {error}")
+
+    async def _serve(self, stage: RealStage, _: Object) -> None:
+        await stage.observer.follow_all(self._needs.kinds)
+        if seconds := seconds_until_start(self._needs.as_scenario().scenario.spec, stage.sim.clock.unix_ns() / 1e9):
+            self._tell(f"waiting {seconds:.0f} s, so that CronJobs run at the same times as in kubesim")
+            await asyncio.sleep(seconds)
+        self._waiter = Waiter(stage.sim, stage.observer)
+        kubectl = Kubectl(stage.client, self._needs.folder)
+        self._opened.set_result(PortableCluster(self, stage.observer, stage.client, self._needs.nodes, kubectl))
+        try:
+            await self._show_progress()
+        finally:
+            if self._last_fault is not None:  # The cleanup must not overtake a driver's command.
+                await self._last_fault
+
+    async def _show_progress(self) -> None:
+        while not self._is_over.is_set():
+            try:
+                async with asyncio.timeout(PROGRESS_SECONDS * self._session.speed):
+                    await self._is_over.wait()
+            except TimeoutError:
+                self._tell(f"at {self.activity.seconds:.0f} s of about {self._needs.seconds:.0f} s")
+
+    def _release(self) -> None:
+        holder = self._holder
+        if holder is None:
+            return
+        self._is_over.set()
+        if not self._opened.done():
+            holder.cancel()
+
+        async def cleaned() -> None:
+            await asyncio.shield(holder)
+
+        while not holder.done():  # An error in a task that the test has left behind must not end the cleanup.
+            with suppress(BaseException):
+                resume(self._loop, cleaned())
+
+    def _interrupt(self) -> None:
+        if self.is_interrupted and self._holder is not None:
+            self._holder.cancel()
+        elif not self.is_interrupted:
+            self._tell("interrupted: cleaning up; press Ctrl-C again to stop at once")
+        self.is_interrupted = True
+        self.abort("it was interrupted")
+
+    async def _when_ready(self) -> None:
+        if self._last_fault is not None:
+            await asyncio.shield(self._last_fault)
+        if self._is_over.is_set():
+            raise asyncio.CancelledError  # The caller is a task that the test has left behind.
+        if self.refusal:
+            self.refuse(self.refusal)
+
+    async def _run_for(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+        await self.activity.catch_up()
+
+    async def _send(self, request: Request, sending: Callable[[Request], Awaitable[Result]]) -> Result:
+        await self._when_ready()
+        try:
+            return await sending(request)
+        except RefusedWriteError as error:
+            self.refuse(with_pytest_options(error.message))
+        except TransportError as error:
+            self.refuse(f"the cluster did not respond: {error}")
+
+    async def _drive(self, operation: Operation, earlier: asyncio.Task[None] | None) -> None:
+        if earlier is not None:
+            await earlier
+        if self.refusal or self._is_over.is_set():
+            return
+        self._tell(f"injecting the fault {operation.text}")
+        try:
+            await self._session.inject(self._plan, self._needs.faults[operation])
+        except Exception as error:  # No task of the test waits for this one.
+            self.abort(with_pytest_options(str(error)))

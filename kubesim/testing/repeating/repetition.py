@@ -1,0 +1,191 @@
+"""Repeats one example: with other seeds in kubesim, and then on the real cluster."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+import pytest
+
+from kubesim.client.kubeconfig import Access
+from kubesim.interop.realcluster.drivers import Driver
+from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.session import Options
+from kubesim.plurals import pluralize
+from kubesim.private_names.hypothesis import OutOfChoicesError
+from kubesim.sim.clock import wall_seconds
+from kubesim.testing.counterexamples.naming import slug
+from kubesim.testing.repeating.examples import Example, Recorded, steps_in
+from kubesim.testing.repeating.needs import Needs
+from kubesim.testing.repeating.portable_world import PortableWorld
+from kubesim.testing.repeating.real_world import RealWorld
+from kubesim.testing.repeating.rehearsal import Rehearsal
+from kubesim.testing.repeating.reruns import Reruns
+from kubesim.testing.repeating.runs import run_of
+from kubesim.testing.repeating.steady_example import SECONDS_MAX, SteadySearch
+from kubesim.testing.repeating.verdict import Failure, Judgement, Run, judge, most_common_failure, tally
+
+FIRST_SEED = 1000
+STEADY_SHARE = 0.9  # With 18 of 20 runs, three real runs can show a difference.
+SETUP_SECONDS = 15
+WIDTH = 116
+
+
+class Target(NamedTuple):
+    """The real cluster, and how often each side runs."""
+
+    access: Access
+    options: Options
+    driver: Driver
+    seeds: int
+    runs: int
+
+
+class NotRunError(Exception):
+    """The example cannot run on the real cluster. `place` is the line that is the cause, if there is one."""
+
+    def __init__(self, reason: str, place: str = "") -> None:
+        super().__init__(reason)
+        self.place = place
+
+
+class Rehearsed(NamedTuple):
+    """An example with its simulated runs."""
+
+    example: Example
+    printed: list[str]  # By Hypothesis, during the first run.
+    first: Run  # With the seed for which the example was chosen.
+    runs: list[Run]
+    needs: Needs
+
+    @property
+    def share(self) -> float:
+        """How often it fails as in its first run."""
+        return tally(self.runs, self.first.failure).failed / len(self.runs)
+
+
+class Repetition:
+    """`lines` are the report so far, and `tell` is called with the progress."""
+
+    def __init__(self, item: pytest.Function, reruns: Reruns, target: Target, tell: Callable[[str], None]) -> None:
+        self.lines: list[str] = []
+        self._item = item
+        self._reruns = reruns
+        self._target = target
+        self._tell = tell
+
+    def run(self, recorded: Recorded, *, has_failed: bool) -> Judgement:
+        """Raises NotRunError, or KeyboardInterrupt after the cleanup."""
+        self._tell(f"repeating it in kubesim with {pluralize(self._target.seeds, 'other seed')}")
+        chosen = self._rehearse(recorded, has_failed=has_failed)
+        self._show("example" if has_failed or recorded.example == Example() else "busiest example", chosen)
+        if chosen.first.failure is not None and chosen.share < STEADY_SHARE and chosen.example != Example():
+            chosen = self._prefer_steady(chosen, chosen.first.failure)
+        if failure := most_common_failure([chosen.first] if has_failed else chosen.runs):
+            self.lines.append(f"in kubesim: {failure.message}")
+        return self._run_on_cluster(chosen)
+
+    def _rehearse(self, recorded: Recorded, *, has_failed: bool) -> Rehearsed:
+        needs = Needs(slug(self._item.name.removeprefix("test_"))[:40].strip("-"))
+
+        def rehearse(seed: int, expected: list[str]) -> tuple[Run, list[str]]:
+            run, world, printed = self._run(recorded.example, lambda options: self._simulate(options, seed), expected)
+            assert isinstance(world, Rehearsal)
+            try:
+                needs.add(world)
+            except RealClusterError as error:
+                raise NotRunError(str(error)) from None
+            return run, printed
+
+        first, printed = rehearse(recorded.seed, [])
+        if first.problem or has_failed != (first.failure is not None):
+            result = first.problem or (first.failure.message if first.failure else "it passes")
+            raise NotRunError(f"with only what a real cluster offers, it has another result in kubesim ({result})")
+        runs = [rehearse(FIRST_SEED + number, printed)[0] for number in range(self._target.seeds)]
+        return Rehearsed(recorded.example, printed, first, runs, needs)
+
+    def _prefer_steady(self, shrunk: Rehearsed, failure: Failure) -> Rehearsed:
+        rate = f"fails in only {tally(shrunk.runs, failure)}"
+        self._tell(f"it {rate}; searching up to {SECONDS_MAX} s for an example that fails more often")
+        search = SteadySearch(self._item, shrunk.example.machine, failure)
+        self._reruns.run(self._item, lambda options, _: self._simulate(options, search.seed), call=search.run)
+        if search.found is None or search.found == shrunk.example:
+            return shrunk
+        try:
+            other = self._rehearse(Recorded(search.found, search.seed), has_failed=True)
+        except NotRunError:
+            return shrunk
+        if other.share <= shrunk.share:
+            return shrunk
+        self._show(f"It {rate} in kubesim, so this one is used", other)
+        return other
+
+    def _run_on_cluster(self, chosen: Rehearsed) -> Judgement:
+        target = self._target
+        context = target.access.context
+        found = chosen.first if chosen.first.failure is not None else None
+        seconds = chosen.needs.seconds + SETUP_SECONDS + (30 if chosen.needs.has_cron_jobs else 0)
+        real: list[Run] = []
+
+        def connect(options: dict[str, Any]) -> RealWorld:
+            return RealWorld(target.access, target.options, chosen.needs, options.get("settle", True), self._tell)
+
+        while True:
+            number = len(real) + 1
+            self._tell(f"run {number} of at most {target.runs} on {context}; it takes about {duration(seconds)}")
+            began = wall_seconds()
+            run = self._run(chosen.example, connect, chosen.printed)[0]
+            seconds = wall_seconds() - began
+            real.append(run)
+            judgement = judge(found, chosen.runs, real)
+            result = run.failure.message if run.failure else "no result" if run.problem else "it passes"
+            self.lines.append(f"run {number} on {context} ({duration(seconds)}): {result}")
+            self._tell(self.lines[-1])
+            if judgement.exclusions[-1]:
+                self.lines.append(f"  not counted: {judgement.exclusions[-1]}")
+            if judgement.is_final or number == target.runs:
+                return judgement
+
+    def _simulate(self, options: dict[str, Any], seed: int) -> Rehearsal:
+        target = self._target
+        return Rehearsal(options | {"seed": seed}, target.driver, may_disrupt=target.options.allow_disruption)
+
+    def _run(
+        self, example: Example, open_world: Callable[[dict[str, Any]], PortableWorld], expected: list[str]
+    ) -> tuple[Run, PortableWorld, list[str]]:
+        """Runs the example once. `expected` is what Hypothesis printed during its first run."""
+        worlds: list[PortableWorld] = []
+        printed: list[str] = []
+
+        def open_once(options: dict[str, Any], _: type | None) -> PortableWorld:
+            if worlds:
+                worlds[0].refuse("it uses more than one cluster")
+            worlds.append(open_world(options))
+            return worlds[0]
+
+        def call(run_test: Callable[[], None]) -> None:
+            run_test() if example == Example() else example.run(self._item, printed)
+
+        error = self._reruns.run(self._item, open_once, call=call).error
+        if not worlds:
+            raise NotRunError(f"it cannot be run again ({error!r})")
+        world = worlds[0]
+        if isinstance(world, RealWorld) and world.is_interrupted:
+            raise KeyboardInterrupt
+        if world.refusal:
+            raise NotRunError(world.refusal, world.refused_at)
+        steps = steps_in(expected)
+        if isinstance(error, OutOfChoicesError) or (error is None and steps_in(printed)[: len(steps)] != steps):
+            return Run(problem="a precondition or a draw led to other steps"), world, printed
+        return run_of(error, world), world, printed
+
+    def _show(self, label: str, rehearsed: Rehearsed) -> None:
+        if rehearsed.example != Example():
+            text = rehearsed.example.describe(self._item.originalname, rehearsed.printed)
+            self.lines += textwrap.wrap(f"{label}: {text}", WIDTH, subsequent_indent="  ", break_on_hyphens=False)
+
+
+def duration(seconds: float) -> str:
+    """`80 s` or `7 minutes`."""
+    return f"{seconds:.0f} s" if seconds < 150 else f"{seconds / 60:.0f} minutes"

@@ -1,0 +1,42 @@
+"""Turns the error and the world of a repeated run into a `Run`."""
+
+from __future__ import annotations
+
+from traceback import walk_tb
+
+from kubesim.client.observer import Observer
+from kubesim.testing.counterexamples.naming import COLOURS
+from kubesim.testing.errors import BrokenInvariantError, is_finding
+from kubesim.testing.repeating.places import own_lines
+from kubesim.testing.repeating.portable_world import PortableWorld
+from kubesim.testing.repeating.verdict import Ending, Failure, Run
+
+MESSAGE_CHARACTERS_MAX = 200
+
+
+def run_of(error: BaseException | None, world: PortableWorld | None) -> Run:
+    """The result of a run that was not refused."""
+    ending = (world and world.ending) or Ending()
+    if error is None:
+        return Run(ending=ending)
+    if not is_finding(error):
+        return Run(ending=ending, problem=f"it ended with {message_of(error)}")
+    return Run(failure_of(error), ending)
+
+
+def failure_of(error: BaseException) -> Failure:
+    """A condition is identified by its text, since it can be broken during any line of the test."""
+    frames = list(walk_tb(error.__traceback__))
+    is_at_change = any(frame.f_code is Observer.flush.__code__ for frame, _ in frames)
+    message = message_of(error)
+    if isinstance(error, BrokenInvariantError):
+        return Failure((message,), message, is_at_change)
+    lines = own_lines(frames)
+    return Failure((type(error).__name__, *lines), f"{message} ({lines[-1]})" if lines else message, is_at_change)
+
+
+def message_of(error: BaseException) -> str:
+    """The first line of an error, without control characters."""
+    line = COLOURS.sub("", str(error)).partition("\n")[0][:MESSAGE_CHARACTERS_MAX]
+    text = "".join(each if each.isprintable() else " " for each in line)
+    return text if isinstance(error, AssertionError) and text else f"{type(error).__name__}: {text}".removesuffix(": ")

@@ -1,0 +1,172 @@
+"""Decides what a few real runs show. One failure proves that a failure is possible; passes prove little."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from enum import Enum
+from math import comb
+from typing import NamedTuple
+
+from kubesim.plurals import pluralize
+
+CHANCE_MAX = 0.01
+REACTION_SECONDS = 2
+RUNS_MAX = 100
+WAIT_LONGER = "wait longer, or use `eventually`"
+
+
+class Verdict(Enum):
+    """The value is the first word of the verdict's sentence."""
+
+    CONFIRMED = "CONFIRMED"
+    DIFFERS = "DIFFERS"
+    UNDECIDED = "UNDECIDED"
+    ONLY_REAL = "FAILS ONLY ON THE REAL CLUSTER"
+    NO_FAILURE = "NO FAILURE SEEN"
+
+
+class Failure(NamedTuple):
+    """How a run failed. Two failures are the same if their `identity` is."""
+
+    identity: tuple[str, ...]  # The broken condition, or the error's type and the test's lines.
+    message: str
+    is_at_change: bool = False  # A condition was false for a state that the cluster had just reached.
+
+
+class Ending(NamedTuple):
+    """The cluster at the moment when a run failed or ended."""
+
+    seconds: float = 0
+    is_early: bool = False  # The test's last write was less than REACTION_SECONDS ago.
+    is_changing: bool = False  # An object changed shortly afterwards.
+    busy_pods: int = 0  # Their containers were starting or stopping.
+
+
+class Run(NamedTuple):
+    """One run of an example. `problem` says why it is neither a pass nor a failure."""
+
+    failure: Failure | None = None
+    ending: Ending = Ending()
+    problem: str = ""
+
+    def fails_as(self, wanted: Failure | None) -> bool:
+        """Whether the run has that failure."""
+        return self.failure is not None and wanted is not None and self.failure.identity == wanted.identity
+
+
+class Tally(NamedTuple):
+    """The runs of one side that count."""
+
+    failed: int
+    runs: int
+
+    def __str__(self) -> str:
+        return f"{self.failed} of {pluralize(self.runs, 'run')}"
+
+
+class Judgement(NamedTuple):
+    """The verdict after some real runs. With `is_final`, more runs would not change it."""
+
+    verdict: Verdict
+    sentence: str
+    simulated: Tally
+    real: Tally
+    exclusions: list[str]  # For each real run, why it does not count; "" if it does.
+
+    @property
+    def is_final(self) -> bool:
+        """Whether further real runs are unnecessary."""
+        return self.verdict not in (Verdict.UNDECIDED, Verdict.NO_FAILURE)
+
+
+def most_common_failure(runs: Sequence[Run]) -> Failure | None:
+    """The failure that most of the runs have, if any fails."""
+    failures = [run.failure for run in runs if run.failure is not None]
+    counts = Counter(failure.identity for failure in failures)
+    return max(failures, key=lambda failure: counts[failure.identity], default=None)
+
+
+def tally(runs: Sequence[Run], wanted: Failure | None) -> Tally:
+    """Counts the runs that pass or have the wanted failure. Another failure is neither."""
+    failed = sum(run.fails_as(wanted) for run in runs)
+    return Tally(failed, failed + sum(run.failure is None and not run.problem for run in runs))
+
+
+def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run]) -> Judgement:
+    """`found` is the failing run of the search. It is not counted, because the example was selected for its seed."""
+    wanted = most_common_failure([found] if found else simulated)
+    alike = [run for run in (found, *simulated) if run and run.fails_as(wanted)]
+    reference = [run.ending for run in alike or simulated]
+    exclusions = [_why_not_counted(run, wanted, reference) for run in real]
+    counted = [run for run, reason in zip(real, exclusions, strict=True) if not reason]
+    failing = next((run for run in counted if run.failure is not None), None)
+    ours = tally(simulated, wanted)
+    theirs = tally(counted, failing and failing.failure)
+    if not counted:
+        verdict, sentence = Verdict.UNDECIDED, "no real run counts."
+    elif failing is not None:
+        verdict, sentence = _after_failure(failing, reference, is_known=wanted is not None)
+    elif wanted is None:
+        missed = f"a failure that occurs in {1 - 0.05 ** (1 / theirs.runs):.0%} of all runs"
+        verdict, sentence = Verdict.NO_FAILURE, f"{pluralize(theirs.runs, 'real run')} can miss {missed}."
+    else:
+        verdict, sentence = _after_passes(ours, counted, reference)
+    return Judgement(verdict, sentence, ours, theirs, exclusions)
+
+
+def chance_of_none(simulated: Tally, real_runs: int) -> float:
+    """Fisher's exact test: the chance that no failure falls on the real runs, if both sides fail equally often."""
+    return comb(simulated.runs, simulated.failed) / comb(simulated.runs + real_runs, simulated.failed)
+
+
+def _why_not_counted(run: Run, wanted: Failure | None, reference: Sequence[Ending]) -> str:
+    if run.failure is None:
+        return run.problem
+    if wanted is not None and not run.fails_as(wanted):
+        return "it is another failure than in kubesim"
+    if run.failure.is_at_change:
+        return ""
+    if _is_reacting(run.ending):
+        return f"it failed within {REACTION_SECONDS} s of a write, while the cluster was reacting; {WAIT_LONGER}"
+    if not any(each.is_changing for each in reference) and (lag := _lag(run.ending, reference)):
+        return f"{lag}, unlike in kubesim, so its speed may be the cause; {WAIT_LONGER}"
+    return ""
+
+
+def _is_reacting(ending: Ending) -> bool:
+    return ending.is_early and ending.is_changing
+
+
+def _lag(ending: Ending, reference: Sequence[Ending]) -> str:
+    """A sign that the real cluster may be behind the simulated one."""
+    if ending.busy_pods > max(each.busy_pods for each in reference):
+        return f"the cluster was still starting or stopping {pluralize(ending.busy_pods, 'Pod')}"
+    return "the cluster was still changing" if ending.is_changing else ""
+
+
+def _after_failure(run: Run, reference: Sequence[Ending], *, is_known: bool) -> tuple[Verdict, str]:
+    assert run.failure is not None
+    caveat = ""
+    if not run.failure.is_at_change and _lag(run.ending, reference):
+        caveat = " Both clusters were still changing then, so slower containers may be the cause."
+    if is_known:
+        return Verdict.CONFIRMED, f"the real cluster fails in the same way.{caveat}"
+    return Verdict.ONLY_REAL, f"kubesim lacks something, or the test depends on timing.{caveat}"
+
+
+def _after_passes(ours: Tally, real: Sequence[Run], reference: Sequence[Ending]) -> tuple[Verdict, str]:
+    if all(map(_is_reacting, reference)):
+        early = f"kubesim fails within {REACTION_SECONDS} s of a write, which depends on its speed"
+        return Verdict.UNDECIDED, f"{early}; {WAIT_LONGER}."
+    chance = chance_of_none(ours, len(real))
+    if chance <= CHANCE_MAX:
+        sentence = f"if both sides failed equally often, this result would have a chance of {chance:.2%}."
+        if any(_lag(run.ending, reference) for run in real):
+            sentence += " The real cluster was still changing at the end, so slower containers may be the cause."
+        return Verdict.DIFFERS, sentence
+    sentence = f"if both sides fail equally often, this result has a chance of {chance:.0%}."
+    enough = next((runs for runs in range(len(real), RUNS_MAX) if chance_of_none(ours, runs) <= CHANCE_MAX), None)
+    if enough is None:
+        return Verdict.UNDECIDED, f"{sentence} The failure is too rare for real runs to decide."
+    return Verdict.UNDECIDED, f"{sentence} --kubesim-runs {enough} would decide."
