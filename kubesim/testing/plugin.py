@@ -41,7 +41,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add = parser.getgroup("kubesim").addoption
     add("--kubesim-report", metavar="FILE", type=Path, help="write the coverage of `simulate` as JSON")
     add("--kubesim-context", metavar="NAME", help="repeat one example of each test on this real cluster")
-    add("--kubesim-runs", metavar="N", type=int, default=3, help="the most runs on the real cluster (default: 3)")
+    add("--kubesim-runs", metavar="N", type=int, help="the most runs on the real cluster (default: 3 to 10)")
     add("--kubesim-seeds", metavar="N", type=int, default=20, help="the runs in kubesim to compare with (default: 20)")
     add("--kubesim-allow-context", metavar="NAME", action="append", default=[], help="allow a context of any name")
     add("--kubesim-allow-disruption", action="store_true", help="allow faults and changes of cluster-scoped objects")

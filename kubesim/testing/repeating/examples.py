@@ -68,13 +68,20 @@ def fixed_arguments(item: pytest.Function) -> dict[str, Any]:
 
 @contextmanager
 def around_examples(test: Any, around: Callable[[Callable[[], None], dict[str, Any]], None]) -> Iterator[None]:
-    """Calls `around` for each example of a `@given` test, with the function that runs it, and with its arguments."""
+    """Calls `around` for each example of a `@given` test, with the function that runs it, and with its arguments.
+
+    `around` itself can call `Example.run`, which is not wrapped again.
+    """
     inner = test.hypothesis.inner_test
 
     @wraps(inner)
     def example(*positional: Any, **named: Any) -> None:
         arguments = inspect.signature(inner).bind(*positional, **named).arguments
-        around(lambda: inner(*positional, **named), arguments)
+        test.hypothesis.inner_test = inner
+        try:
+            around(lambda: inner(*positional, **named), arguments)
+        finally:
+            test.hypothesis.inner_test = example
 
     test.hypothesis.inner_test = example
     try:

@@ -30,7 +30,7 @@ def target_of(config: pytest.Config) -> Target:
     option = config.option
     if getattr(option, "numprocesses", None) or getattr(option, "tx", None):
         raise pytest.UsageError("--kubesim-context cannot be used with -n, because the tests would share the nodes")
-    if min(option.kubesim_seeds, option.kubesim_runs) < 1:
+    if any(count is not None and count < 1 for count in (option.kubesim_seeds, option.kubesim_runs)):
         raise pytest.UsageError("--kubesim-seeds and --kubesim-runs must be at least 1")
     options = Options(
         driver=option.kubesim_driver,

@@ -24,7 +24,7 @@ from kubesim.testing.repeating.rehearsal import Rehearsal
 from kubesim.testing.repeating.reruns import Reruns
 from kubesim.testing.repeating.runs import run_of
 from kubesim.testing.repeating.steady_example import SECONDS_MAX, SteadySearch
-from kubesim.testing.repeating.verdict import Failure, Judgement, Run, judge, most_common_failure, tally
+from kubesim.testing.repeating.verdict import Failure, Judgement, Run, default_runs, judge, most_common_failure, tally
 
 FIRST_SEED = 1000
 STEADY_SHARE = 0.9  # With 18 of 20 runs, three real runs can show a difference.
@@ -39,7 +39,7 @@ class Target(NamedTuple):
     options: Options
     driver: Driver
     seeds: int
-    runs: int
+    runs: int | None  # The most runs on the real cluster, if the user has chosen.
 
 
 class NotRunError(Exception):
@@ -126,6 +126,7 @@ class Repetition:
         context = target.access.context
         found = chosen.first if chosen.first.failure is not None else None
         seconds = chosen.needs.seconds + SETUP_SECONDS + (30 if chosen.needs.has_cron_jobs else 0)
+        runs_max = target.runs or default_runs(judge(found, chosen.runs, []).simulated)
         real: list[Run] = []
 
         def connect(options: dict[str, Any]) -> RealWorld:
@@ -133,7 +134,7 @@ class Repetition:
 
         while True:
             number = len(real) + 1
-            self._tell(f"run {number} of at most {target.runs} on {context}; it takes about {duration(seconds)}")
+            self._tell(f"run {number} of at most {runs_max} on {context}; it takes about {duration(seconds)}")
             began = wall_seconds()
             run = self._run(chosen.example, connect, chosen.printed)[0]
             seconds = wall_seconds() - began
@@ -144,7 +145,7 @@ class Repetition:
             self._tell(self.lines[-1])
             if judgement.exclusions[-1]:
                 self.lines.append(f"  not counted: {judgement.exclusions[-1]}")
-            if judgement.is_final or number == target.runs:
+            if judgement.is_final or number == runs_max:
                 return judgement
 
     def _simulate(self, options: dict[str, Any], seed: int) -> Rehearsal:

@@ -13,6 +13,8 @@ from kubesim.plurals import pluralize
 CHANCE_MAX = 0.01
 REACTION_SECONDS = 2
 RUNS_MAX = 100
+DEFAULT_RUNS = 3
+DEFAULT_RUNS_MAX = 10
 WAIT_LONGER = "wait longer, or use `eventually`"
 
 
@@ -62,7 +64,7 @@ class Tally(NamedTuple):
     runs: int
 
     def __str__(self) -> str:
-        return f"{self.failed} of {pluralize(self.runs, 'run')}"
+        return f"{self.failed} of {pluralize(self.runs, 'run')}" if self.runs else "no run that counts"
 
 
 class Judgement(NamedTuple):
@@ -120,6 +122,16 @@ def chance_of_none(simulated: Tally, real_runs: int) -> float:
     return comb(simulated.runs, simulated.failed) / comb(simulated.runs + real_runs, simulated.failed)
 
 
+def runs_to_decide(simulated: Tally) -> int | None:
+    """How many passing real runs would show a difference; None if the failure is too rare for that."""
+    return next((runs for runs in range(1, RUNS_MAX) if chance_of_none(simulated, runs) <= CHANCE_MAX), None)
+
+
+def default_runs(simulated: Tally) -> int:
+    """The most real runs, unless the user chooses. A failure that depends on chance gets more attempts."""
+    return min(max(runs_to_decide(simulated) or 0, DEFAULT_RUNS), DEFAULT_RUNS_MAX)
+
+
 def _why_not_counted(run: Run, wanted: Failure | None, reference: Sequence[Ending]) -> str:
     if run.failure is None:
         return run.problem
@@ -166,7 +178,6 @@ def _after_passes(ours: Tally, real: Sequence[Run], reference: Sequence[Ending])
             sentence += " The real cluster was still changing at the end, so slower containers may be the cause."
         return Verdict.DIFFERS, sentence
     sentence = f"if both sides fail equally often, this result has a chance of {chance:.0%}."
-    enough = next((runs for runs in range(len(real), RUNS_MAX) if chance_of_none(ours, runs) <= CHANCE_MAX), None)
-    if enough is None:
+    if (enough := runs_to_decide(ours)) is None:
         return Verdict.UNDECIDED, f"{sentence} The failure is too rare for real runs to decide."
     return Verdict.UNDECIDED, f"{sentence} --kubesim-runs {enough} would decide."
