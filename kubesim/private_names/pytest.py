@@ -1,15 +1,21 @@
-"""The private names of pytest, for `kubesim sweep`, for `--kubesim-context` and for fixtures under `@given`."""
+"""The private names of pytest, for a fast start, for running a test repeatedly, and for fixtures under `@given`."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Any
 
 import pytest
 
 from kubesim.private_names import needed_to, wanted_to
+
+
+def skip_assertion_rewriting(plugins: pytest.PytestPluginManager) -> None:
+    """pytest would compile all modules of a package with a plugin again, which takes seconds for kubesim."""
+    with suppress(AttributeError):  # With --assert=plain, or another version. That costs only time.
+        plugins.rewrite_hook._must_rewrite.discard("kubesim")  # type: ignore[attr-defined]
 
 
 def unreported_runner() -> Callable[..., list[pytest.TestReport]]:

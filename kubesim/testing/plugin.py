@@ -23,6 +23,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from kubesim.private_names.pytest import is_overridden, skip_assertion_rewriting
+
 if TYPE_CHECKING:  # At run time only where a test needs it: the plugin is loaded in every run of an environment.
     from kubesim.cluster import SimCluster
     from kubesim.sim import Simulation
@@ -35,8 +37,9 @@ ON_LOOP = ("cluster", "sim")
 WORLD: pytest.StashKey[World] = pytest.StashKey()
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
     """Adds the `kubesim_async` setting and the options."""
+    skip_assertion_rewriting(pluginmanager)  # This is the first hook, before any test imports kubesim.
     parser.addini("kubesim_async", "auto: run every async test in kubesim's virtual time", default="strict")
     add = parser.getgroup("kubesim").addoption
     add("--kubesim-report", metavar="FILE", type=Path, help="write the coverage of `simulate` as JSON")
@@ -273,8 +276,6 @@ def pytest_dependent_fixture_setup(
     is_dependent = not set(ON_LOOP).isdisjoint(fixturedef.argnames)
     if not (is_dependent and is_given(item) and has_world(item) and name in item.fixturenames):
         return (yield)
-    from kubesim.private_names.pytest import is_overridden
-
     reason = f"with @given every example gets a new cluster, so the fixture {name} cannot"
     if is_async_fixture(fixturedef.func) or (name not in ON_LOOP and not is_overridden(fixturedef, item)):
         # The fixture itself has to fail: after an error in this hook, pytest could not set it up for another test.
