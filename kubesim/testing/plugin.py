@@ -24,6 +24,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from kubesim.private_names.pytest import is_overridden, skip_assertion_rewriting
+from kubesim.testing.items import SEED as SEED
+from kubesim.testing.items import cluster_options, is_given
 
 if TYPE_CHECKING:  # At run time only where a test needs it: the plugin is loaded in every run of an environment.
     from kubesim.cluster import SimCluster
@@ -31,7 +33,6 @@ if TYPE_CHECKING:  # At run time only where a test needs it: the plugin is loade
     from kubesim.testing.server import Server
     from kubesim.testing.world import World
 
-SEED = 7
 COVERAGE = "kubesim coverage"  # A property of a report, so that it comes back from the workers of pytest-xdist.
 ON_LOOP = ("cluster", "sim")
 WORLD: pytest.StashKey[World] = pytest.StashKey()
@@ -207,16 +208,6 @@ def make_world(item: pytest.Item) -> World:
     return open_world(cluster_options(item))
 
 
-def cluster_options(item: pytest.Item) -> dict[str, Any]:
-    """The arguments of the closest `cluster` marker, and those of a sweep."""
-    from kubesim.testing.sweep_runs import swept
-
-    marker = item.get_closest_marker("cluster", pytest.mark.cluster.mark)
-    if marker.args:
-        item.warn(pytest.PytestWarning("@pytest.mark.cluster ignores positional arguments; name them, as in nodes=5"))
-    return {"seed": SEED, **marker.kwargs, **swept()}
-
-
 def is_async_fixture(fixture: Callable[..., Any]) -> bool:
     """Whether a fixture needs an event loop."""
     return inspect.iscoroutinefunction(fixture) or inspect.isasyncgenfunction(fixture)
@@ -253,11 +244,6 @@ def synchronous(function: Callable[..., Any], world: World | None) -> Callable[.
 
 
 # -- @given -------------------------------------------------------------------------------------------------
-
-
-def is_given(item: pytest.Item) -> bool:
-    """Whether Hypothesis calls this test, with many examples."""
-    return hasattr(getattr(item, "obj", None), "hypothesis")
 
 
 def inner_of(item: pytest.Function) -> Callable[..., Any]:

@@ -1,6 +1,8 @@
-"""The error of commands on a real cluster, in one sentence for the user."""
+"""The errors of commands on a real cluster, in one sentence for the user."""
 
 from __future__ import annotations
+
+from kubesim.api.errors import ForbiddenError
 
 
 class RealClusterError(Exception):
@@ -13,3 +15,7 @@ class UnsuitableClusterError(RealClusterError):
     def __init__(self, message: str, summary: str) -> None:
         super().__init__(message)
         self.summary = summary
+
+
+class RefusedWriteError(ForbiddenError):
+    """A write was not sent, because a replay may not make it."""

@@ -11,7 +11,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ForbiddenError, NotFoundError
+from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import field
 from kubesim.api.resources import NAMESPACES, NODES, Resource
 from kubesim.api.stored import Object
@@ -20,6 +20,7 @@ from kubesim.client.client import Client
 from kubesim.history.scenario_writer import AUTOMATIC_TAINT
 from kubesim.interop.realcluster.drivers import Operation, undo_of
 from kubesim.interop.realcluster.drivers.driver import NODE
+from kubesim.interop.realcluster.errors import RefusedWriteError
 from kubesim.interop.realcluster.safety import UNDO_ANNOTATION, is_created_by
 from kubesim.interop.realcluster.storage import provisioned_for
 
@@ -69,12 +70,12 @@ class Journal:
     async def about_to_write(self, request: Request) -> None:
         """Records a cluster-wide change before it is sent. The request uses the real cluster's names.
 
-        Raises ForbiddenError for a change that the cleanup could not undo.
+        Raises RefusedWriteError for a change that the cleanup could not undo.
         """
         resource = request.resource
         name = name_of(request)
         if not name:
-            raise ForbiddenError(f"{resource.qualified}: a replay needs the name of a cluster-scoped object")
+            raise RefusedWriteError(f"{resource.qualified}: a replay needs the name of a cluster-scoped object")
         try:
             existing = (await self._client.get(resource, name)).object
         except NotFoundError:
@@ -85,7 +86,7 @@ class Journal:
         if resource == NODES and Operation(NODE, "restart", name) in self.undo.repairs():
             return  # A stopped node may also be deleted: its kubelet registers it again when the cleanup starts it.
         if resource != NODES or request.verb == "delete":
-            raise ForbiddenError(
+            raise RefusedWriteError(
                 f'{resource.qualified} "{name}": a replay may not {request.verb} an object that it did not create'
             )
         if name not in self.undo.nodes:

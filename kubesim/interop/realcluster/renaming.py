@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ApiError, ForbiddenError
+from kubesim.api.errors import ApiError
 from kubesim.api.image_names import normalised
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import milli
@@ -23,6 +23,7 @@ from kubesim.api.resources import LEASES, NAMESPACES, NODES, PERSISTENT_VOLUMES,
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import APPLY_PATCH, Request, Response, Transport, WatchEvent, WatchStream
+from kubesim.interop.realcluster.errors import RefusedWriteError
 from kubesim.interop.realcluster.journal import Journal, name_of
 from kubesim.interop.realcluster.safety import RUN_LABEL
 from kubesim.lessons.scenario.replay import StandIn
@@ -51,10 +52,6 @@ class Substitutions(msgspec.Struct, frozen=True):
 
 
 NO_SUBSTITUTIONS = Substitutions()
-
-
-class RefusedWriteError(ForbiddenError):
-    """The write was not sent, because a replay may not make it."""
 
 
 class Renaming:

@@ -17,7 +17,7 @@ from kubesim.private_names import UnsupportedVersionError
 from kubesim.private_names.pytest import tear_down_until, uncaptured
 from kubesim.sim import Simulation
 from kubesim.testing.errors import BROKEN_INVARIANTS, is_finding
-from kubesim.testing.plugin import cluster_options, is_given
+from kubesim.testing.items import cluster_options, is_given
 from kubesim.testing.repeating.examples import Example, Recorded, Recorder
 from kubesim.testing.repeating.limits import only_simulated, with_pytest_options
 from kubesim.testing.repeating.repetition import NotRunError, Repetition, Target

@@ -15,10 +15,9 @@ from kubesim.api.wire import Request
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster.waiting import Waiter
 from kubesim.interop.realcluster.drivers import Operation, choose
-from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.errors import RealClusterError, RefusedWriteError
 from kubesim.interop.realcluster.fitting import seconds_until_start
 from kubesim.interop.realcluster.plan import Plan
-from kubesim.interop.realcluster.renaming import RefusedWriteError
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.interop.realcluster.stage import RealStage
 from kubesim.kubectl import Kubectl

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from kubesim.private_names.pytest import run_unreported
-from kubesim.testing.plugin import is_given
+from kubesim.testing.items import is_given
 from kubesim.testing.repeating.examples import around_examples
 from kubesim.testing.world import OPEN_WORLD, WorldFactory
 

@@ -1,0 +1,24 @@
+"""What kubesim reads from a pytest item."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+SEED = 7
+
+
+def cluster_options(item: pytest.Item) -> dict[str, Any]:
+    """The arguments of the closest `cluster` marker, and those of a sweep."""
+    from kubesim.testing.sweep_runs import swept
+
+    marker = item.get_closest_marker("cluster", pytest.mark.cluster.mark)
+    if marker.args:
+        item.warn(pytest.PytestWarning("@pytest.mark.cluster ignores positional arguments; name them, as in nodes=5"))
+    return {"seed": SEED, **marker.kwargs, **swept()}
+
+
+def is_given(item: pytest.Item) -> bool:
+    """Whether Hypothesis calls this test, with many examples."""
+    return hasattr(getattr(item, "obj", None), "hypothesis")

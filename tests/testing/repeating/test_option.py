@@ -1,0 +1,145 @@
+"""`pytest --kubesim-context` against a served kubesim, which stands for the real cluster."""
+
+import json
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.e2e.conftest import Served
+
+PROJECTS = Path(__file__).parent / "projects"
+PYTEST = (sys.executable, "-m", "pytest", "-q", "--tb=no", "-p", "kubesim.testing.plugin")
+SECONDS_MAX = 280
+
+
+@pytest.fixture(scope="module")
+def served(tmp_path_factory):
+    served = Served(tmp_path_factory.mktemp("served"))
+    served.environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    served.kubesim("start", "-p", "real", "--nodes=2", "--speed=20")
+    yield served
+    served.kubesim("delete", "--all")
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    shutil.copytree(PROJECTS, tmp_path, dirs_exist_ok=True)
+    monkeypatch.chdir(tmp_path)
+
+
+def repeat(served, *arguments):
+    """The exit code, the last line, and each test's part of the summary."""
+    done = served.try_(*PYTEST, "--kubesim-context=real", *arguments, seconds=SECONDS_MAX)
+    summary = done.output.partition(" kubesim and real ")[2].partition("\n")[2].partition("\n=")[0]
+    parts = {part.split()[0].partition("::")[2]: part for part in summary.split("\n\n") if part}
+    assert parts, done.output
+    return done.code, done.output.splitlines()[-1], parts
+
+
+def leftovers(served):
+    """What a run has not undone."""
+    items = json.loads(served.kubesim("kubectl", "-p", "real", "--", "get", "namespaces,nodes", "-o", "json"))["items"]
+    return [
+        item["metadata"]["name"]
+        for item in items
+        if {"kubesim.dev/run", "left"} & item["metadata"]["labels"].keys() or item["spec"].get("unschedulable")
+    ]
+
+
+def test_plain_tests_given_tests_and_machines_get_a_verdict(served):
+    code, last, parts = repeat(served, "beliefs.py", "--kubesim-seeds=1", "--kubesim-runs=1")
+    assert (code, last.partition(" in ")[0]) == (1, "2 failed, 4 passed")
+    assert "NO FAILURE SEEN" in parts["test_fixture"]
+    for name, example in [
+        ("TestInClass::test_given", "test_given(count=2)"),
+        ("TestNames::runTest", "uids_0 = create(); recreate(uid=uids_0)"),
+    ]:
+        assert f"example: {example}\n" in parts[name]
+        assert "It fails in 1 of 1 run in kubesim, and in 1 of 1 run on real.\n  CONFIRMED" in parts[name]
+    lines = (PROJECTS / "beliefs.py").read_text().splitlines()
+    line = next(number for number, text in enumerate(lines, 1) if "cluster.sim" in text)
+    assert f"NOT RUN on real: beliefs.py:{line}: it uses cluster.sim" in parts["test_simulator"]
+    assert "needs --kubesim-allow-disruption" in parts["test_caught_write"]
+    assert "Not repeated: 1 test" in parts[""]
+    assert not leftovers(served)
+
+
+@pytest.mark.full("real-time")
+def test_a_test_cannot_leave_its_plan_and_its_faults_are_undone(served):
+    served.kubesim("kubectl", "-p", "real", "--", "create", "priorityclass", "precious", "--value=1")
+    code, last, parts = repeat(served, "leaving_the_plan.py", "--kubesim-runs=1", "--kubesim-allow-disruption")
+    assert (code, last.partition(" in ")[0]) == (1, "1 failed, 3 passed")
+    assert "NO FAILURE SEEN" in parts["test_crash"]
+    assert "the fault crash node-2 did not occur in kubesim" in parts["test_unplanned_fault"]
+    assert "may not delete an object that it did not create" in parts["test_foreign_object"]
+    assert "FAILS ONLY ON THE REAL CLUSTER" in parts["test_only_real"]
+    assert not leftovers(served)
+    served.kubesim("kubectl", "-p", "real", "--", "delete", "priorityclass", "precious")
+    assert "NotReady" not in served.kubesim("kubectl", "-p", "real", "--", "get", "nodes")
+
+
+@pytest.mark.full("real-time")
+def test_an_example_that_fails_with_most_seeds_is_preferred(served):
+    parts = repeat(served, "tie.py")[2]
+    for name, call in [("test_given", "test_given"), ("TestMachine::runTest", "create")]:
+        assert f"example: {call}(replicas=1)" in parts[name]
+        assert f"so this one is used: {call}(replicas=2)" in parts[name]
+        assert "It fails in 20 of 20 runs in kubesim" in parts[name]
+        assert "CONFIRMED" in parts[name]
+
+
+@pytest.mark.full("real-time")
+def test_a_wrong_timer_differs(served):
+    part = repeat(served, "changed_timer.py")[2]["test_retry"]
+    assert "It fails in 20 of 20 runs in kubesim, and in 0 of 2 runs on real.\n  DIFFERS" in part
+
+
+@pytest.mark.full("real-time")
+def test_ctrl_c_cleans_up_and_keeps_the_result(served):
+    command = [*PYTEST, "long_wait.py", "--kubesim-context=real", "--kubesim-seeds=1", "--kubesim-allow-disruption"]
+    with subprocess.Popen(command, env=served.environment, stdout=subprocess.PIPE, text=True) as process:
+        while "node-1" not in leftovers(served):
+            assert process.poll() is None
+        process.send_signal(signal.SIGINT)
+        output = process.stdout.read()
+    assert process.returncode == pytest.ExitCode.INTERRUPTED
+    assert "INTERRUPTED on real" in output
+    assert "1 passed" in output
+    assert not leftovers(served)
+
+
+@pytest.mark.full("real-time")
+@pytest.mark.parametrize(
+    ("arguments", "error"),
+    [
+        (["--kubesim-context="], "needs the name of a context"),
+        (["--kubesim-context=absent"], '"absent"'),
+        (["--kubesim-context=real", "--kubesim-runs=0"], "at least 1"),
+        (["--kubesim-context=real", "-p", "xdist.plugin", "-n2"], "cannot be used with -n"),
+    ],
+)
+def test_a_wrong_option_runs_no_test(served, arguments, error):
+    done = served.try_(*PYTEST, "beliefs.py", *arguments)
+    assert done.code == pytest.ExitCode.USAGE_ERROR
+    assert error in done.output
+
+
+@pytest.mark.full("real-time")
+def test_an_unknown_context_must_be_allowed_and_is_never_used_without_the_option(unused_ports):
+    config = {
+        "clusters": [{"name": "c", "cluster": {"server": f"http://127.0.0.1:{unused_ports}"}}],
+        "users": [{"name": "u", "user": {}}],
+        "contexts": [{"name": "production", "context": {"cluster": "c", "user": "u"}}],
+        "current-context": "production",
+    }
+    other = Served(Path.cwd())
+    other.environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    Path("kubeconfig").write_text(json.dumps(config))
+    command = (*PYTEST, "long_wait.py", "--kubesim-context=production")
+    assert "--kubesim-allow-context production" in other.try_(*command).output
+    assert "cannot be reached" in other.try_(*command, "--kubesim-allow-context=production").output
+    assert other.try_(*command[:-1]).code == 0

@@ -1,0 +1,106 @@
+"""The simulated runs of a repeated test: what they refuse, what they need, and how they end."""
+
+import contextlib
+import inspect
+
+import pytest
+
+from kubesim.api.resources import PODS
+from kubesim.interop.realcluster.drivers import Driver
+from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
+from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.testing import always
+from kubesim.testing.repeating.limits import NotPortable
+from kubesim.testing.repeating.needs import Needs
+from kubesim.testing.repeating.rehearsal import Rehearsal
+from kubesim.testing.repeating.runs import failure_of
+
+pytestmark = pytest.mark.full("programs")
+
+
+def rehearsal(*, may_disrupt=True, **options):
+    driver = Driver("k3d", CONTAINERS, {"network": "k3d"})
+    return contextlib.closing(Rehearsal({"seed": 1, **options}, driver, may_disrupt=may_disrupt))
+
+
+@pytest.mark.parametrize(
+    ("action", "may_disrupt", "reason"),
+    [
+        (lambda c: c.runtimes, True, "cluster.runtimes"),
+        (lambda c: c.faults.slow("node-1", "control-plane", 1), True, "cluster.faults.slow"),
+        (lambda c: c.faults.crash("apiserver"), True, "cannot be injected"),
+        (lambda c: c.faults.crash("scheduler"), True, "the driver k3d cannot crash scheduler"),
+        (lambda c: c.faults.crash(name="node-1"), False, "--kubesim-allow-disruption"),
+        (lambda c: c.kubectl("cordon node-1"), False, "--kubesim-allow-disruption"),
+        (lambda c: c.kubectl("--as=bob get secrets -n kube-system"), True, "the namespace kube-system"),
+        (lambda c: c.kubectl.run("create namespace shop"), True, "deletes a namespace"),
+        (lambda c: c.kubectl("get --raw /api"), True, "--raw"),
+        (lambda c: c.kubectl("get pods --kubeconfig=other"), True, "needs a kubeconfig"),
+        (lambda c: c.get(PODS, "kube-system/dns"), True, "the namespace kube-system"),
+    ],
+)
+def test_an_action_that_a_real_run_lacks_ends_the_run_at_its_line(action, may_disrupt, reason):
+    async def act(cluster):
+        if inspect.isawaitable(result := action(cluster)):
+            await result
+
+    with rehearsal(may_disrupt=may_disrupt) as world:
+        with pytest.raises(NotPortable):
+            world.run(act(world.cluster))
+        assert reason in world.refusal
+        assert "test_rehearsal.py:" in world.refused_at
+        with pytest.raises(NotPortable):
+            world.run(world.cluster.run_for(1))
+
+
+def needs_of(*commands, seconds=5, **options):
+    with rehearsal(**options) as world:
+        for command in commands:
+            world.run(world.cluster.kubectl(command))
+        world.run(world.cluster.run_for(seconds))
+    needs = Needs("test")
+    needs.add(world)
+    return needs.as_scenario().scenario.spec
+
+
+def test_pods_that_fill_the_nodes_and_cron_jobs_change_the_plan():
+    plain = needs_of("create deployment web --image=nginx", nodes=2).replay
+    assert (plain.min_nodes, plain.free_cpu, plain.clock_period) == (2, None, 0)
+    commands = ("create deployment web --image=nginx", "set resources deployment web --requests=cpu=1")
+    special = needs_of(*commands, "create cronjob tick --image=busybox --schedule=@hourly").replay
+    assert special.free_cpu is not None
+    assert special.clock_period == 60
+
+
+@pytest.mark.parametrize(
+    ("commands", "options", "reason"),
+    [
+        ((), {"without": ["scheduler"]}, "the option without"),
+        ((), {"etcd_members": 3}, "highly available"),
+        ((), {"seconds": 7200}, "2.0 hours"),
+        (("create deployment web --image=nginx", "set resources deploy web --requests=memory=1Ti"), {}, "more memory"),
+    ],
+)
+def test_a_run_that_no_real_cluster_can_repeat_is_refused(commands, options, reason):
+    with pytest.raises(RealClusterError, match=reason):
+        needs_of(*commands, **options)
+
+
+@pytest.mark.parametrize(("seconds", "ending"), [(0.001, (True, True, 1)), (5, (False, False, 0))])
+def test_the_ending_says_whether_the_cluster_was_still_reacting(seconds, ending):
+    with rehearsal() as world:
+        world.run(world.cluster.kubectl("run web --image=nginx"))
+        world.run(world.cluster.run_for(seconds))
+    assert world.ending[1:] == ending
+
+
+@pytest.mark.parametrize(("pods", "is_at_change"), [(0, True), (1, False)])
+def test_a_condition_that_is_false_from_the_start_is_not_broken_by_a_change(pods, is_at_change):
+    async def test(cluster):
+        always(lambda c: c.count(PODS) == pods)
+        await cluster.kubectl("run web --image=nginx")
+        await cluster.run_for(1)
+
+    with rehearsal() as world, pytest.raises(AssertionError) as caught:
+        world.run(test(world.cluster))
+    assert failure_of(caught.value).is_at_change == is_at_change

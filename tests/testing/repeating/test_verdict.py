@@ -1,0 +1,76 @@
+"""The verdict on a few real runs."""
+
+import pytest
+
+from kubesim.testing.repeating.verdict import Ending, Failure, Run, Tally, Verdict, default_runs, judge
+
+FAILURE = Failure(("AssertionError", "test_a.py:3"), "3 Pods")
+PASS = Run()
+FAIL = Run(FAILURE)
+OTHER = Run(Failure(("AssertionError", "test_a.py:2"), "no Pods"))
+CHANGING = Run(FAILURE, Ending(is_changing=True))
+EARLY = Run(FAILURE, Ending(is_early=True, is_changing=True))
+STARTING = Run(FAILURE, Ending(busy_pods=1))
+
+
+def seeds(failing, run=FAIL):
+    return [run] * failing + [PASS] * (20 - failing)
+
+
+@pytest.mark.parametrize(
+    ("found", "simulated", "real", "verdict", "words"),
+    [
+        (FAIL, seeds(0), [PASS, FAIL], Verdict.CONFIRMED, "in the same way."),
+        (None, seeds(1), [FAIL], Verdict.CONFIRMED, "in the same way."),
+        (FAIL, seeds(20), [PASS], Verdict.UNDECIDED, "--kubesim-runs 2 would decide."),
+        (FAIL, seeds(20), [PASS] * 2, Verdict.DIFFERS, "a chance of 0.43%."),
+        (FAIL, seeds(18), [PASS] * 3, Verdict.DIFFERS, "a chance of 0.56%."),
+        (FAIL, seeds(17), [PASS] * 3, Verdict.UNDECIDED, "--kubesim-runs 4 would decide."),
+        (FAIL, seeds(0), [PASS] * 3, Verdict.UNDECIDED, "too rare for real runs to decide."),
+        (FAIL, seeds(20), [OTHER, Run(problem="skipped")], Verdict.UNDECIDED, "no real run counts."),
+        (None, seeds(0), [PASS, FAIL], Verdict.ONLY_REAL, "depends on timing."),
+        (None, seeds(0), [PASS] * 3, Verdict.NO_FAILURE, "63% of all runs."),
+    ],
+)
+def test_one_failure_confirms_and_passes_need_a_small_chance(found, simulated, real, verdict, words):
+    judgement = judge(found, simulated, real)
+    assert judgement.verdict is verdict
+    assert judgement.sentence.endswith(words)
+
+
+@pytest.mark.parametrize(
+    ("simulated", "real", "reason"),
+    [
+        (EARLY, EARLY, "within 2 s of a write"),
+        (FAIL, STARTING, "still starting or stopping 1 Pod"),
+        (FAIL, CHANGING, "still changing"),
+        (PASS, STARTING, "still starting or stopping 1 Pod"),
+    ],
+)
+def test_a_failure_that_can_be_due_to_speed_is_not_counted(simulated, real, reason):
+    judgement = judge(None, [simulated] * 20, [real])
+    assert judgement.verdict is Verdict.UNDECIDED
+    assert reason in judgement.exclusions[0]
+
+
+@pytest.mark.parametrize(
+    ("simulated", "real", "has_caveat"),
+    [
+        (STARTING, STARTING, False),
+        (FAIL, Run(FAILURE, Ending(is_early=True)), False),
+        (FAIL, Run(FAILURE._replace(is_at_change=True), EARLY.ending), False),
+        (CHANGING, CHANGING, True),
+    ],
+)
+def test_a_confirmation_mentions_speed_only_if_it_can_be_the_cause(simulated, real, has_caveat):
+    judgement = judge(simulated, [simulated] * 20, [real])
+    assert judgement.verdict is Verdict.CONFIRMED
+    assert ("slower containers" in judgement.sentence) == has_caveat
+
+
+def test_a_failure_that_needs_the_speed_of_kubesim_is_no_difference():
+    assert judge(EARLY, seeds(20, EARLY), [PASS] * 3).verdict is Verdict.UNDECIDED
+
+
+def test_a_rarer_failure_gets_more_runs():
+    assert [default_runs(Tally(failed, 20)) for failed in (0, 20, 15, 9)] == [3, 3, 5, 10]
