@@ -7,6 +7,7 @@ from io import BytesIO
 
 from msgspec.structs import replace
 
+from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.moments import FAULT, PROGRAM
@@ -18,7 +19,13 @@ class ClusterRecorder:
     """Writes the current objects to `lines`, and everything that happens until `stop`."""
 
     def __init__(
-        self, cluster: SimCluster, title: str, *, omitted_styles: Collection[str] = (), has_appendix: bool = False
+        self,
+        cluster: SimCluster,
+        title: str,
+        *,
+        omitted_styles: Collection[str] = (),
+        has_appendix: bool = False,
+        more_meta: Object | None = None,
     ) -> None:
         sim = self._sim = cluster.sim
         self._omitted_styles = omitted_styles
@@ -26,7 +33,7 @@ class ClusterRecorder:
         self.origin_ns = sim.clock.now_ns()
         self.lines = BytesIO()
         meta = {"scenario": {"name": title, "about": title}, "seed": sim.chance.seed, "start": sim.clock.timestamp()}
-        self.writer = RecordingWriter(self.lines, sim.trace, meta)
+        self.writer = RecordingWriter(self.lines, sim.trace, meta | (more_meta or {}))
         self.writer.has_appendix = has_appendix
         for change in cluster.observer.initial():
             self.writer.change(change)

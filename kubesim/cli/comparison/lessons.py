@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -23,6 +24,8 @@ from kubesim.interop.comparison.lessons import LessonComparison, comparable_less
 from kubesim.interop.comparison.recordings import output_directory
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.comparison.selftest import run_selftest
+from kubesim.lessons.scenario.counterexample import pytest_command
+from kubesim.lessons.scenario.schema import Counterexample
 
 API_VERSION = "kubesim.dev/lessons-comparison/v1"
 
@@ -38,11 +41,22 @@ def compare_scenario(
         comparison = LessonComparison(request, {name: loaded}, rules, {name: directory}, print_message)
         (result,) = comparison.run()
     if result.report is not None:
-        return show(result.report, everything=everything, report=report, output=output)
-    if not result.has_run:
+        code = show(result.report, everything=everything, report=report, output=output)
+    elif result.has_run:
+        show_results([result], report=report, output=output)
+        code = FAILED
+    else:
         raise ComparisonError(comparison.replayed[name].refusal or result.problem)
-    show_results([result], report=report, output=output)
-    return FAILED
+    if (counterexample := loaded.scenario.spec.counterexample) is not None:
+        click.echo(f"\n{advice_for(counterexample, request.context)}", err=output != "text")
+    return code
+
+
+def advice_for(counterexample: Counterexample, context: str) -> str:
+    """A comparison checks the stored state. Only the test checks the property."""
+    options = ("--kubesim-context", context or "CONTEXT")
+    command = pytest_command(counterexample, *options) or shlex.join(["pytest", "TEST", *options])
+    return f"The state alone does not decide the property. To run the test itself on the cluster:\n  {command}"
 
 
 def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, report: Path | None, output: str) -> int:

@@ -314,6 +314,8 @@ class RunPrinter:
         if not result.ok and not self._is_changed_lesson:
             failed = [entry for entry in result.judged if entry.verdict is Verdict.FAILED]
             self.timeline.failures(failed, result.last_lines)
+        if result.advice:
+            self.timeline.advice(result.advice)
 
     def _ask(self, question: dict[str, Any]) -> None:
         if self._quiz is None:

@@ -172,6 +172,14 @@ class Timeline:
         for line in last_lines:
             self._console.print(self._rendered(line, with_time=True))
 
+    def advice(self, text: str) -> None:
+        """Prints a paragraph. Any further lines are commands, which stay whole so that they can be copied."""
+        paragraph, *commands = text.split("\n")
+        self.paragraph()
+        self.paragraph(paragraph)
+        for command in commands:
+            self._console.print(Text(visible(command), style="bold"))
+
     def end_progress(self) -> None:
         """Clears the progress line, if there is one."""
         if self._has_progress:

@@ -1,117 +1,146 @@
 """Checks whether a run ends in the state in which a test found a property broken, and writes the last stop.
 
-The property itself is Python, which a scenario does not run.
+The property itself is Python, which a scenario does not run. So a run shows that it is broken only if it repeats the
+test's run: with the same fingerprint, and up to the same state.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+import shlex
+from collections.abc import Callable
 from textwrap import shorten
-from typing import Any
+from typing import NamedTuple
+
+from msgspec.structs import replace
 
 from kubesim.api.stored import Object
-from kubesim.client.observer import Observer
+from kubesim.client.observer import Change, Observer
 from kubesim.lessons.scenario.expectations import TrafficExpectation, Verdict
+from kubesim.lessons.scenario.fingerprint import fingerprint_of
+from kubesim.lessons.scenario.load import Loaded
 from kubesim.lessons.scenario.schema import Counterexample
 from kubesim.lessons.scenario.state_facts import Facts, differences, facts_of
-from kubesim.plurals import pluralize
+from kubesim.lessons.scenario.state_text import describe_state
+from kubesim.presentation.stops.counterexample.reads import Reads
 from kubesim.presentation.stops.sentences import code_span, escape_markdown
 
 LAST_INSTANT_NS = 1000
-DESCRIBED_MAX = 2  # Workloads or differences in one stop.
+DIFFERENCES_MAX = 2  # In one stop.
 MESSAGE_CHARACTERS_MAX = 240
+IS_CHANGED = "Its steps, manifests, cluster or seed differ from the test's"
+MAY_BE_CHANGED = "The file has no fingerprint, so it may have been edited"
 
 
-def follow_last_instant(observer: Observer, end_ns: int, look: Callable[[], None]) -> Callable[[], None]:
-    """Calls `look` before and after each change at `end_ns`, where a test may have failed. Returns what stops this."""
+class Conclusion(NamedTuple):
+    """What a run says about its counterexample."""
+
+    verdict: TrafficExpectation
+    end: Object  # For the last row of the recording.
+    advice: str  # How to decide the property; "" if the run has decided it.
+
+
+def follow_last_instant(observer: Observer, end_ns: int, look: Callable[[int], None]) -> Callable[[], None]:
+    """Calls `look` before and after each change at `end_ns`, where a test may have failed. Returns what stops this.
+
+    `look` gets the revision of the latest change.
+    """
     loop = observer.sim.loop
     start_ns = max(end_ns - LAST_INSTANT_NS, loop.now_ns)
-    loop.call_at_ns(start_ns, look)
+    revision = 0
+    loop.call_at_ns(start_ns, lambda: look(revision))
 
-    def on_change(_: object) -> None:
+    def on_change(change: Change) -> None:
+        nonlocal revision
+        revision = change.revision
         if loop.now_ns >= start_ns:
-            look()
+            look(revision)
 
     return observer.listen(on_change, needs_heartbeats=False)
 
 
 class CounterexampleCheck:
-    """Follows the end of one run."""
+    """Follows the end of one run. `seed` is None unless the run has a new simulated cluster."""
 
-    def __init__(self, counterexample: Counterexample, observer: Observer, end_ns: int) -> None:
-        self._counterexample = counterexample
+    def __init__(self, loaded: Loaded, seed: int | None, observer: Observer, origin_ns: int) -> None:
+        spec = loaded.scenario.spec
+        assert spec.counterexample is not None
+        self._counterexample = spec.counterexample
+        self._reads = reads_of(spec.counterexample)
+        self._is_unchanged = seed is not None and spec.counterexample.fingerprint == fingerprint_of(loaded, seed)
         self._observer = observer
         self._is_reached = False
         self._facts: Facts = {}
-        self.close = follow_last_instant(observer, end_ns, self._look)
+        self._description = ""
+        self._revision = 0  # Of the write that led to the state.
+        self.close = follow_last_instant(observer, origin_ns + round(spec.until * 1e9), self._look)
 
-    def _look(self) -> None:
-        if not self._is_reached:
-            self._facts = facts_of(self._observer.latest)
-            self._is_reached = not differences(self._counterexample.state, self._facts)
+    def _look(self, revision: int = 0) -> None:
+        if self._is_reached:
+            return
+        self._facts = facts_of(self._observer.latest)
+        self._is_reached = not differences(self._counterexample.state, self._facts)
+        if self._is_reached:
+            self._revision = revision
+            self._description = describe_state(self._observer.latest, self._reads)
 
-    async def conclude(self, seconds: float) -> tuple[TrafficExpectation, Object]:
-        """Returns the verdict and the last stop. The run fails if it has reached the state."""
+    async def conclude(self, seconds: float) -> Conclusion:
+        """The run fails if it has reached the state."""
         await asyncio.sleep(1e-9)  # Finishes the instant.
         self._observer.flush()
         self._look()
+        if self._is_reached and differences(self._counterexample.state, facts_of(self._observer.latest)):
+            self._reads = replace(self._reads, revision=self._revision)
         name = self._counterexample.property
-        message = self._counterexample.message
         limits = f"at {seconds:g} s"
-        if self._is_reached:
-            seen = f"the same state. {describe(self._facts, message)}".strip()
-            wanted = "another state than the one in which the test failed"
-            failure = TrafficExpectation(name, limits, seconds, seen, Verdict.FAILED, wanted)
-            return failure, stop_of_failure(name, message, self._facts)
-        found = "; ".join(differences(self._counterexample.state, self._facts)[:DESCRIBED_MAX])
-        text = f'This run does not reach the state that broke "{name}"'
-        stop = {
-            "title": "The counterexample is not reached",
-            "say": escape_markdown(f"{text}: {found}."),
-            "note": "Another state may still break the property. Run the test again to check that.",
-        }
-        return TrafficExpectation(text, limits, seconds, "", Verdict.MET), stop
+        if not self._is_reached:
+            text = f'This run does not reach the state that broke "{name}"'
+            found = "; ".join(differences(self._counterexample.state, self._facts)[:DIFFERENCES_MAX])
+            verdict = TrafficExpectation(text, limits, seconds, "", Verdict.MET)
+            doubt = "Another state may still break the property."
+            return self._undecided(verdict, "The counterexample is not reached", f"{text}: {found}.", doubt)
+        text = name if self._is_unchanged else f'This run reaches the state in which the test of "{name}" failed'
+        seen = f"the same state. {self._description}".strip()
+        wanted = "another state than the one in which the test failed"
+        verdict = TrafficExpectation(text, limits, seconds, seen, Verdict.FAILED, wanted)
+        if self._is_unchanged:
+            return Conclusion(verdict, end_of_failure(self._counterexample, self._reads, self._description), "")
+        return self._undecided(verdict, "The same state is reached", f"{text}. {self._description}", self._doubt())
+
+    def _doubt(self) -> str:
+        """Why reaching the state does not show that the property is broken."""
+        change = IS_CHANGED if self._counterexample.fingerprint else MAY_BE_CHANGED
+        if self._counterexample.state.keys() == {"Nodes"}:
+            return f"{change}, and the stored state has only the nodes, so it cannot identify the failure."
+        return f"{change}, and the same state alone does not decide the property."
+
+    def _undecided(self, verdict: TrafficExpectation, title: str, say: str, doubt: str) -> Conclusion:
+        note = advice = f"{doubt} To decide it, run the test again."
+        if command := pytest_command(self._counterexample):
+            note = f"{doubt} To decide it, run {code_span(command)}."
+            advice = f"{doubt} To decide it:\n  {command}"
+        stop = {"title": title, "say": escape_markdown(say.strip()), "note": note}
+        return Conclusion(verdict, {"stop": stop, "reads": self._reads.as_object()}, advice)
 
 
-def stop_of_failure(name: str, message: str, facts: Facts) -> Object:
-    """The stop that names a broken property."""
-    say = f"This does not hold: **{escape_markdown(name)}**. {escape_markdown(describe(facts, message))}"
+def end_of_failure(counterexample: Counterexample, reads: Reads, description: str) -> Object:
+    """The last stop, which names a broken property, and what its test read."""
+    say = f"This does not hold: **{escape_markdown(counterexample.property)}**. {escape_markdown(description)}"
     stop = {"title": "The property is broken", "say": say.strip()}
-    if message:
-        stop["note"] = f"The test reported: {code_span(shorten(message, MESSAGE_CHARACTERS_MAX, placeholder=' …'))}"
-    return stop
+    if message := shorten(counterexample.message, MESSAGE_CHARACTERS_MAX, placeholder=" …"):
+        stop["note"] = f"The test reported: {code_span(message)}"
+    return {"stop": stop, "reads": reads.as_object()}
 
 
-def describe(facts: Facts, message: str) -> str:
-    """Describes a few workloads: first those that the message names, then those with Pods that are not ready."""
-
-    def rank(name: str) -> tuple[bool, bool]:
-        return name.rpartition("/")[2] not in message, facts[name]["ready"] == _pod_count(facts[name])
-
-    workloads = sorted((name for name in facts if "pods" in facts[name]), key=rank)
-    return " ".join(_describe_workload(name, facts[name]) for name in workloads[:DESCRIBED_MAX])
+def reads_of(counterexample: Counterexample) -> Reads:
+    """What the test read before it failed."""
+    claim = f"{counterexample.property}\n{counterexample.message}"
+    return Reads(tuple(counterexample.read_objects), tuple(counterexample.read_fields), claim)
 
 
-def _pod_count(facts: Mapping[str, Any]) -> int:
-    """The active Pods of a workload, and those that are missing."""
-    return int(max(facts["pods"], facts.get("desired", 0)))
-
-
-def _describe_workload(name: str, facts: Mapping[str, Any]) -> str:
-    subject = name.replace("/", " ", 1)
-    if name.startswith("Pod/") and (name.endswith("-") or facts["pods"] > 1):  # Grouped by their generateName.
-        return f"Pods named {name.removeprefix('Pod/')}*: {facts['ready']} of {facts['pods']} ready."
-    if not facts["pods"]:
-        return f"{subject} is terminating." if name.startswith("Pod/") else f"{subject} has no active Pods."
-    if name.startswith("Pod/"):
-        return f"{subject} is {'ready' if facts['ready'] else 'not ready'}."
-    text = f"{subject} has {facts['ready']} of {pluralize(_pod_count(facts), 'Pod')} ready"
-    if facts.get("updated", facts["pods"]) < facts["pods"]:
-        text += f" and {facts['updated']} up to date"
-    if facts["terminating"]:
-        text += f" and {facts['terminating']} terminating"
-    if len(facts["podsPerNode"]) > 1:
-        *others, last = map(str, facts["podsPerNode"])
-        text += f", and the nodes have {', '.join(others)} and {last} of its Pods"
-    return f"{text}."
+def pytest_command(counterexample: Counterexample, *options: str) -> str:
+    """The command that runs the test; "" if the test is unknown. The file's text can only name a test."""
+    test = "".join(each if each.isprintable() else "?" for each in counterexample.test)
+    if test.startswith(("-", "@")):
+        test = f"./{test}"
+    return shlex.join(["pytest", test, *options]) if test else ""

@@ -9,6 +9,7 @@ from kubesim.history.moment_order import LINE_DELAY_SECONDS
 from kubesim.history.narration.events import Line
 from kubesim.history.recording import ATTEMPT
 from kubesim.lessons.scenario.load import Loaded
+from kubesim.lessons.scenario.staged_run import recorded_events
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
 from kubesim.presentation.stops.commentary import lines_of
 from kubesim.presentation.stops.occurrences import RECORD_TYPES, record_events
@@ -37,13 +38,16 @@ class LiveStops:
         self.events = frozenset(events.union(*(FIGURES[name].events for name in figures - {DEFAULT_FIGURE})))
         self.storyboard = Storyboard(draws=False, figures=figures, delay_seconds=delay_seconds)
         self._has_written_stops = bool(figures)
+        self._needs_all_rows = loaded.scenario.spec.explains_counterexample
+        if self._needs_all_rows:
+            self.events = recorded_events()
 
     def add(self, row: Object) -> None:
         """Processes the next row, which has not been encoded."""
         event = ATTEMPT if "attempt" in row else row.get("record")
-        if event is not None and event not in self.events:
+        if event is not None and event not in self.events and not self._needs_all_rows:
             return
-        if self._has_written_stops and "verb" not in row:
+        if (self._has_written_stops or self._needs_all_rows) and "verb" not in row:
             row = json_codec.loads(json_codec.dumps(row))  # `where` must see the same values as in a recording.
         self.storyboard.add(row)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from functools import partial
+from io import BytesIO
 
 from kubesim.api.consent import CALLS_URL
 from kubesim.api.errors import BadRequestError
@@ -25,6 +26,7 @@ from kubesim.lessons.scenario.registries import RegistryAction, act
 from kubesim.lessons.scenario.schema import Step
 from kubesim.lessons.scenario.staged_run import RunResult, Stage, StagedRun, StepTimeoutError, Viewer
 from kubesim.lessons.scenario.traffic import QUIET_SECONDS, Load
+from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE
 from kubesim.sim import Tasks
 
 __all__ = ["RunResult", "ScenarioRun", "Stage", "StagedRun", "StepTimeoutError", "Viewer", "run_scenario"]
@@ -68,6 +70,7 @@ class ScenarioRun(StagedRun):
     ) -> None:
         chosen = loaded.scenario.spec.seed if seed is None else seed
         self.cluster = cluster or cluster_of(loaded.scenario, chosen, loaded.folder)
+        self.has_new_cluster = cluster is None
         if cluster is None:
             self.cluster.sim.network.host_call_refusal = self._host_call_refusal
         self._snapshot: StoreState | None = None
@@ -83,6 +86,10 @@ class ScenarioRun(StagedRun):
             await boot_addons(self.cluster, self.scenario.spec.cluster.addons)
         except BadRequestError as error:
             raise ScenarioError(f"{self.loaded.locate('spec', 'cluster', 'addons')}: {error}") from None
+        if self.scenario.spec.explains_counterexample:
+            self.recording_meta[COUNTEREXAMPLE] = True
+            if self.viewer is not None and self._trace_to is None:
+                self._trace_to = BytesIO()  # These stops need all rows of a recording.
         if self.loaded.experiment is not None:
             from kubesim.lessons.scenario.experiment.meter import Meter  # Most scenarios have none.
             from kubesim.lessons.scenario.experiment.outline import outline_of

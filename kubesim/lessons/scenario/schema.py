@@ -500,6 +500,14 @@ class Counterexample(Model):
         description="Facts by object, such as `Deployment/web: {ready: 3, podsPerNode: [2, 1, 0]}`. Only the listed "
         "facts are compared, so you can delete those that do not matter. With a misspelled one, the run passes.",
     )
+    test: str = Field(default="", description="The test's node ID for pytest, relative to the directory of `.kubesim`.")
+    fingerprint: str = Field(
+        default="", description="A hash of the steps, manifests, cluster and seed of the test's run."
+    )
+    read_objects: list[str] = Field(
+        default=[], description="What the test read last, such as `Pod` or `Job default/work`. It selects the stops."
+    )
+    read_fields: list[str] = Field(default=[], description="The fields that the test read, such as `nodeName`.")
 
 
 class Spec(Model):
@@ -528,6 +536,11 @@ class Spec(Model):
     def has_stops(self) -> bool:
         """Whether its author has written any stop."""
         return any(step.stops for step in self.steps)
+
+    @property
+    def explains_counterexample(self) -> bool:
+        """Whether its stops are chosen by what a test read. An author's texts take precedence."""
+        return self.counterexample is not None and not any(step.stops or step.say or step.ask for step in self.steps)
 
     @property
     def narrates_stops(self) -> bool:

@@ -67,6 +67,7 @@ class RunResult(msgspec.Struct):
     last_lines: list[Line]  # The last lines narrated before the first failure, or before the end.
     is_real: bool = False  # Whether it ran on a real cluster, which has no seed.
     readings: Readings | None = None  # Of an experiment.
+    advice: str = ""  # How to decide the property of a counterexample, if this run cannot.
 
     @property
     def ok(self) -> bool:
@@ -109,6 +110,7 @@ class StagedRun:
     """One run of a scenario on a cluster that is already running. `inject` injects a fault."""
 
     server = KUBERNETES_VERSION
+    has_new_cluster = False  # Only then does its seed determine the run.
 
     def __init__(
         self,
@@ -152,6 +154,7 @@ class StagedRun:
         self._judging = False
         self._has_steps_left = True
         self._counted: list[TrafficExpectation] = []
+        self._advice = ""
         self._verdicts = Verdicts(
             self.narrator, self._keep_last_lines, is_changed_lesson=loaded.variation.is_changed_lesson
         )
@@ -188,13 +191,13 @@ class StagedRun:
         loads = self._loads()
         if self._meter is not None:
             looking_on.append(self._meter.start(loads, self.scenario.spec.until))
-        end: Object = {"end": True}
+        end: Object = {}
         counterexample = None
         if self.scenario.spec.counterexample is not None:
             from kubesim.lessons.scenario.counterexample import CounterexampleCheck  # Most scenarios have none.
 
-            end_ns = self.origin_ns + round(self.scenario.spec.until * 1e9)
-            counterexample = CounterexampleCheck(self.scenario.spec.counterexample, cluster.observer, end_ns)
+            seed = self.seed if self.has_new_cluster else None
+            counterexample = CounterexampleCheck(self.loaded, seed, cluster.observer, self.origin_ns)
             looking_on.append(counterexample.close)
         try:
             async with Tasks("traffic") as tasks:
@@ -208,7 +211,7 @@ class StagedRun:
                 self._verdicts.report_at_end(entry, self.scenario.spec.expect[entry.index].check, self.now)
             self._count(loads)
             if counterexample is not None:
-                verdict, end["stop"] = await counterexample.conclude(self.now)
+                verdict, end, self._advice = await counterexample.conclude(self.now)
                 self._counted.append(verdict)
                 self._verdicts.report_counterexample(verdict)
         finally:
@@ -218,7 +221,7 @@ class StagedRun:
             self._recording.close()
         if self._writer is not None:
             self._write_appendix(self._writer)
-            self._writer.line(self._since(cluster.sim.clock.now_ns()), end)
+            self._writer.line(self._since(cluster.sim.clock.now_ns()), {"end": True, **end})
         if in_vain:
             raise StepTimeoutError(in_vain, self._result())
         return self._result()
@@ -228,7 +231,8 @@ class StagedRun:
         verdicts: list[TrackedExpectation | TrafficExpectation] = [*self.judged, *self._counted]
         readings = self._meter.finish() if self._meter is not None else None
         name = self.scenario.metadata.name
-        return RunResult(name, self.seed, self.now, verdicts, lines[-LAST_EVENTS:], self._is_real, readings)
+        last = lines[-LAST_EVENTS:]
+        return RunResult(name, self.seed, self.now, verdicts, last, self._is_real, readings, self._advice)
 
     @property
     def now(self) -> float:

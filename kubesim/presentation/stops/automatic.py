@@ -404,7 +404,7 @@ class AutomaticStops:
         type_ = What.REMARK if news.rank is Rank.SCRIPT else news.type
         actor = "you" if any(line.style == "step" for line in lines) else news.actor
         keys = dict.fromkeys([*news.objects, *(each.object for each in news.written)])
-        selected = [_occurrence(type_, key, actor) for key in list(keys)[:SELECTED_MAX]] or [
+        selected = [occurrence_of(type_, key, actor) for key in list(keys)[:SELECTED_MAX]] or [
             Occurrence(type_, by=actor)
         ]
         selected += [
@@ -433,7 +433,8 @@ def _fact_about(write: Write) -> Fact:
     return Fact(What.STATUS_CHANGED, kind=change.kind, name=change.new.name, namespace=change.new.namespace)
 
 
-def _occurrence(type_: str, key: str, actor: str) -> Occurrence:
+def occurrence_of(type_: str, key: str, actor: str) -> Occurrence:
+    """Selects the object with a key."""
     kind, _, path = key.partition(" ")
     namespace, _, name = path.rpartition("/")
     return Occurrence(type_, kind, name, namespace, actor)

@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 
+from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.flags.history import flags_at, recorded_flags
 from kubesim.history.decision_text import format_seconds
@@ -28,6 +29,7 @@ from kubesim.presentation.past.recorded import Interval, PastFrame, RecordedPast
 from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
+from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE, Reads
 from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
 from kubesim.presentation.stops.figure_choice import choose_figure, figure_that_draws
 from kubesim.presentation.stops.frames import FrameRecorder
@@ -103,6 +105,7 @@ class Storyboard:
         self._seconds = 0.0
         self._etcd_revision = 0
         self._last_stop: StopSpec | None = None  # The conclusion of a counterexample.
+        self._rows: list[Object] | None = None  # Only of a counterexample, whose stops are chosen when it has ended.
         self._has_stop = self._has_lines = False
         self._keys: set[str] = set()  # Of all objects so far. Only used for membership tests.
         self._recorded: set[str] = set()  # The types of the trace records so far.
@@ -116,6 +119,8 @@ class Storyboard:
     @property
     def due(self) -> float | None:
         """After `take`, the time after which it may return more, even if no row is added until then."""
+        if self._rows is not None:
+            return None
         chosen = self._chooser.due
         times = (self._order.due, None if chosen is None else chosen + self._order.delay_seconds)
         return min((each for each in times if each is not None), default=None)
@@ -124,6 +129,7 @@ class Storyboard:
         """Processes the next row of the recording."""
         if "meta" in row:
             self._cluster.flags = flags_at(recorded_flags([row]), 0)
+            self._rows = [] if row["meta"].get(COUNTEREXAMPLE) else None
             with suppress(KeyError, msgspec.ValidationError):  # It is no experiment, or one of another release.
                 self._outline = msgspec.convert(row["meta"]["experiment"], ExperimentOutline)
                 self._chooser = self._automatic = ExperimentStops(self._outline)
@@ -131,6 +137,8 @@ class Storyboard:
         if "end" in row and isinstance(stop := row.get("stop"), dict):
             title, say, note = (str(stop.get(name, "")) for name in ("title", "say", "note"))
             self._last_stop = StopSpec(title, say, note)
+        if self._rows is not None:
+            self._rows.append(dict(row))
         self._order.add(row)
         self._has_lines |= "line" in row
         if not row.get("initial"):  # Those rows have the times of the boot.
@@ -142,6 +150,8 @@ class Storyboard:
 
     def take(self, *, is_complete: bool = False) -> list[Stop]:
         """Returns the stops that have become known since the last call. `is_complete` says that no rows follow."""
+        if self._rows is not None:
+            return self._take_counterexample(self._rows) if is_complete else []
         stops: list[Stop] = []
         for moment in self._order.take(None if is_complete else self._seconds):
             if isinstance(start := moment.source, StepStart):
@@ -177,6 +187,22 @@ class Storyboard:
             stops += self._stops_of([Cue(spec, self._count - 1, self._seconds)])
         self.lines += [each.source for each in self._moments_before(self._count) if isinstance(each.source, Line)]
         return stops
+
+    def _take_counterexample(self, rows: list[Object]) -> list[Stop]:
+        from kubesim.presentation.stops.counterexample.choice import CounterexampleStops  # It imports `why`.
+
+        self._rows = None
+        moments = self._order.take()
+        self._unobserved = list(moments)
+        self._moments = moments if self._draws else []
+        self._count = len(moments)
+        self._recorded = {each.source.event for each in moments if isinstance(each.source, Record)}
+        reads = Reads()
+        with suppress(KeyError, msgspec.ValidationError):  # An error has ended the run.
+            reads = msgspec.convert(rows[-1]["reads"], Reads)
+        stops = self._stops_of(CounterexampleStops(rows, moments, reads, self._seconds).cues(self._last_stop))
+        self._last_stop = None
+        return stops + self.take(is_complete=True)
 
     def with_common_layouts(self, stops: Sequence[Stop]) -> list[Stop]:
         """Gives each figure one layout for all drawn stops of the lesson."""

@@ -1,13 +1,17 @@
-"""Names the property that a test found broken, and the directory of its counterexample."""
+"""Names the property that a test found broken, the test, and the directory of its counterexample."""
 
 from __future__ import annotations
 
 import inspect
+import os
 import re
+import sys
 from collections.abc import Callable
+from contextlib import suppress
 from hashlib import sha256
 from itertools import takewhile
-from traceback import extract_tb, walk_tb
+from pathlib import Path
+from traceback import extract_tb, walk_stack, walk_tb
 from typing import NamedTuple
 
 from kubesim.testing.errors import BROKEN_INVARIANTS, BrokenInvariantError
@@ -28,7 +32,11 @@ class Failure(NamedTuple):
 def failure_of_test(error: BaseException, test: Callable[..., object], case: str) -> Failure:
     """The failure of a `@given` test. `case` identifies its pytest parameters."""
     name = re.sub(r"(?i)\btest_?", "", test.__qualname__.rpartition("<locals>.")[2])
-    return Failure(_module_of(test), slug(f"{name} {case}"), *_property_and_message(error, test))
+    text, message = _property_and_message(error, test)
+    if isinstance(error, BrokenInvariantError) and _summary_of(test) and not str(error).startswith(BROKEN_INVARIANTS):
+        text = _summary_of(test)  # A condition's text is only a part of that.
+        message = COLOURS.sub("", str(error))
+    return Failure(_module_of(test), slug(f"{name} {case}"), text, message)
 
 
 def failure_of_machine(error: BaseException, machine: type) -> Failure:
@@ -40,6 +48,24 @@ def failure_of_machine(error: BaseException, machine: type) -> Failure:
     return Failure(_module_of(machine), slug(f"{machine.__name__} {text}"), text, message)
 
 
+def node_id() -> str:
+    """The running test as an argument for pytest in the current directory; "" if pytest does not run it."""
+    current = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" (")[0]  # It ends with the phase: ` (call)`.
+    path, separator, name = current.partition("::")
+    if not separator:
+        return ""
+    # The path is relative to pytest's rootdir, which only the location of the test's module reveals.
+    files = (Path(str(getattr(module, "__dict__", {}).get("__file__"))) for module in list(sys.modules.values()))
+    modules = [file for file in files if file.as_posix().endswith(f"/{path}")]
+    running = {Path(frame.f_code.co_filename) for frame, _ in walk_stack(None)}
+    if modules:
+        file = min(modules, key=lambda each: (each not in running, len(each.parts)))
+        with suppress(ValueError):  # On Windows, it can be on another drive.
+            file = Path(os.path.relpath(file))
+        path = file.as_posix()
+    return f"{path}::{name}"
+
+
 def _property_and_message(error: BaseException, function: Callable[..., object]) -> tuple[str, str]:
     first, *rest = COLOURS.sub("", str(error)).splitlines() or [""]
     if first == BROKEN_INVARIANTS:
@@ -48,8 +74,11 @@ def _property_and_message(error: BaseException, function: Callable[..., object])
         return first.removeprefix("this should always hold: "), "\n".join(rest)
     if not isinstance(error, AssertionError):
         return _property_of(function), f"{type(error).__name__}: {first}"
+    source = extract_tb(error.__traceback__)[-1].line
     if first in ("", "assert False", "assert not True"):
-        return _property_of(function), extract_tb(error.__traceback__)[-1].line or first
+        return _property_of(function), source or first
+    if first.startswith("assert ") and source and source != first:  # `assert 4 <= 3` does not say what was counted.
+        first = f"{source}  # {first.removeprefix('assert ')}"
     # pytest appends the values of the expression, which contain memory addresses.
     written = takewhile(lambda line: not line.startswith(("assert ", " +", "  ")), rest)
     return _property_of(function), re.sub(r" at 0x\w+", "", "\n".join([first, *written]))
@@ -57,11 +86,13 @@ def _property_and_message(error: BaseException, function: Callable[..., object])
 
 def _property_of(function: Callable[..., object]) -> str:
     """The first line of the docstring if that is a sentence, or else the name."""
-    summary = inspect.cleandoc(function.__doc__ or "").partition("\n")[0]
-    if summary.endswith("."):
-        return summary.removesuffix(".").replace("`", "")
     words = function.__name__.removeprefix("test_").replace("_", " ").strip()
-    return words[:1].upper() + words[1:]
+    return _summary_of(function) or words[:1].upper() + words[1:]
+
+
+def _summary_of(function: Callable[..., object]) -> str:
+    summary = inspect.cleandoc(function.__doc__ or "").partition("\n")[0]
+    return summary.removesuffix(".").replace("`", "") if summary.endswith(".") else ""
 
 
 def _module_of(test: object) -> str:

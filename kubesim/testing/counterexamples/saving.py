@@ -10,10 +10,14 @@ from pathlib import Path
 
 from kubesim.history.appendix import appendix_of
 from kubesim.history.recording.scope import APPENDIX
-from kubesim.lessons.scenario.counterexample import stop_of_failure
+from kubesim.lessons.scenario.counterexample import end_of_failure, reads_of
+from kubesim.lessons.scenario.schema import Counterexample
 from kubesim.lessons.scenario.state_facts import facts_of
+from kubesim.lessons.scenario.state_text import describe_state
+from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE
 from kubesim.testing.counterexamples.journal import MANIFESTS, Journal
-from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test
+from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test, node_id
+from kubesim.testing.counterexamples.reading import ReadLog
 from kubesim.testing.counterexamples.scenario import SCENARIO, NoScenarioError, scenario_files, write_files
 from kubesim.testing.recorder import ClusterRecorder
 from kubesim.testing.tested_cluster import TestedCluster
@@ -30,7 +34,8 @@ class FinalRun:
         self._cluster = cluster
         self._test = test
         self._step_numbers = count()
-        self._recorder = ClusterRecorder(cluster, "Counterexample", has_appendix=True)
+        self._recorder = ClusterRecorder(cluster, "Counterexample", has_appendix=True, more_meta={COUNTEREXAMPLE: True})
+        self._reads = ReadLog(cluster)
         self._journal = Journal(cluster, self._record_command)
 
     def save(self, error: BaseException, *, machine: type | None = None, case: str = "") -> str:
@@ -44,12 +49,20 @@ class FinalRun:
 
     def _save(self, failure: Failure) -> str:
         directory = Path(".kubesim", failure.module, failure.name)
+        found = Counterexample(
+            property=failure.property,
+            message=failure.message,
+            state=facts_of(self._cluster.observer.latest),
+            test=node_id(),
+            read_objects=self._reads.objects,
+            read_fields=self._reads.fields,
+        )
         try:
             if self.is_permuted:
                 raise NoScenarioError("a scenario cannot express the option permute_seed")
-            files = scenario_files(self._cluster, self._journal, failure)
+            files = scenario_files(self._cluster, self._journal, failure.name, found)
         except NoScenarioError as reason:
-            replace_files(directory, {RECORDING: self._finish_recording(failure)})
+            replace_files(directory, {RECORDING: self._finish_recording(found)})
             command = shlex.join(["kubesim", "report", (directory / RECORDING).as_posix(), PAGE])
             return f"The counterexample is saved as a recording, because {reason}. To watch it:\n  {command}"
         replace_files(directory, {path: text.encode() for path, text in files.items()})
@@ -66,17 +79,19 @@ class FinalRun:
         return failure if number == 1 else failure._replace(name=f"{failure.name}-{number}")
 
     def _record_command(self, line: str) -> None:
+        self._reads.note_command(line)
         after = self._cluster.sim.decisions.revision
         row = {"step": {"kubectl": [line]}, "n": next(self._step_numbers), "after": after}
         self._recorder.writer.line(self._recorder.now_ns, row)
 
-    def _finish_recording(self, failure: Failure) -> bytes:
+    def _finish_recording(self, found: Counterexample) -> bytes:
         recorder = self._recorder
         recorder.writer.line(
             recorder.now_ns, {APPENDIX: appendix_of(self._cluster, recorder.origin_ns, recorder.writer)}
         )
-        stop = stop_of_failure(failure.property, failure.message, facts_of(self._cluster.observer.latest))
-        recorder.writer.line(recorder.now_ns, {"end": True, "stop": stop})
+        reads = reads_of(found)
+        description = describe_state(self._cluster.observer.latest, reads)
+        recorder.writer.line(recorder.now_ns, {"end": True, **end_of_failure(found, reads, description)})
         return gzip.compress(recorder.lines.getvalue(), mtime=0)
 
 

@@ -16,13 +16,13 @@ from kubesim.interop.realcluster.plan import NOT_MARKED, why_not_replayable
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario import Loaded, load_scenario
 from kubesim.lessons.scenario.counterexample import follow_last_instant
+from kubesim.lessons.scenario.fingerprint import fingerprint_of
 from kubesim.lessons.scenario.runner import ScenarioRun
-from kubesim.lessons.scenario.schema import ClusterSpec, NodeSpec
-from kubesim.lessons.scenario.state_facts import ZONE, facts_of
+from kubesim.lessons.scenario.schema import ClusterSpec, Counterexample, NodeSpec
+from kubesim.lessons.scenario.state_facts import ZONE
 from kubesim.sim import run
 from kubesim.sim.loop import nanoseconds
 from kubesim.testing.counterexamples.journal import Journal
-from kubesim.testing.counterexamples.naming import Failure
 from kubesim.testing.tested_cluster import TestedCluster
 
 SCENARIO = "scenario.yaml"
@@ -39,26 +39,25 @@ class NoScenarioError(Exception):
     """No scenario repeats the test's run. The message says why."""
 
 
-def scenario_files(cluster: TestedCluster, journal: Journal, failure: Failure) -> dict[str, str]:
+def scenario_files(cluster: TestedCluster, journal: Journal, name: str, found: Counterexample) -> dict[str, str]:
     """The files of a verified scenario, by their relative paths. Raises NoScenarioError."""
     if cluster.custom_components:
         raise NoScenarioError(f"a scenario cannot run the component {cluster.custom_components[0]}")
     if journal.has_other_writes():
         raise NoScenarioError("a scenario cannot express writes through cluster.client")
-    state = facts_of(cluster.observer.latest)
     spec: Object = {
-        "title": f"Counterexample: {failure.property}",
+        "title": f"Counterexample: {found.property}",
         "replayable": False,
         "replay": {"minNodes": max(len(cluster.nodes), 1)},
         "seed": cluster.sim.chance.seed,
         "cluster": cluster_section(cluster),
         "until": journal.now,
         "steps": merged(journal.steps) or [{"say": "The test does not change the cluster."}],
-        "counterexample": {"property": failure.property, "message": failure.message, "state": state},
+        "counterexample": found.model_dump(by_alias=True, exclude_defaults=True),
     }
     if set(cluster.addons) == STORAGE_ADDONS:
         spec["replay"]["hostPathStorage"] = True
-    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": failure.name}}
+    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": name}}
 
     def files() -> dict[str, str]:
         return {SCENARIO: yaml_writer.dump(scenario | {"spec": spec}, width=120), **journal.files}
@@ -67,6 +66,7 @@ def scenario_files(cluster: TestedCluster, journal: Journal, failure: Failure) -
         write_files(Path(directory), {path: text.encode() for path, text in files().items()})
         loaded = verified(Path(directory), pod_states(cluster))
         spec["replayable"] = why_not_replayable(loaded) == NOT_MARKED
+        spec["counterexample"]["fingerprint"] = fingerprint_of(loaded, spec["seed"])
     return files()
 
 
@@ -154,7 +154,7 @@ async def reaches(loaded: Loaded, pods: PodStates) -> bool:
     async def follow() -> None:
         played.on_step = None
         end_ns = played.origin_ns + nanoseconds(loaded.scenario.spec.until)
-        follow_last_instant(cluster.observer, end_ns, lambda: seen.append(pod_states(cluster)))
+        follow_last_instant(cluster.observer, end_ns, lambda _: seen.append(pod_states(cluster)))
 
     played.on_step = follow
     async with cluster:

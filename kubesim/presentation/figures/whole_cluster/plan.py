@@ -22,8 +22,9 @@ def plan_for(states: Sequence[WholeCluster], components: Collection[str]) -> Pla
     for card in (card for state in states for card in state.objects):
         lines[card.place] = max(lines.get(card.place, 0), lines_of(card))
     nodes = [node for state in states for node in state.nodes]
+    labelled = {node.key for node in nodes if node.zone}  # A step can give a node its zone.
     zones: dict[int, str] = {}
-    for node in nodes:
+    for node in (each for each in nodes if each.zone or each.key not in labelled):
         zones[node.place] = node.zone if zones.get(node.place, node.zone) == node.zone else ""
     return Plan(
         [name for name in COMPONENTS if name in components],

@@ -1,0 +1,117 @@
+"""Describes, in a few sentences, the part of a cluster's state that a test read."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from kubesim.api.meta import controller_of, field
+from kubesim.api.stored import Stored
+from kubesim.history.decision_text import format_list
+from kubesim.history.narration.words import plural_of
+from kubesim.history.user_objects import objects_of, stable_name_of
+from kubesim.history.where import World
+from kubesim.lessons.scenario.state_facts import BUILT_IN, WORKLOAD_FIELDS, ZONE, Facts, facts_of
+from kubesim.plurals import pluralize
+from kubesim.presentation.stops.counterexample.reads import Reads, format_value
+
+DESCRIBED_MAX = 2  # Workloads, kinds, objects of a kind, or fields of an object.
+API_SERVER = "default/kubernetes"  # Its Service and endpoints.
+
+
+def describe_state(world: World, reads: Reads) -> str:
+    """Describes the objects that the test read, or else the workloads."""
+    kinds = [kind for kind in reads.kinds if kind != "Node" and kind in world][:DESCRIBED_MAX]
+    sentences = list(filter(None, (_describe_kind(world, kind, reads) for kind in kinds)))
+    if "Pod" in reads.objects or not sentences:
+        facts = facts_of(world)
+        names = ranked_workloads(facts, reads.claim)[:DESCRIBED_MAX]
+        sentences += [describe_workload(name, facts[name], _placement(world, name, facts, reads)) for name in names]
+    return " ".join(sentences)
+
+
+def _describe_kind(world: World, kind: str, reads: Reads) -> str:
+    """Returns "" if the counts of a workload's Pods say more."""
+    found = [each for each in objects_of(world, kind) if reads.has(f"{kind} {each.key}")]
+    found = [each for each in found if (kind, each.name) not in BUILT_IN and each.key != API_SERVER]
+    if not found:
+        named = [key.partition(" ")[2] for key in reads.objects if key.startswith(f"{kind} ")]
+        return f"{kind} {named[0].rpartition('/')[2]} does not exist." if named else f"No {kind} exists."
+    if kind == "Pod" and kind in reads.objects:
+        return ""
+    if values := [text for each in found[:DESCRIBED_MAX] for text in _describe_fields(each, reads)]:
+        return " ".join(values)
+    if kind in WORKLOAD_FIELDS and len(found) == 1 and not controller_of(found[0].object):
+        return ""
+    names = format_list([each.name for each in found])
+    return f"{kind} {names} exists." if len(found) == 1 else f"{len(found)} {plural_of(kind)} exist: {names}."
+
+
+def _describe_fields(stored: Stored, reads: Reads) -> Iterator[str]:
+    values: dict[str, list[str]] = {}
+    for path, value in _read_values(stored.object, reads):
+        values.setdefault(".".join(path), []).append(format_value(value))
+    if values:
+        told = [f"{path}: {format_list(values[path])}" for path in list(values)[:DESCRIBED_MAX]]
+        yield f"{stored.object['kind']} {stored.name} has {'; '.join(told)}."
+
+
+def _read_values(value: Any, reads: Reads, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Any]]:
+    """Yields the scalars whose whole path consists of fields that the test read, those of the status first."""
+    if isinstance(value, dict):
+        for key in dict.fromkeys([*(() if path else ("status", "spec")), *reads.fields]):
+            yield from _read_values(value[key], reads, (*path, key)) if key in value else ()
+    elif isinstance(value, list):
+        for each in value:
+            yield from _read_values(each, reads, path)
+    else:
+        yield path, value
+
+
+def ranked_workloads(facts: Facts, claim: str) -> list[str]:
+    """First the workloads that the claim names, then those with Pods that are not ready."""
+
+    def rank(name: str) -> tuple[bool, bool]:
+        return name.rpartition("/")[2] not in claim, facts[name]["ready"] == _pod_count(facts[name])
+
+    return sorted((name for name in facts if "pods" in facts[name]), key=rank)
+
+
+def _pod_count(facts: Mapping[str, Any]) -> int:
+    """The active Pods of a workload, and those that are missing."""
+    return int(max(facts["pods"], facts.get("desired", 0)))
+
+
+def _placement(world: World, name: str, facts: Facts, reads: Reads) -> str:
+    """Where a workload's Pods are, unless it is known that the test did not read that."""
+    if reads.objects and not reads.is_about_placement:
+        return ""
+    zones = {node.name: (field(node.object, "metadata.labels") or {}).get(ZONE) for node in objects_of(world, "Node")}
+    pods = (pod for pod in objects_of(world, "Pod") if stable_name_of(pod) == name)
+    active = (pod.object for pod in pods if "deletionTimestamp" not in pod.object["metadata"])
+    in_zone = Counter(zones.get(field(pod, "spec.nodeName")) for pod in active)
+    if (names := sorted(set(filter(None, zones.values())))) and "zone" in reads.claim.lower():
+        return format_list([f"zone {zone} has {in_zone[zone]}" for zone in names])
+    *others, last = map(str, facts[name]["podsPerNode"] or [0])
+    return f"the nodes have {', '.join(others)} and {last}" if others else ""
+
+
+def describe_workload(name: str, facts: Mapping[str, Any], placement: str = "") -> str:
+    """Counts a workload's Pods."""
+    subject = name.replace("/", " ", 1)
+    if name.startswith("Pod/") and (name.endswith("-") or facts["pods"] > 1):  # Grouped by their generateName.
+        return f"Pods named {name.removeprefix('Pod/')}*: {facts['ready']} of {facts['pods']} ready."
+    if facts.get("succeeded") or facts.get("failed"):
+        pods = pluralize(facts["pods"] + facts["terminating"], "Pod")
+        return f"{subject} has {pods}, and counts {facts['succeeded']} as succeeded and {facts['failed']} as failed."
+    if not facts["pods"]:
+        return f"{subject} is terminating." if name.startswith("Pod/") else f"{subject} has no active Pods."
+    if name.startswith("Pod/"):
+        return f"{subject} is {'ready' if facts['ready'] else 'not ready'}."
+    text = f"{subject} has {facts['ready']} of {pluralize(_pod_count(facts), 'Pod')} ready"
+    if facts.get("updated", facts["pods"]) < facts["pods"]:
+        text += f" and {facts['updated']} up to date"
+    if facts["terminating"]:
+        text += f" and {facts['terminating']} terminating"
+    return f"{text}, and {placement} of its Pods." if placement else f"{text}."

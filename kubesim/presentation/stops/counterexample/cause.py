@@ -1,0 +1,257 @@
+"""Finds the few statements that best explain the end of a counterexample.
+
+They are what `kubesim why` says about the test's objects, the recorded decisions, and what a rule does not consider.
+Each is true. Only their order is a heuristic: by their type, their object, and the words of the claim.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import chain, dropwhile
+
+from kubesim.api.meta import field
+from kubesim.history.decision_text import describe_decision, short_name
+from kubesim.history.moment_order import Moment, Source
+from kubesim.history.recording.moments import Write
+from kubesim.plurals import pluralize
+from kubesim.presentation.figures.cluster_state import kind_of
+from kubesim.presentation.picture.entries import is_of_system, short
+from kubesim.presentation.stops.counterexample.episodes import LOOP_TIMES_MIN, Episode, cycle_of
+from kubesim.presentation.stops.counterexample.limits import LIMITS
+from kubesim.presentation.stops.counterexample.placement import Placement, is_binding, pods_named, tolerated_taints
+from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance
+from kubesim.presentation.stops.counterexample.texts import applied_changes
+from kubesim.presentation.stops.news import ESSENTIAL_RULES, group_of
+from kubesim.sim import DecisionRecord, Effect
+from kubesim.why import History, why
+from kubesim.why.ownership import bypassed_budget
+from kubesim.why.statement import Statement, age, statement_of
+
+REASONS_MAX = 3
+REASON_SHARE_MIN = 0.6  # Of the best score.
+OBJECTS_MAX = 30  # `why` is asked about the most relevant ones.
+RECENT_NS = 10**9
+BINDING = "binding"  # Instead of a rule.
+
+# The scores of statements by their type. Words of the claim add up to 4.
+DIRECT = 12.0  # It is about the very fact that the test read.
+LIMIT = 6.0  # A rule does not do what the test's author may expect.
+DISRUPTION = 4.0  # Also a fact that `why` has found.
+OBSTACLE = 3.0  # A wait or a refusal.
+ACTION = 2.0
+SETTLED = 1.0
+
+# The tables have prefixes of rule identifiers.
+DISRUPTIONS = (
+    *ESSENTIAL_RULES, "eviction.check.blocked", "kubelet.probe.kill", "kubelet.termination.active-deadline",
+    "kubelet.termination.node-shutdown", "gc.owner-", "cronjob.job.", "job.outcome.",
+)  # fmt: skip
+# Another decision says why these apply.
+CONSEQUENCES = (
+    "deployment.rolling-update-waits", "daemonset.rolling-update-waits", "statefulset.ordered-ready",
+    "statefulset.update-waits", "deletion.awaits-finalizers", "deployment.progress.deadline-exceeded",
+)  # fmt: skip
+USUAL_RULES = (
+    "cronjob.next-run", "daemonset.sync-nodes", "deletion.awaits-kubelet", "deployment.old-status-stale",
+    "deployment.progress.deadline-running", "deployment.replica-set.", "deployment.revision.new",
+    "deployment.surplus-pods", "deployment.unavailable", "job.create-pods", "job.running", "kubelet.container.pulling",
+    "kubelet.container.stopping", "kubelet.probe.liveness-failed", "node.heartbeat.unreachable", "node.pod.",
+    "preemption.no-victims", "preemption.not-helpful", "provisioner.provision", "pvc.reserved-volume",
+    "replicaset.availability.not-ready", "replicaset.scale-", "statefulset.create-pod",
+)  # fmt: skip
+BOOKKEEPING_RULES = (
+    "clusterrole", "controller-revision.", "deletion.confirmed", "deployment.progress.deadline-inactive",
+    "job.deadline.inactive", "job.finalizer.", "kubelet.container.started", "kubelet.container.wait-ended",
+    "kubelet.pod.start", "node-ipam.allocate", "node-ttl.", "node.heartbeat.on-time", "node.no-execute.reset",
+    "node.no-schedule.none", "replicaset.availability.available", "root-ca.", "serviceaccount.", "workqueue.",
+)  # fmt: skip
+CREATIONS = ("replicaset.scale-up", "job.create-pods")
+
+
+class Causes:
+    """Explains the end of one run."""
+
+    def __init__(
+        self,
+        past: History,
+        moments: Sequence[Moment],
+        episodes: Sequence[Episode],
+        relevance: Relevance,
+        placement: Placement,
+    ) -> None:
+        self._past = past
+        self._episodes = episodes
+        self._relevance = relevance
+        self._placement = placement
+        sources = dropwhile(_is_of_boot, (moment.source for moment in moments))
+        records = [each for each in sources if isinstance(each, DecisionRecord) and not is_of_system(each.subject)]
+        self._decisions = records
+        self._counts = Counter(each.rule.id for each in records)
+        self._last_action = next((each for each in reversed(episodes) if each.is_action), None)
+        before = (each.source for each in moments[: self._last_action.news.first if self._last_action else 0])
+        self._earlier_rules = {each.rule.id for each in before if isinstance(each, DecisionRecord)}
+
+    def best(self) -> list[Reason]:
+        """The best reason, and those of other topics that come close to it."""
+        found = chain(
+            self._loops(), self._placements(), self._uncounted_pods(), self._limits(), self._answers(), self._history()
+        )
+        best: dict[str, Reason] = {}
+        ranked = sorted(found, key=lambda each: -each.score)
+        for reason in (each for each in ranked if each.score >= ranked[0].score * REASON_SHARE_MIN):
+            best.setdefault(_topic_of(reason), reason)
+        return list(best.values())[:REASONS_MAX]
+
+    # -- recorded decisions ---------------------------------------------------------------------------------
+
+    def _answers(self) -> Iterator[Reason]:
+        """What `kubesim why` says about the last state."""
+        relevance = self._relevance
+        keys = [key for key in reversed(relevance.resources) if kind_of(key) != "Node" or relevance.is_used(key)]
+        for key in sorted(keys, key=lambda each: -relevance.of_object(each))[:OBJECTS_MAX]:
+            answer = why(self._past, relevance.resources[key], key.partition(" ")[2])
+            for statement in answer.reasons if answer else ():
+                text = statement.text.partition("\n")[0]
+                if statement.decision is not None:
+                    is_root = statement.is_blocking and statement.depth > 0 and relevance.reads.has(key)
+                    yield from self._of_decision(statement.decision, statement, 1.5 if is_root else 0.5, asked=key)
+                elif _is_finding(statement) and any(short(each) in text for each in relevance.resources):
+                    score = (LIMIT if statement.is_cause else DISRUPTION) + relevance.of_text(text)
+                    yield Reason(score * relevance.of_object(key), text, [key], remedy=statement.remedy)
+
+    def _history(self) -> Iterator[Reason]:
+        """The latest decision by each rule, because a test can also depend on what no longer applies."""
+        current = {record.slot: record for record in self._decisions}
+        lasting_waits = {record.rule.id for each in self._episodes if each.news.is_wait for record in each.decisions}
+        for record in {(each.rule.id, group_of(each.subject)): each for each in self._decisions}.values():
+            kind, _, key = record.subject.partition(" ")
+            is_current = current[record.slot] is record and self._past.get(kind, key) is not None
+            if is_current or record.rule.effect is Effect.ACTS:
+                yield from self._of_decision(record, statement_of(self._past, record), 0)
+            elif record.rule.effect is Effect.REFUSES or record.rule.id in lasting_waits:
+                described = describe_decision(record)
+                text = f"{age(record.time_ns, self._past.now_ns).capitalize()}: {described.text}"
+                yield from self._of_decision(record, Statement(text, described.remedy), -1)
+
+    def _of_decision(
+        self, record: DecisionRecord, statement: Statement, bonus: float, asked: str = ""
+    ) -> Iterator[Reason]:
+        rule = record.rule
+        is_hypothetical = rule.topic == "eviction.check" and not self._counts["eviction.refused"]
+        if rule.id.startswith(BOOKKEEPING_RULES) or is_binding(record) or is_hypothetical:
+            return
+        text = statement.text.partition("\n")[0]
+        if rule.effect is Effect.ACTS and not statement.is_attempt:
+            text = describe_decision(record).text  # Without its place in the history that `why` tells.
+        score = self._score(record) + bonus + self._relevance.of_text(f"{text} {rule.controlled_by}")
+        score += 1 if statement.is_cause else 0
+        weight = max(map(self._relevance.of_object, filter(None, (record.subject, asked))))
+        yield Reason(score * weight, text, [record.subject], rule.id, statement.remedy)
+
+    def _score(self, record: DecisionRecord) -> float:
+        score = usual = score_of(record)
+        if usual > SETTLED and record.rule.id not in self._earlier_rules:
+            score += 1  # A shrunk example needs its last action to fail, and this rule applied only after it.
+        if record.rule.effect is Effect.ACTS and self._is_recent(record):
+            score += 1  # A condition fails in the instant of its cause.
+        if usual == DISRUPTION and self._counts[record.rule.id] >= LOOP_TIMES_MIN:
+            return score + 2.5
+        last_change = self._relevance.last_change
+        return score + 1.5 if last_change and last_change.number == record.number else score
+
+    def _is_recent(self, record: DecisionRecord) -> bool:
+        return self._past.now_ns - record.time_ns <= RECENT_NS
+
+    # -- what the decisions do not state --------------------------------------------------------------------
+
+    def _loops(self) -> Iterator[Reason]:
+        """If the Pods of a loop always return to one node, the scheduler's choice can keep the loop going."""
+        for episode in (each for each in cycle_of(self._episodes) if each.is_binding):
+            rounds = (episode, *episode.repetitions)
+            bindings = [b for each in rounds for b in self._placement.bindings_of(each.news.objects, each.cue.seconds)]
+            nodes = {each.record.values["node"] for each in bindings}
+            if len(nodes) == 1:
+                _, *considered = self._placement.explain(bindings[-1])
+                text = " ".join([f"The scheduler binds each new Pod to {nodes.pop()}.", *considered])
+                score = DIRECT if any(tolerated_taints(bindings[-1])) else ACTION
+                yield Reason(score, text, [bindings[-1].record.subject], BINDING)
+
+    def _placements(self) -> Iterator[Reason]:
+        """Why the Pods are where they are, if the test read that."""
+        if not self._relevance.reads.is_about_placement:
+            return
+        placement = self._placement
+        pods = placement.cluster.all("Pod")
+        is_all_bound = all(field(pod, "spec.nodeName") for pod in pods.values())
+        for text, keys in placement.skews(
+            {each.subject for each in self._decisions if each.rule.topic == "pod-ranking"}
+        ):
+            yield Reason(DIRECT if is_all_bound else OBSTACLE, text, keys)
+        for binding in reversed(placement.bindings_of(pods, self._past.now_ns / 1e9)):
+            text = " ".join(placement.explain(binding))
+            score = (OBSTACLE if any(tolerated_taints(binding)) else ACTION) + self._relevance.of_text(text) / 2
+            yield Reason(score, text, [binding.record.subject], BINDING)
+
+    def _uncounted_pods(self) -> Iterator[Reason]:
+        """A controller has created Pods while others of the workload were terminating."""
+        relevance = self._relevance
+        is_counted = "Pod" in relevance.reads.objects and "deletionTimestamp" not in relevance.reads.fields
+        existing = self._placement.cluster.all("Pod")
+        deletions = {each.subject: each for each in self._decisions if each.rule.topic == "deletion"}
+        creations = (each for each in self._decisions if each.rule.id in CREATIONS)
+        for workload, creation in {relevance.workload_of(each.subject): each for each in creations}.items():
+            pods = [key for key in existing if relevance.workload_of(key) == workload]
+            terminating = [key for key in pods if "deletionTimestamp" in existing[key]["metadata"]]
+            if any(deletions[key].time_ns <= creation.time_ns for key in terminating if key in deletions):
+                limits = "for replicas or maxSurge" if kind_of(workload) == "Deployment" else "as active"
+                text = (
+                    f"Terminating Pods do not count {limits}, so the controller has created new Pods without waiting "
+                    f"for them. {short_name(workload)} has {pluralize(len(pods), 'Pod')}, including the terminating "
+                    f"{pods_named(terminating)}."
+                )
+                score = (DISRUPTION + 1 if is_counted else SETTLED) + relevance.of_text(text)
+                yield Reason(DIRECT if is_counted and self._is_recent(creation) else score, text, terminating)
+
+    def _limits(self) -> Iterator[Reason]:
+        """Also a PDB that a terminating Pod has bypassed, and what the test's last manifest has changed."""
+        of_text = self._relevance.of_text
+        for limit in LIMITS:
+            subjects = [each.subject for each in self._decisions if each.rule.id.startswith(limit.rules)]
+            if subjects and re.search(limit.pattern, self._relevance.source):
+                yield Reason(LIMIT - 1 + of_text(limit.text), limit.text, subjects[-1:])
+        for pod in (each for each in self._past.living("Pod") if each.metadata.deletion_timestamp):
+            for statement in bypassed_budget(self._past, pod):
+                yield Reason(LIMIT + 1 + of_text(statement.text), statement.text, [f"Pod {pod.key}"])
+        for key, text in applied_changes(self._last_action) if self._last_action else ():
+            yield Reason(DISRUPTION + of_text(text), text, [key])
+
+
+def score_of(record: DecisionRecord) -> float:
+    """How likely a decision is to matter, whatever the test has read."""
+    rule = record.rule
+    if rule.effect is Effect.SETTLED or rule.id.startswith(USUAL_RULES):
+        return SETTLED
+    if rule.id.startswith(DISRUPTIONS) and rule.id != "eviction.granted":  # The test has requested that eviction.
+        return DISRUPTION
+    return ACTION if rule.effect is Effect.ACTS or rule.id.startswith(CONSEQUENCES) else OBSTACLE
+
+
+def _is_of_boot(source: Source) -> bool:
+    """Whether a moment precedes the first change of the run."""
+    return not isinstance(source, Write) or source.change.initial
+
+
+def _topic_of(reason: Reason) -> str:
+    """What the same statement about several replicas has in common."""
+    if reason.rule.startswith("pod-ranking."):
+        return "pod-ranking"
+    return reason.rule or " ".join(map(group_of, re.findall(r"[\w-]+", reason.text)))
+
+
+def _is_finding(statement: Statement) -> bool:
+    """Whether a statement without a decision is more than a step of the history, or the state of another object."""
+    is_history = bool(statement.event or statement.time_ns)
+    is_state = statement.depth > 0 and not statement.remedy
+    return statement.is_cause or not (is_history or is_state or statement.concise == "" or statement.waits_for)

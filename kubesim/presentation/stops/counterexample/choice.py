@@ -1,0 +1,133 @@
+"""Chooses the stops of a counterexample when its run has ended: the test's actions, a few decisions, and the cause."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from kubesim.api.stored import Object
+from kubesim.history.moment_order import Moment
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.catalog import DEFAULT_FIGURE
+from kubesim.presentation.figures.cluster_state import kind_of
+from kubesim.presentation.stops.automatic import SELECTED_MAX, TOGETHER_SECONDS, occurrence_of
+from kubesim.presentation.stops.counterexample import texts
+from kubesim.presentation.stops.counterexample.cause import BINDING, DISRUPTION, SETTLED, Causes, score_of
+from kubesim.presentation.stops.counterexample.episodes import Episode, cycle_of, episodes_of
+from kubesim.presentation.stops.counterexample.placement import Placement
+from kubesim.presentation.stops.counterexample.reads import Reads
+from kubesim.presentation.stops.counterexample.relevance import Relevance
+from kubesim.presentation.stops.occurrences import Occurrence
+from kubesim.presentation.stops.selection import Cue, StopSpec
+from kubesim.sim import Effect
+from kubesim.why import RecordingHistory
+
+STOPS_MIN = 5
+STOPS_MAX = 10
+ACTIONS_MAX = 4  # The commands of any others are listed at the next stop.
+SCORE_MIN = 2.0
+LAST_INSTANT_SECONDS = 1e-5
+
+
+class CounterexampleStops:
+    """Chooses among all `moments` of a recording, which ends at the time `end`."""
+
+    def __init__(self, rows: Sequence[Object], moments: Sequence[Moment], reads: Reads, end: float) -> None:
+        if reads.revision:
+            rows, moments = _until_failure(rows, moments, reads.revision, end - LAST_INSTANT_SECONDS)
+        self._last_index = len(moments) - 1
+        self._end = end
+        self._reads = reads
+        self._relevance = Relevance(reads, rows, moments)
+        self._placement = Placement(moments)
+        self._episodes = episodes_of(moments, end)
+        self._cycle = cycle_of(self._episodes)
+        causes = Causes(RecordingHistory(rows, end), moments, self._episodes, self._relevance, self._placement)
+        self._reasons = causes.best()
+
+    def cues(self, last: StopSpec | None) -> list[Cue]:
+        """Returns all stops. `last` is the runner's conclusion."""
+        chosen = self._choose()
+        cues = [self._cue_of(each) for each in self._episodes if each in chosen]
+        if cycle := [each for each in self._cycle if each in chosen]:
+            main = max(cycle, key=lambda each: (each.news.effect is Effect.ACTS, self._score(each)))
+            spec = self._with_figure(texts.spec_of_repetitions(cycle, main))
+            cues = sorted([*cues, replace(main.repetitions[-1].cue, spec=spec)], key=lambda each: each.index)
+        for reason in self._reasons[:1]:
+            cues.append(
+                self._at_end(self._with_figure(texts.spec_of_cause(self._reasons)), reason.rule, reason.objects)
+            )
+        if last is not None:
+            cues.append(self._at_end(replace(last, figure=DEFAULT_FIGURE), "", self._read_objects()))
+        return cues
+
+    def _choose(self) -> list[Episode]:
+        """The first and the last actions, and the best news for which there is room."""
+        actions = [each for each in self._episodes if each.is_action]
+        chosen = actions if len(actions) <= ACTIONS_MAX else [actions[0], *actions[1 - ACTIONS_MAX :]]
+        closing_stops = 3 if self._cycle else 2
+        scores = {each: self._score(each) for each in reversed(self._episodes) if not each.is_action}
+        for episode in sorted(scores, key=lambda each: -scores[each]):
+            if len(chosen) + closing_stops < (STOPS_MAX if scores[episode] >= SCORE_MIN else STOPS_MIN):
+                chosen.append(episode)
+        return chosen
+
+    def _score(self, episode: Episode) -> float:
+        news = episode.news
+        is_after_last_action = episode.step == self._episodes[-1].step
+        if episode.is_binding:
+            is_read = self._reads.is_about_placement and any(map(self._placement.cluster.get, news.objects))
+            is_cause = episode in self._cycle and any(each.rule == BINDING for each in self._reasons)
+            if not is_read and not is_cause:
+                return 0
+            return DISRUPTION + 2 if is_after_last_action else DISRUPTION
+        records = episode.decisions
+        score = score_of(records[0]) if records else SETTLED
+        if score > SETTLED and is_after_last_action:
+            score += 1
+        if any(record.rule.id == each.rule for record in records for each in self._reasons):
+            score += 3
+        is_last = self._end - episode.cue.seconds <= TOGETHER_SECONDS
+        if news.effect is Effect.ACTS and (episode in self._cycle or is_last):
+            score += 2
+        score += self._relevance.of_text(episode.cue.spec.say) / 2
+        return score * max(map(self._relevance.of_object, news.objects), default=1)
+
+    def _cue_of(self, episode: Episode) -> Cue:
+        if episode.is_action:
+            return replace(episode.cue, spec=texts.spec_of_action(episode))
+        return replace(episode.cue, spec=self._with_figure(texts.spec_of_news(episode, self._placement)))
+
+    def _with_figure(self, spec: StopSpec) -> StopSpec:
+        """Only the default figure has the nodes with their zones. For other tests, each stop's news choose a figure."""
+        return replace(spec, figure=spec.figure or DEFAULT_FIGURE) if self._reads.is_about_placement else spec
+
+    def _read_objects(self) -> list[str]:
+        """What the last figure marks. A workload stands for its Pods."""
+        relevance = self._relevance
+        read = (key for key in relevance.resources if self._reads.has(key) and kind_of(key) != "Node")
+        keys = dict.fromkeys(relevance.workload_of(key) if kind_of(key) == "Pod" else key for key in read)
+        return list(filter(self._placement.cluster.get, keys))
+
+    def _at_end(self, spec: StopSpec, type_: str, keys: Sequence[str]) -> Cue:
+        selected = [occurrence_of(type_, key, "") for key in keys[:SELECTED_MAX]] or [Occurrence(type_)]
+        return Cue(spec, self._last_index, self._end, selected)
+
+
+def _until_failure(
+    rows: Sequence[Object], moments: Sequence[Moment], revision: int, instant_seconds: float
+) -> tuple[list[Object], list[Moment]]:
+    """Leaves out what follows a revision in the last instant, because it changes the state that the test saw."""
+
+    def is_seen(moment: Moment) -> bool:
+        is_seen_write = isinstance(moment.source, Write) and moment.source.change.revision <= revision
+        return is_seen_write or moment.seconds < instant_seconds
+
+    def is_known(row: Object) -> bool:
+        return bool(
+            row["t"] < instant_seconds or row.get("rev", row.get("decision", {}).get("after", 0) + 1) <= revision
+        )
+
+    last = max((index for index, each in enumerate(moments) if is_seen(each)), default=0)
+    return list(filter(is_known, rows)), list(moments[: last + 1])

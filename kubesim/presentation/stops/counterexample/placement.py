@@ -1,0 +1,211 @@
+"""Explains where the Pods of a run were placed: each binding, and a skew that remains in the end."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+
+import msgspec
+
+from kubesim.api.conditions import is_active
+from kubesim.api.meta import field
+from kubesim.api.scheduling import tolerates
+from kubesim.api.selectors import label_selector
+from kubesim.api.stored import Object, Stored
+from kubesim.api.views import Node, Pod
+from kubesim.history.decision_text import format_list, format_seconds
+from kubesim.history.moment_order import Moment
+from kubesim.history.recording import ATTEMPT
+from kubesim.presentation.figures.cluster_state import ClusterState
+from kubesim.presentation.figures.scheduling_rules import deciding_scores
+from kubesim.presentation.picture.entries import is_of_system, short
+from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
+from kubesim.sim import DecisionRecord, Effect, Record
+from kubesim.why.state import labels_of
+
+HOSTNAME = "kubernetes.io/hostname"
+PREFERENCES = {
+    "PodTopologySpread": "domains with fewer Pods of the same workload",
+    "NodeResourcesFit": "nodes by their free resources",
+    "NodeResourcesBalancedAllocation": "nodes whose CPU and memory are requested evenly",
+    "ImageLocality": "nodes that have the image",
+    "NodeAffinity": "nodes that match the preferred node affinity",
+    "InterPodAffinity": "nodes by the Pod affinity and anti-affinity of their Pods",
+    "TaintToleration": "nodes without untolerated PreferNoSchedule taints",
+}
+
+
+class Spread(msgspec.Struct, frozen=True):
+    """The Pods that a topology spread constraint selects, by domain."""
+
+    constraint: Object
+    pods: dict[str, list[str]]
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether the counts differ by more than maxSkew."""
+        counts = list(map(len, self.pods.values())) or [0]
+        return bool(max(counts) - min(counts) > self.constraint["maxSkew"])
+
+    @property
+    def counts(self) -> str:
+        """`2 in zone a and 0 in zone b`."""
+        key = self.constraint["topologyKey"]
+        place = "on" if key == HOSTNAME else f"in {key.rpartition('/')[2]}"
+        return format_list([f"{len(pods)} {place} {domain}" for domain, pods in self.pods.items()])
+
+    @property
+    def keys(self) -> list[str]:
+        """All of its Pods."""
+        return [key for pods in self.pods.values() for key in pods]
+
+
+class Binding(msgspec.Struct, frozen=True):
+    """The choice of a node, with the state in which the scheduler made it."""
+
+    record: DecisionRecord
+    pod: Object
+    node: Object
+    spreads: list[Spread]
+
+
+class Placement:
+    """Follows all moments of a run. Afterwards, `cluster` is its last state."""
+
+    def __init__(self, moments: Sequence[Moment]) -> None:
+        self.cluster = ClusterState()
+        self.bindings: dict[str, list[Binding]] = {}
+        self._tables: dict[str, Object] = {}  # The filter results and scores, by the UID of the Pod.
+        self._chosen: dict[str, str] = {}  # By the UID. The scheduler counts a Pod before its binding is stored.
+        for moment in moments:
+            self.cluster.observe(moment)
+            source = moment.source
+            if isinstance(source, Record) and source.event == ATTEMPT:
+                self._tables[source.fields["uid"]] = source.fields.get("table", {})
+            elif isinstance(source, DecisionRecord) and is_binding(source) and not is_of_system(source.subject):
+                self._add(source)
+
+    def _add(self, record: DecisionRecord) -> None:
+        pod = self.cluster.get(record.subject)
+        node = self.cluster.get(f"Node {record.values['node']}")
+        if pod is not None and node is not None:
+            self.bindings.setdefault(record.subject, []).append(Binding(record, pod, node, self.spreads_of(pod)))
+            self._chosen[record.uid] = record.values["node"]
+
+    def spreads_of(self, pod: Object) -> list[Spread]:
+        """Counts the active Pods for each of a Pod's topology spread constraints."""
+        return [self._count(each, pod) for each in field(pod, "spec.topologySpreadConstraints") or ()]
+
+    def _count(self, constraint: Object, pod: Object) -> Spread:
+        labels = {short(key): labels_of(node) for key, node in self.cluster.of_kind("Node").items()}
+        domains = {
+            name: each[constraint["topologyKey"]] for name, each in labels.items() if constraint["topologyKey"] in each
+        }
+        pods: dict[str, list[str]] = {domain: [] for domain in sorted(domains.values())}
+        selector = label_selector(constraint.get("labelSelector"))  # The API server has merged matchLabelKeys into it.
+        for key, other in self.cluster.all("Pod").items():
+            node = field(other, "spec.nodeName") or self._chosen.get(other["metadata"]["uid"], "")
+            is_neighbour = other["metadata"]["namespace"] == pod["metadata"]["namespace"]
+            if node in domains and is_neighbour and is_active(other) and selector.matches(labels_of(other)):
+                pods[domains[node]].append(key)
+        return Spread(constraint, pods)
+
+    def bindings_of(self, keys: Iterable[str], seconds: float) -> list[Binding]:
+        """The latest binding of each Pod until a time. A StatefulSet reuses the names of its Pods."""
+        until_ns = (seconds + SAME_INSTANT_SECONDS) * 1e9
+        found = ([each for each in self.bindings.get(key, ()) if each.record.time_ns <= until_ns] for key in keys)
+        return [each[-1] for each in found if each]
+
+    def explain(self, binding: Binding) -> Iterator[str]:
+        """Yields sentences: first the binding and its reason, then what the scheduler has considered."""
+        record = binding.record
+        bound = f"The scheduler binds Pod {short(record.subject)} to {record.values['node']}"
+        feasible = record.values.get("feasible")
+        if record.rule.id == "scheduler.tie":
+            yield f"{bound}, at random among the nodes with the highest score."
+        elif record.rule.id == "scheduler.highest-score":
+            yield f"{bound}, which has the highest score of {feasible} feasible nodes."
+        else:
+            yield f"{bound}, the only feasible node." if record.rule.id == "scheduler.only-node" else f"{bound}."
+        yield from tolerated_taints(binding)
+        yield from self._preference(binding)
+        for spread in binding.spreads:
+            yield f"For the spread constraint, it counts these Pods: {spread.counts}."
+            if old := self._of_other_revisions(spread, binding.pod):
+                yield f"They include the old {self._named(old)}."
+        if (filtered := record.values.get("filtered", "").strip()) and not binding.spreads:
+            yield filtered
+
+    def _preference(self, binding: Binding) -> Iterator[str]:
+        """Names the plugin that gave the chosen node most of its lead."""
+        plugins, scores = deciding_scores(self._tables.get(binding.record.uid, {}))
+        if binding.record.rule.id == "scheduler.highest-score" and len(scores) > 1 and plugins:
+            _, plugin = max((best - second, name) for name, best, second in zip(plugins, *scores[:2], strict=True))
+            prefers = f", which prefers {PREFERENCES[plugin]}" if plugin in PREFERENCES else ""
+            yield f"The node's score is highest mainly because of {plugin}{prefers}."
+
+    def _of_other_revisions(self, spread: Spread, pod: Object) -> list[str]:
+        others = (each for key in spread.keys for each in self.bindings.get(key, ())[-1:])
+        return [each.record.subject for each in others if _revision_of(each.pod) != _revision_of(pod)]
+
+    def skews(self, deletions: Collection[str]) -> Iterator[tuple[str, list[str]]]:
+        """Yields the explanation and the Pods of each exceeded maxSkew. `deletions` were scaled away."""
+        seen: list[Object] = []
+        for pod in filter(is_active, self.cluster.all("Pod").values()):
+            for spread in (each for each in self.spreads_of(pod) if each.constraint not in seen):
+                seen.append(spread.constraint)
+                if spread.is_exceeded:
+                    yield " ".join(self._explain_skew(spread, deletions)), spread.keys
+
+    def _explain_skew(self, spread: Spread, deletions: Collection[str]) -> Iterator[str]:
+        bindings = [each for key in spread.keys for each in self.bindings.get(key, ())[-1:]]
+        earlier = [(each, seen) for each in bindings for seen in each.spreads if seen.constraint == spread.constraint]
+        old = [key for each, seen in earlier for key in self._of_other_revisions(seen, each.pod) if key in deletions]
+        removed = [key for key in deletions if any(seen.constraint == spread.constraint for seen in self._seen_by(key))]
+        if spread.constraint.get("whenUnsatisfiable") == "ScheduleAnyway":
+            yield "With ScheduleAnyway, a topology spread constraint only affects a node's score."
+        if old:
+            yield (
+                f"The scheduler also counted the old {self._named(old)} when it placed the new Pods, because the "
+                "constraint selects both revisions. The rollout then deleted the old Pods."
+            )
+        elif removed:
+            yield (
+                f"Scaling down ignores topology spread constraints: the controller chose {self._named(removed)} for "
+                "deletion by its own ranking."
+            )
+        yield "The scheduler checks the constraint only when it binds a Pod, and no controller moves Pods afterwards."
+        yield f"The counts are now {spread.counts}, although maxSkew is {spread.constraint['maxSkew']}."
+
+    def _named(self, keys: Sequence[str]) -> str:
+        """In the order of their bindings, which is usually that of their letters."""
+        return pods_named([key for key in self.bindings if key in keys])
+
+    def _seen_by(self, key: str) -> list[Spread]:
+        return [spread for binding in self.bindings.get(key, ()) for spread in binding.spreads]
+
+
+def is_binding(record: DecisionRecord) -> bool:
+    """Whether the scheduler has selected a node."""
+    return record.rule.topic == "scheduler" and record.rule.effect is Effect.ACTS and "node" in record.values
+
+
+def tolerated_taints(binding: Binding) -> Iterator[str]:
+    """Says why the taints of the chosen node did not exclude it."""
+    tolerations = Stored(0, binding.pod).view(Pod).spec.tolerations
+    node = Stored(0, binding.node).view(Node)
+    for taint in (each for each in node.spec.taints if each.effect != "PreferNoSchedule"):
+        for toleration in [each for each in tolerations if tolerates(each, taint)][:1]:
+            yield f"The Pod tolerates the taint {taint.key}:{taint.effect}, so {node.metadata.name} passes the filter."
+            if toleration.toleration_seconds is not None:
+                limit = format_seconds(toleration.toleration_seconds)
+                yield f"The scheduler ignores that the toleration lasts only {limit}."
+
+
+def pods_named(keys: Sequence[str]) -> str:
+    """`Pod a`, `Pods a and b`."""
+    names = list(dict.fromkeys(map(short, keys)))
+    return f"{'Pod' if len(names) == 1 else 'Pods'} {format_list(names)}"
+
+
+def _revision_of(pod: Object) -> str | None:
+    return labels_of(pod).get("pod-template-hash") or labels_of(pod).get("controller-revision-hash")

@@ -1,0 +1,58 @@
+"""What a test read before it failed. The last row of a counterexample's recording has it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from textwrap import shorten
+from typing import Any
+
+import msgspec
+
+from kubesim.api.stored import Object
+
+VALUE_CHARACTERS_MAX = 60
+COUNTEREXAMPLE = "counterexample"  # The key in the first row of a recording whose stops are chosen by its reads.
+
+
+class Reads(msgspec.Struct, frozen=True):
+    """It is empty if the test read nothing, or an earlier release has saved the counterexample."""
+
+    objects: tuple[str, ...] = ()  # Kinds and keys, such as `Pod` and `Job default/work`; the latest first.
+    fields: tuple[str, ...] = ()  # Names without a path, such as `nodeName`.
+    claim: str = ""  # The property, and the test's message.
+    revision: int = 0  # If the failure lasted less than an instant: the write after which it was seen.
+
+    @property
+    def kinds(self) -> list[str]:
+        """The kinds of the objects."""
+        return list(dict.fromkeys(each.partition(" ")[0] for each in self.objects))
+
+    @property
+    def is_about_placement(self) -> bool:
+        """Whether the test read where Pods run."""
+        return "nodeName" in self.fields and "Pod" in self.kinds
+
+    def has(self, key: str) -> bool:
+        """Whether the test read an object."""
+        return key in self.objects or key.partition(" ")[0] in self.objects
+
+    def as_object(self) -> Object:
+        """The reads as plain data."""
+        return msgspec.structs.asdict(self)
+
+
+def leaves_of(value: Any, name: str = "") -> Iterator[tuple[str, Any]]:
+    """Yields the scalar values in JSON data, each with the name of its field."""
+    if isinstance(value, dict):
+        for key, each in value.items():
+            yield from leaves_of(each, key)
+    elif isinstance(value, list):
+        for each in value:
+            yield from leaves_of(each, name)
+    else:
+        yield name, value
+
+
+def format_value(value: object) -> str:
+    """A scalar as in a manifest."""
+    return str(value).lower() if isinstance(value, bool) else shorten(str(value), VALUE_CHARACTERS_MAX, placeholder="…")

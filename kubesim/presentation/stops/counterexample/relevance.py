@@ -1,0 +1,148 @@
+"""Rates objects and sentences by how closely they concern what a test read and claimed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kubesim.api import json_codec
+from kubesim.api.resources import Resource
+from kubesim.api.services import LAST_APPLIED
+from kubesim.api.stored import Object
+from kubesim.api.wire import MODIFIED
+from kubesim.client.observer import Change
+from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import Line
+from kubesim.history.recording.moments import Write, recorded
+from kubesim.history.recording.scope import APPENDIX
+from kubesim.presentation.figures.cluster_state import key_of, kind_of
+from kubesim.presentation.picture.entries import is_of_system, owner_of
+from kubesim.presentation.stops.counterexample.reads import Reads, format_value, leaves_of
+from kubesim.presentation.stops.news import is_by_user
+from kubesim.sim import DecisionRecord
+
+READ = 1.0
+RELATED = 0.9  # It shares its topmost owner with an object that was read.
+OTHER = 0.8  # A shrunk example has few objects that do not matter.
+CLAIM_WORDS_MAX = 3
+SETTING_WORDS_MAX = 2
+STEM_LETTERS = 5
+WORD = re.compile(r"[A-Z]+(?![a-z]{2})|[A-Z]?[a-z]+")  # Splits camelCase.
+SYNONYMS = {
+    "%": " percent ",
+    "PodDisruptionBudget": "PDB",
+    "PersistentVolumeClaim": "PVC",
+    "HorizontalPodAutoscaler": "HPA",
+}
+COMMON_TEXT = """the and that this with not for its are has have was were been after before never always every all any
+    one two only than more most least when while from does get gets there should still once then pod pods node nodes
+    name assert cluster object status spec metadata default len count none true false deployment web app kubectl
+    timed out virtual seconds waiting within hold"""
+# Every manifest has these, so they say nothing about a test.
+PLAIN_FIELDS = frozenset((
+    "apiVersion", "kind", "metadata", "name", "selector", "labelSelector", "image", "operator", "serviceName", "uid",
+    "ports", "accessModes",
+))  # fmt: skip
+
+
+class Reason(NamedTuple):
+    """A statement in plain text, with its score."""
+
+    score: float
+    text: str
+    objects: Sequence[str]
+    rule: str = ""
+    remedy: str = ""
+
+
+class Relevance:
+    """Knows the objects of a whole run."""
+
+    def __init__(self, reads: Reads, rows: Sequence[Object], moments: Sequence[Moment]) -> None:
+        self.reads = reads
+        self.resources: dict[str, Resource] = {}  # Of the objects that changed, in the order of their last changes.
+        self._written: set[str] = set()  # By the test. Only used for membership tests.
+        self.last_change: DecisionRecord | None = None  # The last decision that changed what the test read.
+        self._owners: dict[str, str] = {}
+        settings: list[str] = []
+        for source in (moment.source for moment in moments):
+            if isinstance(source, Line) and source.style == "step":
+                settings.append(source.text)
+            elif isinstance(source, Write) and not source.change.initial:
+                self._add(source)
+                settings += settings_of(source.change.object) if is_by_user(source) else ()
+        for unwatched in recorded(each for row in rows for each in row.get(APPENDIX, ())):
+            if isinstance(unwatched, Write) and not unwatched.change.initial:
+                self._add(unwatched)
+        self._read_workloads = {self.workload_of(key) for key in self.resources if reads.has(key)}
+        self.source = "\n".join([reads.claim, *settings])  # All that the test's author has written.
+        self._claim = stems_of(" ".join([reads.claim, *reads.fields]))
+        self._settings = stems_of(" ".join(settings)) - self._claim
+
+    def _add(self, write: Write) -> None:
+        key = key_of(write)
+        if write.change.kind == "Event" or is_of_system(key):
+            return
+        self.resources.pop(key, None)
+        self.resources[key] = write.change.resource
+        if owner := owner_of(write.change.object):
+            self._owners[key] = owner
+        if is_by_user(write):
+            self._written.add(key)
+        if write.origin.decision is not None and self.reads.has(key) and self._changes_read_values(write.change):
+            self.last_change = write.origin.decision
+
+    def _changes_read_values(self, change: Change) -> bool:
+        def values(obj: Object) -> list[object]:
+            return [leaf for leaf in leaves_of(obj) if leaf[0] in self.reads.fields]
+
+        return change.verb != MODIFIED or change.old is None or values(change.old.object) != values(change.object)
+
+    def workload_of(self, key: str) -> str:
+        """The topmost owner that an object has had, or the object itself."""
+        seen = [key]
+        while (owner := self._owners.get(seen[-1])) and owner not in seen:
+            seen.append(owner)
+        return seen[-1]
+
+    def is_used(self, key: str) -> bool:
+        """Whether the test has read or written an object."""
+        return key in self._written or self.reads.has(key)
+
+    def of_object(self, key: str) -> float:
+        """A weight of at most 1. A test that read nothing is taken to be about all of its objects."""
+        if self.reads.has(key) or not self.reads.objects:
+            return READ if kind_of(key) != "Node" or self.reads.kinds == ["Node"] else OTHER
+        return RELATED if self.workload_of(key) in self._read_workloads else OTHER
+
+    def of_text(self, text: str) -> float:
+        """Counts the words that a text shares with the claim, and at half weight with the manifests and commands."""
+        stems = stems_of(text)
+        return min(len(stems & self._claim), CLAIM_WORDS_MAX) + min(len(stems & self._settings), SETTING_WORDS_MAX) / 2
+
+
+def stems_of(text: str) -> set[str]:
+    """The beginnings of a text's words, so that `scaling` matches `scaled`."""
+    for written, synonym in SYNONYMS.items():
+        text = text.replace(written, synonym)
+    words = {word.lower() for word in WORD.findall(text)}.difference(COMMON_TEXT.split())
+    return {re.sub(r"(ing|ed|es|e|s)$", "", word)[:STEM_LETTERS] for word in words if len(word) > 2}
+
+
+def settings_of(obj: Object) -> list[str]:
+    """The fields that an object's manifest sets, such as `replicas: 3`, without those that every manifest has."""
+    try:
+        manifest = json_codec.loads((obj["metadata"].get("annotations") or {})[LAST_APPLIED])
+    except (KeyError, ValueError):
+        return []
+    leaves = leaves_of(_without_plain_fields(manifest))
+    return list(dict.fromkeys(f"{name}: {format_value(value)}" for name, value in leaves))
+
+
+def _without_plain_fields(value: object) -> object:
+    if isinstance(value, dict):
+        return {key: _without_plain_fields(each) for key, each in value.items() if key not in PLAIN_FIELDS}
+    if isinstance(value, list) and all(isinstance(each, str) for each in value):
+        return " ".join(value)
+    return list(map(_without_plain_fields, value)) if isinstance(value, list) else value
