@@ -24,7 +24,7 @@ from kubesim.serve.browser.site.pages import page_files
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
 from tests.e2e.experiment_pages import choose, open_experiment, served_pages
-from tests.e2e.lesson_pages import MOVING, open_lesson, visit_stops
+from tests.e2e.lesson_pages import MOVING, count_stops, open_lesson, visit_stops
 from tests.e2e.live_pages import open_figure
 from tests.seeding import SEEDED_PROFILE
 
@@ -164,7 +164,7 @@ def picture_of_template(browser: Browser, directory: Path) -> Image.Image:
 
 
 def picture_of_counterexample(browser: Browser, directory: Path) -> Image.Image:
-    """The last stop of the counterexample that the tutorial on property tests finds."""
+    """The cause of the counterexample that the tutorial on property tests finds."""
     tutorial = (DOCS / "tutorials" / "first-property-test.md").read_text("utf-8")
     for name, text in re.findall(r'title="(.*?)"\n(.*?)```', tutorial, re.DOTALL):
         (directory / name).write_text(text, "utf-8")
@@ -172,8 +172,10 @@ def picture_of_counterexample(browser: Browser, directory: Path) -> Image.Image:
     with chdir(directory):
         run_module("pytest", SEEDED_PROFILE, "test_web.py")
         run_module("kubesim.cli.main", "run", ".kubesim/test_web/spread", "--report", "run.html")
-    for _ in visit_stops(browser, directory / "run.html", "theme=light"):
+    for number in visit_stops(browser, directory / "run.html", "theme=light"):
         browser.until(f"!{MOVING}")
+        if number == count_stops(browser) - 1:
+            break
     return screenshot(browser)
 
 

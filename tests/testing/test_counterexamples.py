@@ -1,5 +1,6 @@
 """A failing Hypothesis test saves a scenario that fails in the same way, or else its recording."""
 
+import io
 import shutil
 from pathlib import Path
 from typing import ClassVar
@@ -9,17 +10,22 @@ from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import invariant, rule
 
-from kubesim.api.resources import PODS
+from kubesim.api.resources import NODES, PODS
+from kubesim.cli.comparison.lessons import advice_for
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.interop.comparison.observing import observe_counterexample
 from kubesim.interop.comparison.simulating import simulate
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import load_scenario, run_scenario
-from kubesim.lessons.scenario.counterexample import describe
+from kubesim.lessons.scenario.counterexample import pytest_command
+from kubesim.lessons.scenario.fingerprint import fingerprint_of
 from kubesim.lessons.scenario.outline import Outline
+from kubesim.lessons.scenario.schema import Counterexample
+from kubesim.lessons.scenario.state_text import describe_workload, ranked_workloads
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, checked_cluster, never
+from kubesim.testing.counterexamples.naming import node_id
 from kubesim.testing.counterexamples.scenario import NoScenarioError, node_spec
 
 STORED = Path(__file__).parents[1] / "golden/stored/0.4.0/counterexample"
@@ -31,9 +37,9 @@ def _in_empty_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def run_saved(directory):
+def run_saved(directory, seed=None):
     loaded = load_scenario(directory / "scenario.yaml")
-    return loaded.scenario.spec, run(lambda: run_scenario(loaded, lambda _: None))
+    return loaded.scenario.spec, run(lambda: run_scenario(loaded, lambda _: None, seed=seed))
 
 
 def last_stop(rows):
@@ -70,7 +76,11 @@ def test_a_stored_counterexample_fails_until_its_manifest_is_fixed():
         rows = list(decode_lines(simulate(load_scenario(directory / "scenario.yaml"), 7, Outline()).splitlines()))
         assert result.ok == is_fixed
         assert observe_counterexample(rows, spec.counterexample).is_met != is_fixed
-        say = last_stop(rows).say
+        stops, _ = stops_of(rows, draws=False)
+        say = stops[-1].words.say
+        assert "does not hold" not in say
+        assert any("also counted the old Pods" in stop.words.say for stop in stops) != is_fixed
+        assert ("no fingerprint" in result.advice) != is_fixed
         assert text in say
         assert "A rollout keeps the Pods spread" in say
         fix = "matchLabelKeys: [pod-template-hash]\n        topologyKey"
@@ -92,6 +102,70 @@ def test_a_scenario_has_copies_of_files_and_follows_the_write_that_the_test_wait
     assert (spec.counterexample.property, spec.counterexample.message) == ("No pods", "a Pod exists")
     assert spec.replayable
     assert not result.ok
+    assert (result.judged[0].text, result.advice) == ("No pods", "")
+
+
+def test_only_an_edit_that_can_change_the_run_changes_the_fingerprint():
+    directory = shutil.copytree(STORED, Path("spread"))
+
+    def fingerprint_after(name, old, new):
+        original = (directory / name).read_bytes()
+        assert old in original
+        (directory / name).write_bytes(original.replace(old, new))
+        fingerprint = fingerprint_of(load_scenario(directory / "scenario.yaml"), 7)
+        (directory / name).write_bytes(original)
+        return fingerprint
+
+    stored = "b662e8270a30e762"  # Saved counterexamples have such values.
+    manifest = "manifests/deployment-web.yaml"
+    assert fingerprint_after(manifest, b"\n", b"  # A comment.\r\n") == stored
+    assert fingerprint_after("scenario.yaml", b"title: 'C", b"title: 'My c") == stored
+    assert fingerprint_after("scenario.yaml", b"until: 60s", b"until: 1m") == stored
+    assert fingerprint_after("scenario.yaml", b" --replicas=3", b"  --replicas 3") == stored
+    assert fingerprint_after(manifest, b"maxSkew: 1", b"maxSkew: 2") != stored
+    for old, new in ((b"at: 30s", b"at: 31s"), (b"nodes: 3", b"nodes: 4"), (b"VERSION=0", b"VERSION=1")):
+        assert fingerprint_after("scenario.yaml", old, new) != stored
+
+
+def test_the_test_is_named_relative_to_the_current_directory(monkeypatch):
+    monkeypatch.chdir(Path(__file__).parent)
+    monkeypatch.setenv("PYTEST_CURRENT_TEST", "tests/testing/test_counterexamples.py::test_a[x (y)] (call)")
+    assert node_id() == "test_counterexamples.py::test_a[x (y)]"
+    monkeypatch.delenv("PYTEST_CURRENT_TEST")
+    assert node_id() == ""
+
+
+def test_a_stored_test_name_is_only_an_argument_of_pytest():
+    found = Counterexample(property="p", state={"Nodes": {}}, test="-p x; ls\x1b\n")
+    assert pytest_command(found) == "pytest './-p x; ls??'"
+    found = found.model_copy(update={"test": "test_a.py::test_b"})
+    assert advice_for(found, "three").endswith("\n  pytest test_a.py::test_b --kubesim-context three")
+
+
+def test_a_run_with_another_seed_leaves_the_property_to_the_test():
+    notes_of(run_web)
+    spec, result = run_saved(SAVED / "no-pods", seed=1)
+    assert result.judged[0].text == 'This run reaches the state in which the test of "No pods" failed'
+    assert result.advice.endswith(f"does not decide the property. To decide it:\n  pytest {spec.counterexample.test}")
+    assert not result.ok
+
+
+def is_bound(pod):
+    return "nodeName" in pod["spec"]
+
+
+def test_the_last_reads_are_saved_with_the_fields_that_the_test_looks_up():
+    async def body(cluster):
+        assert cluster.all(NODES)[0].object["status"]["capacity"]
+        await run_web(cluster)
+        assert await cluster.kubectl("get service kubernetes -o jsonpath={.spec.clusterIP}")
+        assert (await cluster.client.get(PODS, "web", "default")).object["status"].get("podIP")
+        assert is_bound(cluster.all(PODS)[0].object)
+
+    notes_of(body)
+    found = load_scenario(SAVED / "no-pods/scenario.yaml").scenario.spec.counterexample
+    assert found.read_objects == ["Pod", "Pod default/web", "Service default/kubernetes"]
+    assert sorted(found.read_fields) == ["clusterIP", "deletionTimestamp", "nodeName", "podIP"]
 
 
 def test_the_recording_is_saved_if_no_scenario_repeats_the_run():
@@ -107,7 +181,9 @@ def test_the_recording_is_saved_if_no_scenario_repeats_the_run():
     assert "lead to another state" in notes_of(add_node)
     assert "the option without" in notes_of(run_web, without=["proxy"])
     [recording] = (SAVED / "no-pods").iterdir()
-    assert "No pods" in last_stop(read_recording(recording)).say
+    rows = list(read_recording(recording))
+    assert "No pods" in last_stop(rows).say
+    assert rows[-1]["reads"]["objects"] == ["Pod"]
 
 
 def test_a_node_that_no_scenario_can_describe_needs_a_recording():
@@ -130,7 +206,11 @@ def test_a_condition_that_fails_within_an_instant_is_saved():
 
     with pytest.raises(AssertionError, match="saved as a scenario"):
         Web.run_seeds([0])
-    assert not run_saved(SAVED / "web-never-two-pods")[1].ok
+    recording = io.BytesIO()
+    loaded = load_scenario(SAVED / "web-never-two-pods/scenario.yaml")
+    assert not run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording)).ok
+    stops, _ = stops_of(decode_lines(recording.getvalue().splitlines()))
+    assert stops[-1].frames[-1].state.unscheduled_count == 2, "the figure has the state that the test saw"
 
 
 @pytest.mark.full("searches")
@@ -172,9 +252,10 @@ def test_a_shrunk_run_keeps_its_faults_and_its_failed_and_interrupted_commands()
 def test_the_last_stop_counts_missing_and_terminating_pods():
     healthy = {"desired": 1, "pods": 1, "ready": 1, "terminating": 0, "podsPerNode": [1]}
     facts = {"Deployment/web": healthy, "StatefulSet/db": healthy | {"desired": 2, "terminating": 1}}
-    assert describe(facts, "").startswith("StatefulSet db has 1 of 2 Pods ready and 1 terminating.")
+    first, _ = ranked_workloads(facts, "")
+    assert describe_workload(first, facts[first]) == "StatefulSet db has 1 of 2 Pods ready and 1 terminating."
 
 
 def test_the_last_stop_counts_bare_pods_with_generated_names():
-    facts = {"Pod/agent-": {"pods": 2, "ready": 1, "terminating": 0, "podsPerNode": [2]}}
-    assert describe(facts, "") == "Pods named agent-*: 1 of 2 ready."
+    facts = {"pods": 2, "ready": 1, "terminating": 0, "podsPerNode": [2]}
+    assert describe_workload("Pod/agent-", facts) == "Pods named agent-*: 1 of 2 ready."

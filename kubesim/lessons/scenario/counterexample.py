@@ -89,6 +89,7 @@ class CounterexampleCheck:
         await asyncio.sleep(1e-9)  # Finishes the instant.
         self._observer.flush()
         self._look()
+        self._reads = replace(self._reads, is_reached=self._is_reached)
         if self._is_reached and differences(self._counterexample.state, facts_of(self._observer.latest)):
             self._reads = replace(self._reads, revision=self._revision)
         name = self._counterexample.property
@@ -117,7 +118,7 @@ class CounterexampleCheck:
     def _undecided(self, verdict: TrafficExpectation, title: str, say: str, doubt: str) -> Conclusion:
         note = advice = f"{doubt} To decide it, run the test again."
         if command := pytest_command(self._counterexample):
-            note = f"{doubt} To decide it, run {code_span(command)}."
+            note = f"{doubt} To decide it: {code_span(command)}"
             advice = f"{doubt} To decide it:\n  {command}"
         stop = {"title": title, "say": escape_markdown(say.strip()), "note": note}
         return Conclusion(verdict, {"stop": stop, "reads": self._reads.as_object()}, advice)

@@ -197,7 +197,7 @@ class Storyboard:
         self._moments = moments if self._draws else []
         self._count = len(moments)
         self._recorded = {each.source.event for each in moments if isinstance(each.source, Record)}
-        reads = Reads()
+        reads = Reads(is_reached=False)
         with suppress(KeyError, msgspec.ValidationError):  # An error has ended the run.
             reads = msgspec.convert(rows[-1]["reads"], Reads)
         stops = self._stops_of(CounterexampleStops(rows, moments, reads, self._seconds).cues(self._last_stop))

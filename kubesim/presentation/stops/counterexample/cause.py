@@ -13,7 +13,7 @@ from itertools import chain, dropwhile
 
 from kubesim.api.meta import field
 from kubesim.history.decision_text import describe_decision, short_name
-from kubesim.history.moment_order import Moment, Source
+from kubesim.history.moment_order import Moment, Source, StepStart
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.presentation.figures.cluster_state import kind_of
@@ -37,7 +37,7 @@ BINDING = "binding"  # Instead of a rule.
 
 # The scores of statements by their type. Words of the claim add up to 4.
 DIRECT = 12.0  # It is about the very fact that the test read.
-LIMIT = 6.0  # A rule does not do what the test's author may expect.
+ROOT_CAUSE = 6.0  # According to `why`.
 DISRUPTION = 4.0  # Also a fact that `why` has found.
 OBSTACLE = 3.0  # A wait or a refusal.
 ACTION = 2.0
@@ -118,7 +118,7 @@ class Causes:
                     is_root = statement.is_blocking and statement.depth > 0 and relevance.reads.has(key)
                     yield from self._of_decision(statement.decision, statement, 1.5 if is_root else 0.5, asked=key)
                 elif _is_finding(statement) and any(short(each) in text for each in relevance.resources):
-                    score = (LIMIT if statement.is_cause else DISRUPTION) + relevance.of_text(text)
+                    score = (ROOT_CAUSE if statement.is_cause else DISRUPTION) + relevance.of_text(text)
                     yield Reason(score * relevance.of_object(key), text, [key], remedy=statement.remedy)
 
     def _history(self) -> Iterator[Reason]:
@@ -215,15 +215,15 @@ class Causes:
                 yield Reason(DIRECT if is_counted and self._is_recent(creation) else score, text, terminating)
 
     def _limits(self) -> Iterator[Reason]:
-        """Also a PDB that a terminating Pod has bypassed, and what the test's last manifest has changed."""
+        """Also a PDB that a Pod has bypassed, and what the last manifest has changed."""
         of_text = self._relevance.of_text
         for limit in LIMITS:
             subjects = [each.subject for each in self._decisions if each.rule.id.startswith(limit.rules)]
             if subjects and re.search(limit.pattern, self._relevance.source):
-                yield Reason(LIMIT - 1 + of_text(limit.text), limit.text, subjects[-1:])
+                yield Reason(ACTION + 2 * of_text(limit.text), limit.text, subjects[-1:])
         for pod in (each for each in self._past.living("Pod") if each.metadata.deletion_timestamp):
             for statement in bypassed_budget(self._past, pod):
-                yield Reason(LIMIT + 1 + of_text(statement.text), statement.text, [f"Pod {pod.key}"])
+                yield Reason(ACTION + 2 * of_text(statement.text), statement.text, [f"Pod {pod.key}"])
         for key, text in applied_changes(self._last_action) if self._last_action else ():
             yield Reason(DISRUPTION + of_text(text), text, [key])
 
@@ -239,19 +239,19 @@ def score_of(record: DecisionRecord) -> float:
 
 
 def _is_of_boot(source: Source) -> bool:
-    """Whether a moment precedes the first change of the run."""
-    return not isinstance(source, Write) or source.change.initial
+    """Whether a moment precedes the first step or change of the run."""
+    return source.change.initial if isinstance(source, Write) else not isinstance(source, StepStart)
 
 
 def _topic_of(reason: Reason) -> str:
     """What the same statement about several replicas has in common."""
     if reason.rule.startswith("pod-ranking."):
         return "pod-ranking"
-    return reason.rule or " ".join(map(group_of, re.findall(r"[\w-]+", reason.text)))
+    return reason.rule or " ".join(filter(str.isalpha, reason.text.split()))
 
 
 def _is_finding(statement: Statement) -> bool:
     """Whether a statement without a decision is more than a step of the history, or the state of another object."""
     is_history = bool(statement.event or statement.time_ns)
     is_state = statement.depth > 0 and not statement.remedy
-    return statement.is_cause or not (is_history or is_state or statement.concise == "" or statement.waits_for)
+    return statement.is_cause or not (is_history or is_state or statement.concise == "")

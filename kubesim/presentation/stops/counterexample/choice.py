@@ -44,7 +44,7 @@ class CounterexampleStops:
         self._episodes = episodes_of(moments, end)
         self._cycle = cycle_of(self._episodes)
         causes = Causes(RecordingHistory(rows, end), moments, self._episodes, self._relevance, self._placement)
-        self._reasons = causes.best()
+        self._reasons = causes.best() if reads.is_reached else []
 
     def cues(self, last: StopSpec | None) -> list[Cue]:
         """Returns all stops. `last` is the runner's conclusion."""

@@ -46,12 +46,6 @@ LIMITS = (
         "The Recreate strategy applies only to rollouts. A ReplicaSet replaces a deleted or evicted Pod at once.",
     ),
     Limit(
-        ("kubelet.restart.after-exit", "kubelet.container.still-ready"),
-        r"maxUnavailable: ",
-        "maxUnavailable only limits when a rollout removes old Pods. They do not return if a new Pod fails after it "
-        "was available.",
-    ),
-    Limit(
         ("hpa.out-of-range",),
         r"(min|max)Replicas",
         "An HPA does not stop other clients from changing spec.replicas. It corrects the number at its next sync.",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from textwrap import shorten
 from typing import Any
@@ -10,6 +11,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 
+SPREADING = re.compile(r"spread|skew|\bzones?\b", re.IGNORECASE)
 VALUE_CHARACTERS_MAX = 60
 COUNTEREXAMPLE = "counterexample"  # The key in the first row of a recording whose stops are chosen by its reads.
 
@@ -20,6 +22,7 @@ class Reads(msgspec.Struct, frozen=True):
     objects: tuple[str, ...] = ()  # Kinds and keys, such as `Pod` and `Job default/work`; the latest first.
     fields: tuple[str, ...] = ()  # Names without a path, such as `nodeName`.
     claim: str = ""  # The property, and the test's message.
+    is_reached: bool = True  # Otherwise, the run has no failure to explain.
     revision: int = 0  # If the failure lasted less than an instant: the write after which it was seen.
 
     @property
@@ -29,8 +32,9 @@ class Reads(msgspec.Struct, frozen=True):
 
     @property
     def is_about_placement(self) -> bool:
-        """Whether the test read where Pods run."""
-        return "nodeName" in self.fields and "Pod" in self.kinds
+        """Whether the test read where Pods run, or its claim says so."""
+        is_named = "nodeName" in self.fields or bool(SPREADING.search(self.claim))
+        return is_named and ("Pod" in self.kinds or not self.objects)
 
     def has(self, key: str) -> bool:
         """Whether the test read an object."""

@@ -20,6 +20,7 @@ from kubesim.presentation.stops.selection import StopSpec
 from kubesim.presentation.stops.sentences import CODE_SPAN, code_span, escape_markdown
 
 NOTE_WORDS_MAX = 70
+MANIFESTS_MAX = 3
 SETTINGS_MAX = 10
 QUOTED_COMMANDS_MAX = 2  # The page also lists them, with their output.
 FILE_COMMANDS = ("kubectl apply", "kubectl replace")
@@ -30,10 +31,12 @@ def spec_of_action(episode: Episode) -> StopSpec:
     """Adds what the manifests set or change, because the page does not show their files."""
     spec = episode.cue.spec
     notes = [spec.note]
-    for write in (each for each in episode.writes if each.change.old is None):
-        if settings := list(map(code_span, settings_of(write.change.object))):
-            end = ", …" if len(settings) > SETTINGS_MAX else "."
-            notes.append(f"{escape_markdown(short_name(key_of(write)))} has {', '.join(settings[:SETTINGS_MAX])}{end}")
+    created = {key_of(each): settings_of(each.change.object) for each in episode.writes if each.change.old is None}
+    for key in [key for key, settings in created.items() if settings][:MANIFESTS_MAX]:
+        settings = ", ".join(map(code_span, created[key][:SETTINGS_MAX]))
+        notes.append(
+            f"{escape_markdown(short_name(key))} has {settings}{', …' if created[key][SETTINGS_MAX:] else '.'}"
+        )
     notes += [_as_markdown([text]) for _, text in applied_changes(episode)]
     commands = [line for line in episode.news.lines if line.style == "step"]
     if len(commands) > QUOTED_COMMANDS_MAX and spec.title.startswith("kubectl"):

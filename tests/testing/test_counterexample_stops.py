@@ -1,0 +1,177 @@
+"""The stops of a saved counterexample say why a belief about Kubernetes is false."""
+
+import io
+from pathlib import Path
+
+import pytest
+from hypothesis import Phase, example, given, settings
+from hypothesis import strategies as st
+
+from kubesim.api.resources import JOBS, PERSISTENT_VOLUME_CLAIMS, PODS
+from kubesim.history.recording import decode_lines, read_recording
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.sim import run
+from kubesim.testing import checked_cluster, eventually
+
+pytestmark = pytest.mark.full("programs")
+
+ZONE = "topology.kubernetes.io/zone"
+SAVED = Path(".kubesim/test_counterexample_stops/belief")
+STORED = Path(__file__).parents[1] / "golden/stored/0.4.0/counterexample"
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def workload(replicas, kind="Deployment", spec=None, **pod):
+    labels = {"app": "web"}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "web", "image": "nginx"}], **pod}}
+    spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template, **(spec or {})}
+    return {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": "web"}, "spec": spec}
+
+
+def stops_after(body, **options):
+    @settings(phases=[Phase.explicit], deadline=None)
+    @example(None)
+    @given(st.none())
+    def belief(_):
+        async def main():
+            async with checked_cluster(**options) as cluster:
+                await body(cluster)
+
+        run(main)
+
+    with pytest.raises(AssertionError, match="counterexample is saved"):
+        belief()
+    if (SAVED / "scenario.yaml").exists():
+        recording = io.BytesIO()
+        run(lambda: run_scenario(load_scenario(SAVED / "scenario.yaml"), lambda _: None, trace_to=recording))
+        rows = decode_lines(recording.getvalue().splitlines())
+    else:
+        rows = read_recording(SAVED / "recording.jsonl.gz")
+    stops, _ = stops_of(rows)
+    assert 4 <= len(stops) <= 10
+    assert [stop.words.title for stop in stops[-2:]] == ["Why this happens", "The property is broken"]
+    return stops
+
+
+def text_of(stop):
+    return f"{stop.words.say} {stop.words.note}"
+
+
+def nodes_of(cluster):
+    return [pod.object["spec"]["nodeName"] for pod in cluster.pods()]
+
+
+def test_a_skew_after_a_rollout_shows_each_binding_with_its_counts():
+    async def body(cluster):
+        await cluster.kubectl("apply -f manifests/deployment-web.yaml")
+        await cluster.kubectl("scale deployment/web --replicas=3")
+        await cluster.run_for(30)
+        await cluster.kubectl("set env deployment/web VERSION=0")
+        await cluster.run_for(30)
+        assert len(set(nodes_of(cluster))) == 3
+
+    stops = stops_after(body, seed=7, folder=STORED)
+    bindings = [text_of(stop) for stop in stops if stop.words.title == "Scheduling" and stop.seconds >= 30]
+    assert len(bindings) == 3
+    assert "binds Pod F to node-1" in bindings[-1]
+    assert "1 on node-1, 1 on node-2 and 1 on node-3. They include the old Pod B." in bindings[-1]
+    assert "also counted the old Pods A, B and C" in stops[-2].words.say
+
+
+def test_a_skew_after_scaling_down_is_drawn_in_the_zones_that_the_test_labelled():
+    async def body(cluster):
+        await cluster.kubectl(f"label node node-1 node-2 {ZONE}=a")
+        await cluster.kubectl(f"label node node-3 {ZONE}=b")
+        selector = {"matchLabels": {"app": "web"}}
+        spread = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector}
+        await cluster.apply(workload(3, topologySpreadConstraints=[spread]))
+        await cluster.run_for(20)
+        await cluster.kubectl("scale deployment/web --replicas=2")
+        await cluster.run_for(20)
+        assert "node-3" in nodes_of(cluster), "a zone is empty"
+
+    stops = stops_after(body, seed=7)
+    assert stops[-2].words.say.startswith("Scaling down ignores topology spread constraints")
+    assert "zone a has 2 and zone b has 0" in stops[-1].words.say
+    assert stops[-1].frames[-1].state.plan.zones == ["a", "a", "b"]
+
+
+def test_a_loop_shows_one_cycle_its_repetitions_and_its_reason():
+    async def body(cluster):
+        toleration = {"key": "maintenance", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 5}
+        await cluster.apply(workload(3, tolerations=[toleration]))
+        await cluster.run_for(10)
+        await cluster.kubectl("taint node node-1 maintenance:NoExecute")
+        before = cluster.pods()
+        await cluster.run_for(32)
+        assert cluster.pods() == before
+
+    stops = stops_after(body)
+    cycle = ["Toleration", "Eviction", "Pod creation", "Scheduling", "Repetitions"]
+    assert [stop.words.title for stop in stops[2:-2]] == cycle
+    assert "6 times until 0:40, about every 5 s" in stops[-3].words.say
+    assert "tolerates the taint maintenance:NoExecute, so node-1 passes the filter" in stops[-2].words.say
+    assert "because of PodTopologySpread" in stops[-2].words.note
+
+
+def test_a_surge_says_that_terminating_pods_are_not_counted():
+    async def body(cluster):
+        await cluster.apply(workload(2))
+        await cluster.run_for(10)
+        await cluster.kubectl("set env deployment/web VERSION=0")
+        await eventually(lambda each: each.count(PODS) > 3)
+        assert cluster.count(PODS) <= 3
+
+    say = stops_after(body)[-2].words.say
+    assert say.startswith("Terminating Pods do not count for replicas or maxSurge")
+
+
+def test_a_manifest_shows_what_it_changes_and_a_deletion_the_pdb_that_it_bypasses():
+    async def body(cluster):
+        await cluster.apply(workload(3))
+        await cluster.kubectl("create pdb web --selector=app=web --min-available=2")
+        await cluster.run_for(10)
+        await cluster.apply(workload(0))
+        await eventually(lambda each: len(each.pods()) < 2)
+        assert len(cluster.pods()) >= 2, "The PDB does not limit the deletion"
+
+    stops = stops_after(body)
+    assert "`spec.replicas: 3 → 0`" in next(text_of(stop) for stop in stops if stop.seconds >= 10)
+    assert "a PDB only limits evictions" in text_of(stops[-2])
+
+
+def test_the_cause_can_be_that_nothing_happens_to_an_object():
+    async def body(cluster):
+        claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        templates = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}]}
+        await cluster.apply(workload(2, "StatefulSet", templates))
+        await cluster.run_for(30)
+        await cluster.kubectl("scale statefulset/web --replicas=1")
+        await cluster.run_for(30)
+        assert cluster.count(PERSISTENT_VOLUME_CLAIMS) == 1, "Scaling down has not deleted the PVC"
+
+    stops = stops_after(body, addons=["default-storageclass", "storage-provisioner"])
+    assert "keeps its PVCs when it is scaled down" in text_of(stops[-2])
+    assert "2 PersistentVolumeClaims exist" in stops[-1].words.say
+
+
+def test_a_recording_shows_the_writes_of_the_client_and_a_limit_that_the_claim_names():
+    async def body(cluster):
+        container = {"name": "main", "image": "busybox", "command": ["false"]}
+        spec = {"backoffLimit": 1, "template": {"spec": {"restartPolicy": "Never", "containers": [container]}}}
+        metadata = {"name": "work", "namespace": "default"}
+        await cluster.kubectl("cordon node-1")
+        await cluster.run_for(1)
+        await cluster.client.create(JOBS, {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": spec})
+        await cluster.run_for(60)
+        assert cluster.count(PODS) <= 1, "The Job has more Pods than its backoffLimit"
+
+    stops = stops_after(body)
+    assert stops[1].words.say == "A user creates Job work."
+    assert "2 Pods failed and backoffLimit allows only 1" in text_of(stops[-2])
+    assert "backoffLimit counts retries" in text_of(stops[-2])
