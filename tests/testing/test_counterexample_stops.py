@@ -7,7 +7,7 @@ import pytest
 from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
-from kubesim.api.resources import JOBS, PERSISTENT_VOLUME_CLAIMS, PODS
+from kubesim.api.resources import JOBS, PODS
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
@@ -153,10 +153,11 @@ def test_the_cause_can_be_that_nothing_happens_to_an_object():
         await cluster.run_for(30)
         await cluster.kubectl("scale statefulset/web --replicas=1")
         await cluster.run_for(30)
-        assert cluster.count(PERSISTENT_VOLUME_CLAIMS) == 1, "Scaling down has not deleted the PVC"
+        assert "data-web-1" not in await cluster.kubectl("get pvc"), "Scaling down has not deleted the PVC"
 
     stops = stops_after(body, addons=["default-storageclass", "storage-provisioner"])
     assert "keeps its PVCs when it is scaled down" in text_of(stops[-2])
+    assert not stops[-2].output
     assert "2 PersistentVolumeClaims exist" in stops[-1].words.say
 
 

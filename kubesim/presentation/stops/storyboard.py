@@ -29,7 +29,7 @@ from kubesim.presentation.past.recorded import Interval, PastFrame, RecordedPast
 from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
-from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE, Reads
+from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE, READING_COMMANDS, Reads
 from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
 from kubesim.presentation.stops.figure_choice import choose_figure, figure_that_draws
 from kubesim.presentation.stops.frames import FrameRecorder
@@ -202,6 +202,9 @@ class Storyboard:
             reads = msgspec.convert(rows[-1]["reads"], Reads)
         stops = self._stops_of(CounterexampleStops(rows, moments, reads, self._seconds).cues(self._last_stop))
         self._last_stop = None
+        for index, stop in enumerate(stops):
+            if stop.command.startswith(READING_COMMANDS) and not stop.is_script:  # The output would hide its text.
+                stops[index] = msgspec.structs.replace(stop, command="", output=())
         return stops + self.take(is_complete=True)
 
     def with_common_layouts(self, stops: Sequence[Stop]) -> list[Stop]:

@@ -26,7 +26,7 @@ FIELDS_MAX = 20
 READING_VERBS = ("get", "describe", "wait", "rollout status")
 # A read in these modules is the test's if the test has called them. Any other module of kubesim reads for itself.
 FORWARDING = (__name__, "kubesim.testing.availability")
-LIBRARIES = ("kubesim.", "hypothesis.", "asyncio.", "_pytest.", "pluggy.", "contextlib", "unittest.")
+LIBRARIES = ("kubesim.", "hypothesis.", "asyncio.", "contextlib", "unittest.")
 FIELD_NAME = re.compile(r"[a-z][A-Za-z]+")
 SECTIONS = ("metadata", "spec", "status", "items")
 

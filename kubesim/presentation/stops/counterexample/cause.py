@@ -59,7 +59,8 @@ USUAL_RULES = (
     "deployment.surplus-pods", "deployment.unavailable", "job.create-pods", "job.running", "kubelet.container.pulling",
     "kubelet.container.stopping", "kubelet.probe.liveness-failed", "node.heartbeat.unreachable", "node.pod.",
     "preemption.no-victims", "preemption.not-helpful", "provisioner.provision", "pvc.reserved-volume",
-    "replicaset.availability.not-ready", "replicaset.scale-", "statefulset.create-pod",
+    "replicaset.availability.not-ready", "replicaset.scale-", "statefulset.create-pod", "pod-ranking.all",
+    "daemonset.unavailable", "statefulset.unavailable",
 )  # fmt: skip
 BOOKKEEPING_RULES = (
     "clusterrole", "controller-revision.", "deletion.confirmed", "deployment.progress.deadline-inactive",
@@ -145,6 +146,8 @@ class Causes:
         text = statement.text.partition("\n")[0]
         if rule.effect is Effect.ACTS and not statement.is_attempt:
             text = describe_decision(record).text  # Without its place in the history that `why` tells.
+        for key in (key for key, revision in self._relevance.recreated.items() if record.after < revision):
+            text = re.sub(rf"\bPod ({re.escape(short(key))})\b", r"Pod `\1`", text)  # Its letter is another Pod's now.
         score = self._score(record) + bonus + self._relevance.of_text(f"{text} {rule.controlled_by}")
         score += 1 if statement.is_cause else 0
         weight = max(map(self._relevance.of_object, filter(None, (record.subject, asked))))

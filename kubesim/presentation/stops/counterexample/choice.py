@@ -26,6 +26,7 @@ from kubesim.why import RecordingHistory
 STOPS_MIN = 5
 STOPS_MAX = 10
 ACTIONS_MAX = 4  # The commands of any others are listed at the next stop.
+SIMILAR_MAX = 2  # Stops of one type, except for bindings.
 SCORE_MIN = 2.0
 LAST_INSTANT_SECONDS = 1e-5
 
@@ -69,7 +70,9 @@ class CounterexampleStops:
         closing_stops = 3 if self._cycle else 2
         scores = {each: self._score(each) for each in reversed(self._episodes) if not each.is_action}
         for episode in sorted(scores, key=lambda each: -scores[each]):
-            if len(chosen) + closing_stops < (STOPS_MAX if scores[episode] >= SCORE_MIN else STOPS_MIN):
+            similar = sum(each.news.type == episode.news.type for each in chosen)
+            is_worth_a_stop = scores[episode] >= SCORE_MIN and (episode.is_binding or similar < SIMILAR_MAX)
+            if len(chosen) + closing_stops < (STOPS_MAX if is_worth_a_stop else STOPS_MIN):
                 chosen.append(episode)
         return chosen
 

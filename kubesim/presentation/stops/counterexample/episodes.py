@@ -13,12 +13,12 @@ from kubesim.history.narration.causes import is_command
 from kubesim.history.narration.events import What
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.stops.automatic import TOGETHER_SECONDS, AutomaticStops
+from kubesim.presentation.stops.counterexample.reads import READING_COMMANDS
 from kubesim.presentation.stops.news import News, Rank, group_of, is_by_user, news_of_write
 from kubesim.presentation.stops.selection import Cue
 from kubesim.sim import DecisionRecord
 
 LOOP_TIMES_MIN = 4
-READING_COMMANDS = ("kubectl get", "kubectl describe", "kubectl logs")
 
 
 class Episode(msgspec.Struct, eq=False):

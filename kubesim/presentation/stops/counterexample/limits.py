@@ -46,6 +46,26 @@ LIMITS = (
         "The Recreate strategy applies only to rollouts. A ReplicaSet replaces a deleted or evicted Pod at once.",
     ),
     Limit(
+        ("deployment.scale",),
+        r"rollout pause|paused: true",
+        "Pausing a Deployment stops only rollouts. Its controller still scales it.",
+    ),
+    Limit(
+        ("admission.quota-exceeded",),
+        r"(?i)delet|terminat|drain|evict",
+        "A deleted Pod counts against a ResourceQuota while it is terminating, until its grace period has ended.",
+    ),
+    Limit(
+        ("endpoints.all-ready",),
+        r"publishNotReadyAddresses: true",
+        "With publishNotReadyAddresses, a Service marks every endpoint as ready, even if its Pod is not ready.",
+    ),
+    Limit(
+        ("gc.orphaned",),
+        r"(?s)^(?!.*--cascade).*\bJob",
+        "Orphan is the API's default for deleting a Job. kubectl deletes its Pods because it requests Background.",
+    ),
+    Limit(
         ("hpa.out-of-range",),
         r"(min|max)Replicas",
         "An HPA does not stop other clients from changing spec.replicas. It corrects the number at its next sync.",

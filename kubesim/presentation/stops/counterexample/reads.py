@@ -11,6 +11,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 
+READING_COMMANDS = ("kubectl get", "kubectl describe", "kubectl logs")
 SPREADING = re.compile(r"spread|skew|\bzones?\b", re.IGNORECASE)
 VALUE_CHARACTERS_MAX = 60
 COUNTEREXAMPLE = "counterexample"  # The key in the first row of a recording whose stops are chosen by its reads.

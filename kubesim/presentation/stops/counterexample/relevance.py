@@ -10,7 +10,7 @@ from kubesim.api import json_codec
 from kubesim.api.resources import Resource
 from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object
-from kubesim.api.wire import MODIFIED
+from kubesim.api.wire import ADDED, MODIFIED
 from kubesim.client.observer import Change
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
@@ -64,6 +64,7 @@ class Relevance:
         self.resources: dict[str, Resource] = {}  # Of the objects that changed, in the order of their last changes.
         self._written: set[str] = set()  # By the test. Only used for membership tests.
         self.last_change: DecisionRecord | None = None  # The last decision that changed what the test read.
+        self.recreated: dict[str, int] = {}  # The revision at which a Pod last got the name of an earlier one.
         self._owners: dict[str, str] = {}
         settings: list[str] = []
         for source in (moment.source for moment in moments):
@@ -84,7 +85,8 @@ class Relevance:
         key = key_of(write)
         if write.change.kind == "Event" or is_of_system(key):
             return
-        self.resources.pop(key, None)
+        if self.resources.pop(key, None) and write.change.verb == ADDED and kind_of(key) == "Pod":
+            self.recreated[key] = write.change.revision
         self.resources[key] = write.change.resource
         if owner := owner_of(write.change.object):
             self._owners[key] = owner
