@@ -36,9 +36,12 @@ def run_unreported(item: pytest.Item) -> list[pytest.TestReport]:
 
 def tear_down_until(item: pytest.Item, nextitem: pytest.Item | None) -> pytest.TestReport | None:
     """Ends the fixtures that the next test does not share. Returns a report if that fails."""
-    with needed_to("run a test several times", "pytest"):
-        tear_down = partial(item.session._setupstate.teardown_exact, nextitem)
-    call = pytest.CallInfo.from_call(tear_down, when="teardown", reraise=KeyboardInterrupt)
+    with ExitStack() as stack:
+        with needed_to("run a test several times", "pytest"):
+            tear_down = partial(item.session._setupstate.teardown_exact, nextitem)
+            if (capture := item.config.pluginmanager.get_plugin("capturemanager")) is not None:
+                stack.enter_context(capture.item_capture("teardown", item))
+        call = pytest.CallInfo.from_call(tear_down, when="teardown", reraise=KeyboardInterrupt)
     return None if call.excinfo is None else pytest.TestReport.from_item_and_call(item, call)
 
 

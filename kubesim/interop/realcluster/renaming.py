@@ -16,6 +16,7 @@ import msgspec
 
 from kubesim.api import json_codec
 from kubesim.api.errors import ApiError
+from kubesim.api.http_requests import HttpRequest
 from kubesim.api.image_names import normalised
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import milli
@@ -141,6 +142,15 @@ class RenamedTransport:
         other = copy(self)
         other._inner = inner
         return other
+
+    def http_outward(self, http: HttpRequest) -> HttpRequest:
+        """A request for a path, with the cluster's names."""
+        path = re.sub(f"/namespaces/{DEFAULT}(?=/|$)", f"/namespaces/{self._namespace}", http.path, count=1)
+        return http._replace(path=self._out.text(path), query=[(key, self._out.text(text)) for key, text in http.query])
+
+    def text_inward(self, text: str) -> str:
+        """A text of the cluster, with the scenario's names."""
+        return self._back.text(text)
 
     def event(self, event: WatchEvent) -> WatchEvent:
         """An event with the scenario's names."""

@@ -61,13 +61,15 @@ from kubesim.interop.realcluster.new_cluster import new_cluster_for
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
 from kubesim.interop.realcluster.real_flags import fit_flags, is_default, read_flags, required_flags
+from kubesim.interop.realcluster.renamed_connection import RenamedConnection
 from kubesim.interop.realcluster.renaming import RenamedTransport, Substitutions
 from kubesim.interop.realcluster.safety import check_permissions
 from kubesim.interop.realcluster.settling import Predict, settle
 from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
 from kubesim.interop.realcluster.static_pods import mirror_names, write_commands
 from kubesim.interop.realcluster.storage import HOST_PATH_VALUES, storage_needed
-from kubesim.kubectl.remote import access_of
+from kubesim.kubectl.remote import RemoteConnection, access_of
+from kubesim.kubectl.session import OWN_USER
 from kubesim.lessons.scenario import Line, Loaded, RunResult
 from kubesim.lessons.scenario.expectations import allow_slack
 from kubesim.lessons.scenario.outline import Outline
@@ -288,6 +290,12 @@ class Session:
             manifest = stage.transport.substituted(pod.manifest)
             await self._journal.record(operation)
             await run_commands(write_commands(self.driver, operation, number, manifest), pod.text)
+
+    def connection(self, renamed: RenamedTransport, login: Login) -> RenamedConnection:
+        """A connection for all commands of kubectl, unlike the client of a stage."""
+        transport = renamed if login.user == OWN_USER else self._connect_as(renamed, login)
+        pages = RemoteConnection(login._replace(user=renamed.substituted(login.user)), self.access)
+        return RenamedConnection(transport, pages, self._sim.clock.unix_ns)
 
     def _connect_as(self, renamed: RenamedTransport, login: Login) -> RenamedTransport:
         """A connection for a step that impersonates a user, as with `kubectl --as`."""

@@ -6,9 +6,13 @@ import inspect
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import Any, NoReturn, Protocol, TypeVar
 
-from kubesim.api.connection import Login
+from msgspec.structs import replace
+
+from kubesim.api.connection import ApiConnection, ConnectionFactory, Reply
+from kubesim.api.http_requests import HttpRequest
 from kubesim.api.resources import Resource
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
@@ -23,8 +27,10 @@ from kubesim.kubectl.terminal import Terminal
 from kubesim.kubelet import NodeConfig
 from kubesim.sim import Faults
 from kubesim.testing.repeating.limits import only_simulated, why_no_command, why_no_read
+from kubesim.testing.repeating.visibility import is_cached, is_listed, within_namespace
 
 Result = TypeVar("Result")
+Sent = TypeVar("Sent", bound=Request | HttpRequest)
 FAULT_VERBS = ("crash", "stop", "restart", "pause", "resume", "partition", "repair")
 
 
@@ -40,7 +46,7 @@ class Backing(Protocol):
     def read(self, resource: Resource) -> ClusterReader | None:
         """The reader for a kind that the observer does not watch."""
 
-    async def send(self, request: Request, sending: Callable[[Request], Awaitable[Result]]) -> Result:
+    async def send(self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]) -> Result:
         """Sends a request if it is allowed."""
 
     async def wait(self, method: str, *arguments: Any, **named: Any) -> None:
@@ -54,15 +60,16 @@ class PortableCluster(ClusterReader):
     """Has SimCluster's methods for reading, writing, waiting and node faults. Any other ends the run."""
 
     def __init__(
-        self, backing: Backing, observer: Observer, client: Client, nodes: Sequence[NodeConfig], kubectl: Kubectl
-    ) -> None:
+        self, backing: Backing, observer: Observer, client: Client, make_connection: ConnectionFactory,
+        nodes: Sequence[NodeConfig], folder: Path,
+    ) -> None:  # fmt: skip
         self._backing = backing
         self.observer = observer
         self.nodes = nodes
         self.cache_listeners: list[Callable[[], None]] = []  # See `WatchedCluster`.
         self.client = Client(GuardedTransport(client.transport, backing), client.name, client.credential)
-        self.client.make_transport = partial(self._impersonate, client)
-        self.kubectl = GuardedKubectl(self.client, kubectl, backing)
+        self.client.make_connection = lambda login: GuardedConnection(make_connection(login), backing)
+        self.kubectl = GuardedKubectl(self.client, folder, backing)
         self.faults = PortableFaults(backing)
         self.run = backing.run
         self.run_for = partial(backing.wait, "run_for")
@@ -79,7 +86,7 @@ class PortableCluster(ClusterReader):
     def all(self, resource: Resource) -> list[Stored]:
         """See `ClusterReader.all`."""
         self._check_read(resource)
-        return super().all(resource)
+        return [stored for stored in super().all(resource) if is_cached(resource, stored)]
 
     @property
     def apiserver(self) -> NoReturn:
@@ -100,11 +107,6 @@ class PortableCluster(ClusterReader):
         reader = self._backing.read(resource)
         return () if reader is None else reader.all(resource)
 
-    def _impersonate(self, client: Client, login: Login) -> Transport:
-        connect = client.make_transport or client.make_connection
-        assert connect is not None, "the clients of both sides can impersonate"
-        return GuardedTransport(connect(login), self._backing)
-
 
 class GuardedTransport:
     """Sends every request through the backing."""
@@ -115,22 +117,37 @@ class GuardedTransport:
 
     async def request(self, request: Request) -> Response:
         """Sends a request with any verb except watch."""
-        return await self._backing.send(request, self._inner.request)
+        response = await self._backing.send(within_namespace(request), self._inner.request)
+        return replace(response, items=[stored for stored in response.items if is_listed(request.resource, stored)])
 
     async def watch(self, request: Request) -> WatchStream:
         """Starts a watch."""
-        return await self._backing.send(request, self._inner.watch)
+        return await self._backing.send(within_namespace(request), self._inner.watch)
 
     async def connect(self, request: Request) -> Session:
         """Opens a stream to a process through the API server."""
         return await self._backing.send(request, self._inner.connect)
 
 
-class GuardedKubectl(Kubectl):
-    """A kubectl that has only the commands of a scenario's steps. It reads files where `original` does."""
+class GuardedConnection(GuardedTransport):
+    """The same for the connection with which kubectl also reads tables and discovers kinds."""
 
-    def __init__(self, client: Client, original: Kubectl, backing: Backing) -> None:
-        super().__init__(client, original.folder)
+    def __init__(self, inner: ApiConnection, backing: Backing) -> None:
+        super().__init__(inner, backing)
+        self._open = inner.open
+        self.now_ns = inner.now_ns
+        self.close = inner.close
+
+    async def open(self, http: HttpRequest) -> Reply:
+        """Sends a request for a path."""
+        return await self._backing.send(http, self._open)
+
+
+class GuardedKubectl(Kubectl):
+    """A kubectl that has only the commands of a scenario's steps."""
+
+    def __init__(self, client: Client, folder: Path, backing: Backing) -> None:
+        super().__init__(client, folder)
         self._backing = backing
 
     async def main(self, words: Sequence[str], terminal: Terminal, objects: list[Object] | None = None) -> int:

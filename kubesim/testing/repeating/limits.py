@@ -10,6 +10,7 @@ from collections.abc import Sequence
 
 import pytest
 
+from kubesim.api.http_requests import HttpRequest
 from kubesim.api.resources import LEASES, NAMESPACES, Resource
 from kubesim.api.wire import Request
 from kubesim.interop.realcluster.drivers import Driver, Operation, undo_of
@@ -17,11 +18,15 @@ from kubesim.interop.realcluster.drivers.driver import UNDOES
 from kubesim.interop.realcluster.journal import name_of
 from kubesim.interop.realcluster.plan import unplanned_word
 from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES, WRITES, is_cluster_wide
+from kubesim.interop.realcluster.stage import OF_THE_API_SERVICE
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.command import Command
+from kubesim.testing.repeating.visibility import API_SERVICE, watched_namespace
 
 NEEDS_PERMISSION = "affects the whole cluster, so it needs --kubesim-allow-disruption"
 OWN_NAMESPACE = "a real run has only the namespace default"
+OTHER_NAMESPACES = f"it reads other namespaces, and {OWN_NAMESPACE}"
+NAMESPACE_IN_PATH = re.compile(r"/apis?/(?:[^/]+/)?v[^/]+/namespaces(?:/([^/]+)|$)")
 REPLAY_OPTION = re.compile(r"--(?=(?:allow-context|allow-disruption|any-version|context|driver)\b)")
 
 
@@ -57,9 +62,21 @@ def why_no_request(request: Request, *, may_disrupt: bool) -> str:
     if resource == NAMESPACES and request.verb in WRITES:
         is_own = request.verb == "patch" and name_of(request) == DEFAULT
         return "" if is_own else f"it creates, replaces or deletes a namespace, and {OWN_NAMESPACE}"
+    if resource == NAMESPACES and request.name != DEFAULT:
+        return OTHER_NAMESPACES
+    if resource in OF_THE_API_SERVICE and f"{request.namespace}/{request.name}" == API_SERVICE:
+        return "the Service kubernetes is not in the namespace of a real run"
     if is_cluster_wide(request) and not may_disrupt:
         return f"a change of {resource.qualified} {NEEDS_PERMISSION}"
     return ""
+
+
+def why_no_path(http: HttpRequest) -> str:
+    """kubectl reads tables and the documents of the API by their paths."""
+    if http.method != "GET" or "watch" in dict(http.query):
+        return "a real run cannot use kubectl to watch objects, or to write to a raw path"
+    found = NAMESPACE_IN_PATH.match(http.path)
+    return OTHER_NAMESPACES if found and found[1] not in (DEFAULT, NODE_LEASES) else ""
 
 
 def why_no_read(resource: Resource, key: str = "") -> str:
@@ -67,8 +84,10 @@ def why_no_read(resource: Resource, key: str = "") -> str:
     namespace = key.rpartition("/")[0]
     if resource.custom:
         return f"it reads the custom kind {resource.kind} from a cache; use `await cluster.client.list` or `get`"
-    if namespace not in ("", DEFAULT, NODE_LEASES):
-        return f"it reads from the namespace {namespace}, and {OWN_NAMESPACE}"
+    if resource == LEASES and namespace == DEFAULT:
+        return "only the Leases of nodes are cached; use `await cluster.client.get`"
+    if namespace not in ("", watched_namespace(resource)) or (resource == NAMESPACES and key not in ("", DEFAULT)):
+        return OTHER_NAMESPACES
     return ""
 
 

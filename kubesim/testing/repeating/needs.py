@@ -12,6 +12,7 @@ from kubesim.api.quantity import milli
 from kubesim.api.resources import NODES, Resource
 from kubesim.api.stored import Object
 from kubesim.interop.realcluster.drivers import Operation
+from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.new_cluster import NewCluster
 from kubesim.interop.realcluster.plan import LARGE_MILLI_CPU, NOT_MARKED, Plan, why_not_replayable
@@ -106,6 +107,9 @@ class Needs:
     def _why_impossible(self) -> str:
         if self.seconds > SECONDS_MAX:
             return f"a real run would take {self.seconds / 3600:.1f} hours, and the limit is one"
+        known = {CONTROL_PLANE, *(node.name for node in self.nodes)}
+        if unknown := [operation for operation in self.faults if operation.node not in known]:
+            return f"the fault {unknown[0].text} has no node as its target"
         if others := sorted(self.insufficient - {"cpu"}):
             return f"its Pods need more {others[0]} than the simulated nodes have, and real nodes have other sizes"
         reason = why_not_replayable(self.as_scenario())

@@ -22,7 +22,7 @@ from kubesim.testing.repeating.examples import Example, Recorded, Recorder
 from kubesim.testing.repeating.limits import only_simulated, with_pytest_options
 from kubesim.testing.repeating.repetition import NotRunError, Repetition, Target
 from kubesim.testing.repeating.reruns import Reruns
-from kubesim.testing.repeating.runs import message_of
+from kubesim.testing.repeating.runs import failure_of, message_of
 
 
 def target_of(config: pytest.Config) -> Target:
@@ -81,15 +81,16 @@ class Repeating:
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         recorder = Recorder(item)
-        reports, error = self._reruns.run(item, recorder.open_world, around=recorder.run_example)
+        (*reports, teardown), error = self._reruns.run(item, recorder.open_world, around=recorder.run_example)
         try:
-            if len(reports) == 3 and (not reports[1].skipped or hasattr(reports[1], "wasxfail")):
+            if len(reports) == 2 and (not reports[1].skipped or hasattr(reports[1], "wasxfail")):
                 self._repeat(item, recorder, error, reports[1])
-            reports[-1] = tear_down_until(item, nextitem) or reports[-1]
         finally:
             for report in reports:
                 item.ihook.pytest_runtest_logreport(report=report)
-            item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+        is_last = item.session.shouldfail or item.session.shouldstop
+        item.ihook.pytest_runtest_logreport(report=tear_down_until(item, None if is_last else nextitem) or teardown)
+        item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
         return True
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
@@ -97,7 +98,7 @@ class Repeating:
         lines = list(self._summary)
         if self._other_tests:
             tests = pluralize(self._other_tests, "test")
-            lines += ["", f"Not repeated: {tests} with neither the fixture cluster nor a ClusterMachine."]
+            lines += ["", f"Not repeated: {tests} without a cluster from the fixture or a ClusterMachine."]
         if lines:
             terminalreporter.section(f"kubesim and {self._context}")
             terminalreporter.line("\n".join(lines[1:]))
@@ -115,10 +116,11 @@ class Repeating:
             try:
                 recorded = _example_of(item, recorder, failure)
                 self._print(heading)
-                judgement = repetition.run(recorded, has_failed=failure is not None)
+                judgement = repetition.run(recorded, None if failure is None else failure_of(failure))
                 counts = f"It fails in {judgement.simulated} in kubesim, and in {judgement.real} on {self._context}."
                 result = [counts, f"{judgement.verdict.value}: {judgement.sentence}"]
-                if report.passed and (judgement.simulated.failed or judgement.real.failed):
+                is_plain_pass = failure is None and report.passed and not hasattr(report, "wasxfail")
+                if is_plain_pass and (judgement.simulated.failed or judgement.real.failed):
                     report.outcome = "failed"
                     report.longrepr = "\n".join(["It fails when it is repeated.", *repetition.lines, *result])
             except (NotRunError, UnsupportedVersionError) as reason:
@@ -164,6 +166,8 @@ def _example_of(item: pytest.Function, recorder: Recorder, error: BaseException 
     """The example to repeat: the shrunk one, or the one with the most changes. Raises NotRunError."""
     if reason := _why_only_simulated(item):
         raise NotRunError(reason)
+    if "subtests" in item.fixturenames:
+        raise NotRunError("subtests cannot be repeated; use `pytest.mark.parametrize`")
     if recorder.has_uncopied_arguments:
         raise NotRunError("its arguments cannot be copied with `copy.deepcopy`")
     if error is not None and not is_finding(error):

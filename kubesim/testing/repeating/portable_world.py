@@ -8,17 +8,18 @@ from contextlib import suppress
 from traceback import walk_stack
 from typing import Any, NoReturn, TypeVar, cast
 
+from kubesim.api.resources import NAMESPACES
 from kubesim.api.wire import Request
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations, undo_of
 from kubesim.interop.realcluster.drivers.driver import UNDOES
-from kubesim.interop.realcluster.renaming import QUESTIONS, WRITES
+from kubesim.interop.realcluster.renaming import QUESTIONS, WRITES, is_cluster_wide
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.testing.clusters import QUIET_SECONDS
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.repeating.activity import Activity
-from kubesim.testing.repeating.cluster import PortableCluster
-from kubesim.testing.repeating.limits import NotPortable, only_simulated, why_no_fault, why_no_request
+from kubesim.testing.repeating.cluster import PortableCluster, Sent
+from kubesim.testing.repeating.limits import NotPortable, only_simulated, why_no_fault, why_no_path, why_no_request
 from kubesim.testing.repeating.places import own_lines
 from kubesim.testing.repeating.verdict import Ending
 from kubesim.testing.world import World
@@ -39,6 +40,7 @@ class PortableWorld(World):
         self.refused_at = ""  # The test's line, if that is the cause.
         self.ending: Ending | None = None
         self.faults: dict[Operation, Fault] = {}
+        self.writes_cluster_wide = False
         self._driver = driver
         self._may_disrupt = may_disrupt
         self._conditions = ConditionScope()
@@ -81,14 +83,20 @@ class PortableWorld(World):
         self.abort(reason)
         raise NotPortable(self.refusal)
 
-    async def send(self, request: Request, sending: Callable[[Request], Awaitable[Result]]) -> Result:
+    async def send(self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]) -> Result:
         """Sends a request if it is allowed."""
-        if reason := self.refusal or why_no_request(request, may_disrupt=self._may_disrupt):
+        reason = (
+            why_no_request(request, may_disrupt=self._may_disrupt)
+            if isinstance(request, Request)
+            else why_no_path(request)
+        )
+        if self.refusal or reason:
             self.refuse(reason)
         try:
             return await self._send(request, sending)
         finally:
-            if request.verb in WRITES and request.resource.group not in QUESTIONS:
+            if isinstance(request, Request) and request.verb in WRITES and request.resource.group not in QUESTIONS:
+                self.writes_cluster_wide |= is_cluster_wide(request) and request.resource != NAMESPACES
                 self.activity.note_write()
 
     def check(self, *, allows_faults: bool = False) -> None:
@@ -154,5 +162,5 @@ class PortableWorld(World):
     def _connect(self) -> PortableCluster:
         raise NotImplementedError
 
-    async def _send(self, request: Request, sending: Callable[[Request], Awaitable[Result]]) -> Result:
-        raise NotImplementedError
+    async def _send(self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]) -> Result:
+        return await sending(request)

@@ -6,12 +6,12 @@ import asyncio
 import signal
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any, TypeVar
 
 from kubesim.api.errors import TransportError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
-from kubesim.api.wire import Request
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster.waiting import Waiter
 from kubesim.interop.realcluster.drivers import Operation, choose
@@ -20,12 +20,11 @@ from kubesim.interop.realcluster.fitting import seconds_until_start
 from kubesim.interop.realcluster.plan import Plan
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.interop.realcluster.stage import RealStage
-from kubesim.kubectl import Kubectl
 from kubesim.sim import resume
 from kubesim.sim.real_time import begin_in_wall_time
-from kubesim.testing.repeating.cluster import PortableCluster
+from kubesim.testing.repeating.cluster import PortableCluster, Sent
 from kubesim.testing.repeating.limits import with_pytest_options
-from kubesim.testing.repeating.needs import Needs
+from kubesim.testing.repeating.needs import SECONDS_MAX, Needs
 from kubesim.testing.repeating.portable_world import PortableWorld
 
 Result = TypeVar("Result")
@@ -109,8 +108,9 @@ class RealWorld(PortableWorld):
             self._tell(f"waiting {seconds:.0f} s, so that CronJobs run at the same times as in kubesim")
             await asyncio.sleep(seconds)
         self._waiter = Waiter(stage.sim, stage.observer)
-        kubectl = Kubectl(stage.client, self._needs.folder)
-        self._opened.set_result(PortableCluster(self, stage.observer, stage.client, self._needs.nodes, kubectl))
+        connect = partial(self._session.connection, stage.transport)
+        needs = self._needs
+        self._opened.set_result(PortableCluster(self, stage.observer, stage.client, connect, needs.nodes, needs.folder))
         try:
             await self._show_progress()
         finally:
@@ -124,6 +124,8 @@ class RealWorld(PortableWorld):
                     await self._is_over.wait()
             except TimeoutError:
                 self._tell(f"at {self.activity.seconds:.0f} s of about {self._needs.seconds:.0f} s")
+                if self.activity.seconds > SECONDS_MAX:
+                    self.abort("the real run has not ended within an hour")
 
     def _release(self) -> None:
         holder = self._holder
@@ -160,7 +162,7 @@ class RealWorld(PortableWorld):
         await asyncio.sleep(seconds)
         await self.activity.catch_up()
 
-    async def _send(self, request: Request, sending: Callable[[Request], Awaitable[Result]]) -> Result:
+    async def _send(self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]) -> Result:
         await self._when_ready()
         try:
             return await sending(request)

@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from collections.abc import Awaitable
+from typing import Any
 
-from kubesim.api.resources import NAMESPACES, Resource
-from kubesim.api.wire import Request
+from kubesim.api.resources import Resource
 from kubesim.cluster.reader import ClusterReader
 from kubesim.interop.realcluster.drivers import Driver
-from kubesim.interop.realcluster.renaming import is_cluster_wide
 from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.portable_world import PortableWorld
 from kubesim.testing.tested_cluster import TestedCluster
-
-Result = TypeVar("Result")
 
 
 class Rehearsal(PortableWorld):
@@ -25,7 +21,6 @@ class Rehearsal(PortableWorld):
     def __init__(self, options: dict[str, Any], driver: Driver, *, may_disrupt: bool) -> None:
         super().__init__(options, driver, may_disrupt=may_disrupt)
         self.kinds: dict[Resource, None] = {}  # Those that the test has read from the cache.
-        self.writes_cluster_wide = False
 
     def read(self, resource: Resource) -> ClusterReader:
         """Notes a kind that the test reads."""
@@ -51,10 +46,8 @@ class Rehearsal(PortableWorld):
 
     def _connect(self) -> PortableCluster:
         inner = self.simulated = self.run(self._boot())
-        cluster = PortableCluster(self, inner.observer, inner.client, inner.nodes, inner.kubectl)
+        connect = inner.client.make_connection
+        assert connect is not None, "a simulated cluster's client has one"
+        cluster = PortableCluster(self, inner.observer, inner.client, connect, inner.nodes, inner.kubectl.folder)
         cluster.cache_listeners = inner.cache_listeners
         return cluster
-
-    async def _send(self, request: Request, sending: Callable[[Request], Awaitable[Result]]) -> Result:
-        self.writes_cluster_wide |= is_cluster_wide(request) and request.resource != NAMESPACES
-        return await sending(request)

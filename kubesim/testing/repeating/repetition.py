@@ -22,7 +22,7 @@ from kubesim.testing.repeating.portable_world import PortableWorld
 from kubesim.testing.repeating.real_world import RealWorld
 from kubesim.testing.repeating.rehearsal import Rehearsal
 from kubesim.testing.repeating.reruns import Reruns
-from kubesim.testing.repeating.runs import run_of
+from kubesim.testing.repeating.runs import is_timeout, run_of
 from kubesim.testing.repeating.steady_example import SECONDS_MAX, SteadySearch
 from kubesim.testing.repeating.verdict import Failure, Judgement, Run, default_runs, judge, most_common_failure, tally
 
@@ -75,18 +75,18 @@ class Repetition:
         self._target = target
         self._tell = tell
 
-    def run(self, recorded: Recorded, *, has_failed: bool) -> Judgement:
-        """Raises NotRunError, or KeyboardInterrupt after the cleanup."""
+    def run(self, recorded: Recorded, failure: Failure | None) -> Judgement:
+        """`failure` is that of the search. Raises NotRunError, or KeyboardInterrupt after the cleanup."""
         self._tell(f"repeating it in kubesim with {pluralize(self._target.seeds, 'other seed')}")
-        chosen = self._rehearse(recorded, has_failed=has_failed)
-        self._show("example" if has_failed or recorded.example == Example() else "busiest example", chosen)
+        chosen = self._rehearse(recorded, failure)
+        self._show("example" if failure or recorded.example == Example() else "busiest example", chosen)
         if chosen.first.failure is not None and chosen.share < STEADY_SHARE and chosen.example != Example():
             chosen = self._prefer_steady(chosen, chosen.first.failure)
-        if failure := most_common_failure([chosen.first] if has_failed else chosen.runs):
-            self.lines.append(f"in kubesim: {failure.message}")
+        if shown := most_common_failure([chosen.first] if failure else chosen.runs):
+            self.lines.append(f"in kubesim: {shown.message}")
         return self._run_on_cluster(chosen)
 
-    def _rehearse(self, recorded: Recorded, *, has_failed: bool) -> Rehearsed:
+    def _rehearse(self, recorded: Recorded, failure: Failure | None) -> Rehearsed:
         needs = Needs(slug(self._item.name.removeprefix("test_"))[:40].strip("-"))
 
         def rehearse(seed: int, expected: list[str]) -> tuple[Run, list[str]]:
@@ -99,9 +99,12 @@ class Repetition:
             return run, printed
 
         first, printed = rehearse(recorded.seed, [])
-        if first.problem or has_failed != (first.failure is not None):
+        is_same = failure.is_like(first.failure) if failure and first.failure else failure is first.failure
+        if first.problem or not is_same:
             result = first.problem or (first.failure.message if first.failure else "it passes")
-            raise NotRunError(f"with only what a real cluster offers, it has another result in kubesim ({result})")
+            raise NotRunError(
+                f"with only the objects and methods of a real run, kubesim has a different result ({result})"
+            )
         runs = [rehearse(FIRST_SEED + number, printed)[0] for number in range(self._target.seeds)]
         return Rehearsed(recorded.example, printed, first, runs, needs)
 
@@ -113,7 +116,7 @@ class Repetition:
         if search.found is None or search.found == shrunk.example:
             return shrunk
         try:
-            other = self._rehearse(Recorded(search.found, search.seed), has_failed=True)
+            other = self._rehearse(Recorded(search.found, search.seed), failure)
         except NotRunError:
             return shrunk
         if other.share <= shrunk.share:
@@ -176,6 +179,10 @@ class Repetition:
             raise KeyboardInterrupt
         if world.refusal:
             raise NotRunError(world.refusal, world.refused_at)
+        if error is not None and is_timeout(error):
+            raise NotRunError("the timeout of pytest-timeout has expired; `--timeout 0` disables it")
+        if world.ending is None:
+            raise NotRunError(f"its cluster does not start ({error!r})")
         steps = steps_in(expected)
         if isinstance(error, OutOfChoicesError) or (error is None and steps_in(printed)[: len(steps)] != steps):
             return Run(problem="a precondition or a draw led to other steps"), world, printed

@@ -19,7 +19,7 @@ Call = Callable[[Callable[[], None]], None]
 
 
 class Result(NamedTuple):
-    """The reports of a run, and the first error of its setup or its call."""
+    """The reports of a run, and the first error of its setup, call or teardown."""
 
     reports: list[pytest.TestReport]
     error: BaseException | None
@@ -74,6 +74,6 @@ class Reruns:
     def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Generator[None, object, object]:
         """Notes an error. That of a unittest case is known only here."""
         report = yield
-        if call.excinfo is not None and call.when != "teardown":
+        if call.excinfo is not None:
             self._errors.append(call.excinfo.value)
         return report

@@ -5,6 +5,7 @@ from __future__ import annotations
 from traceback import walk_tb
 
 from kubesim.client.observer import Observer
+from kubesim.cluster import NotReachedError
 from kubesim.testing.counterexamples.naming import COLOURS
 from kubesim.testing.errors import BrokenInvariantError, is_finding
 from kubesim.testing.repeating.places import own_lines
@@ -14,9 +15,9 @@ from kubesim.testing.repeating.verdict import Ending, Failure, Run
 MESSAGE_CHARACTERS_MAX = 200
 
 
-def run_of(error: BaseException | None, world: PortableWorld | None) -> Run:
+def run_of(error: BaseException | None, world: PortableWorld) -> Run:
     """The result of a run that was not refused."""
-    ending = (world and world.ending) or Ending()
+    ending = world.ending or Ending()
     if error is None:
         return Run(ending=ending)
     if not is_finding(error):
@@ -25,18 +26,26 @@ def run_of(error: BaseException | None, world: PortableWorld | None) -> Run:
 
 
 def failure_of(error: BaseException) -> Failure:
-    """A condition is identified by its text, since it can be broken during any line of the test."""
+    """A condition other than `eventually` can be broken during any line of the test, so only its text identifies it."""
     frames = list(walk_tb(error.__traceback__))
     is_at_change = any(frame.f_code is Observer.flush.__code__ for frame, _ in frames)
     message = message_of(error)
-    if isinstance(error, BrokenInvariantError):
-        return Failure((message,), message, is_at_change)
-    lines = own_lines(frames)
-    return Failure((type(error).__name__, *lines), f"{message} ({lines[-1]})" if lines else message, is_at_change)
+    is_condition = isinstance(error, BrokenInvariantError)
+    lines = own_lines(frames) if not is_condition or isinstance(error.__context__, NotReachedError) else ()
+    identity = (message if is_condition else type(error).__name__, *lines)
+    return Failure(identity, f"{message} ({lines[-1]})" if lines else message, is_at_change)
+
+
+def is_timeout(error: BaseException) -> bool:
+    """Whether pytest-timeout has ended the run."""
+    return any(
+        frame.f_globals.get("__name__") == "pytest_timeout" for frame, _ in list(walk_tb(error.__traceback__))[-3:]
+    )
 
 
 def message_of(error: BaseException) -> str:
     """The first line of an error, without control characters."""
-    line = COLOURS.sub("", str(error)).partition("\n")[0][:MESSAGE_CHARACTERS_MAX]
+    line = COLOURS.sub("", str(error)).partition("\n")[0]
+    line = line if len(line) <= MESSAGE_CHARACTERS_MAX else f"{line[:MESSAGE_CHARACTERS_MAX]}…"
     text = "".join(each if each.isprintable() else " " for each in line)
     return text if isinstance(error, AssertionError) and text else f"{type(error).__name__}: {text}".removesuffix(": ")

@@ -35,6 +35,10 @@ class Failure(NamedTuple):
     message: str
     is_at_change: bool = False  # A condition was false for a state that the cluster had just reached.
 
+    def is_like(self, other: Failure) -> bool:
+        """Compares only the error and its innermost line, because a search calls the test through other functions."""
+        return (self.identity[0], self.identity[-1]) == (other.identity[0], other.identity[-1])
+
 
 class Ending(NamedTuple):
     """The cluster at the moment when a run failed or ended."""
@@ -136,7 +140,7 @@ def _why_not_counted(run: Run, wanted: Failure | None, reference: Sequence[Endin
     if run.failure is None:
         return run.problem
     if wanted is not None and not run.fails_as(wanted):
-        return "it is another failure than in kubesim"
+        return "kubesim fails in a different way"
     if run.failure.is_at_change:
         return ""
     if _is_reacting(run.ending):

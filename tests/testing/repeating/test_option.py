@@ -72,11 +72,12 @@ def test_plain_tests_given_tests_and_machines_get_a_verdict(served):
 def test_a_test_cannot_leave_its_plan_and_its_faults_are_undone(served):
     served.kubesim("kubectl", "-p", "real", "--", "create", "priorityclass", "precious", "--value=1")
     code, last, parts = repeat(served, "leaving_the_plan.py", "--kubesim-runs=1", "--kubesim-allow-disruption")
-    assert (code, last.partition(" in ")[0]) == (1, "1 failed, 3 passed")
+    assert (code, last.partition(" in ")[0]) == (1, "2 failed, 3 passed, 1 xpassed")
     assert "NO FAILURE SEEN" in parts["test_crash"]
     assert "the fault crash node-2 did not occur in kubesim" in parts["test_unplanned_fault"]
     assert "may not delete an object that it did not create" in parts["test_foreign_object"]
-    assert "FAILS ONLY ON THE REAL CLUSTER" in parts["test_only_real"]
+    for name in ("test_only_real", "test_teardown", "test_expected_failure"):
+        assert "FAILS ONLY ON THE REAL CLUSTER" in parts[name]
     assert not leftovers(served)
     served.kubesim("kubectl", "-p", "real", "--", "delete", "priorityclass", "precious")
     assert "NotReady" not in served.kubesim("kubectl", "-p", "real", "--", "get", "nodes")

@@ -5,11 +5,11 @@ import inspect
 
 import pytest
 
-from kubesim.api.resources import PODS
+from kubesim.api.resources import CONFIG_MAPS, LEASES, PODS, SERVICES
 from kubesim.interop.realcluster.drivers import Driver
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.testing import always
+from kubesim.testing import always, eventually
 from kubesim.testing.repeating.limits import NotPortable
 from kubesim.testing.repeating.needs import Needs
 from kubesim.testing.repeating.rehearsal import Rehearsal
@@ -32,11 +32,14 @@ def rehearsal(*, may_disrupt=True, **options):
         (lambda c: c.faults.crash("scheduler"), True, "the driver k3d cannot crash scheduler"),
         (lambda c: c.faults.crash(name="node-1"), False, "--kubesim-allow-disruption"),
         (lambda c: c.kubectl("cordon node-1"), False, "--kubesim-allow-disruption"),
-        (lambda c: c.kubectl("--as=bob get secrets -n kube-system"), True, "the namespace kube-system"),
+        (lambda c: c.kubectl("--as=bob get secrets -n kube-system"), True, "other namespaces"),
+        (lambda c: c.client.list(PODS, "kube-system"), True, "the namespace kube-system"),
+        (lambda c: c.kubectl("get namespaces"), True, "other namespaces"),
+        (lambda c: c.get(LEASES, "default/lock"), True, "only the Leases of nodes"),
         (lambda c: c.kubectl.run("create namespace shop"), True, "deletes a namespace"),
         (lambda c: c.kubectl("get --raw /api"), True, "--raw"),
         (lambda c: c.kubectl("get pods --kubeconfig=other"), True, "needs a kubeconfig"),
-        (lambda c: c.get(PODS, "kube-system/dns"), True, "the namespace kube-system"),
+        (lambda c: c.get(PODS, "kube-system/dns"), True, "other namespaces"),
     ],
 )
 def test_an_action_that_a_real_run_lacks_ends_the_run_at_its_line(action, may_disrupt, reason):
@@ -51,6 +54,25 @@ def test_an_action_that_a_real_run_lacks_ends_the_run_at_its_line(action, may_di
         assert "test_rehearsal.py:" in world.refused_at
         with pytest.raises(NotPortable):
             world.run(world.cluster.run_for(1))
+
+
+def test_only_the_objects_of_a_real_run_are_visible():
+    with rehearsal() as world:
+        cluster = world.cluster
+        listed = world.run(cluster.client.list(CONFIG_MAPS)).items
+        assert [each.key for each in (*cluster.all(CONFIG_MAPS), *listed)] == ["default/kube-root-ca.crt"] * 2
+        assert not world.run(cluster.client.list(SERVICES, "default")).items
+
+
+def test_two_waits_for_the_same_condition_are_different_failures():
+    with rehearsal() as world:
+        assert world.cluster.nodes
+        with pytest.raises(AssertionError) as first:
+            world.run(eventually(lambda c: c.pods(), within=1))
+        with pytest.raises(AssertionError) as second:
+            world.run(eventually(lambda c: c.pods(), within=1))
+    assert str(first.value) == str(second.value)
+    assert not failure_of(first.value).is_like(failure_of(second.value))
 
 
 def needs_of(*commands, seconds=5, **options):

@@ -18,6 +18,7 @@ async def secret(cluster):
 
 async def test_fixture(cluster, secret):
     await eventually(lambda c: c.get(SECRETS, "default/token"))
+    assert "Opaque" in await cluster.kubectl("get secret token")
 
 
 class TestInClass:

@@ -37,3 +37,18 @@ async def test_foreign_object(cluster):
 
 async def test_only_real(cluster):
     assert not await is_real(cluster), "this is the real cluster"
+
+
+@pytest.fixture
+async def checked_afterwards(cluster):
+    yield
+    assert not await is_real(cluster)
+
+
+async def test_teardown(checked_afterwards):
+    pass
+
+
+@pytest.mark.xfail
+async def test_expected_failure(cluster):
+    assert not await is_real(cluster)
