@@ -16,6 +16,7 @@ from kubesim.testing import checked_cluster, eventually
 
 pytestmark = pytest.mark.full("programs")
 
+HOSTNAME = "kubernetes.io/hostname"
 ZONE = "topology.kubernetes.io/zone"
 SAVED = Path(".kubesim/test_counterexample_stops/belief")
 STORED = Path(__file__).parents[1] / "golden/stored/0.4.0/counterexample"
@@ -66,6 +67,11 @@ def nodes_of(cluster):
     return [pod.object["spec"]["nodeName"] for pod in cluster.pods()]
 
 
+def spread_over(key, action="DoNotSchedule"):
+    selector = {"matchLabels": {"app": "web"}}
+    return [{"maxSkew": 1, "topologyKey": key, "whenUnsatisfiable": action, "labelSelector": selector}]
+
+
 def test_a_skew_after_a_rollout_shows_each_binding_with_its_counts():
     async def body(cluster):
         await cluster.kubectl("apply -f manifests/deployment-web.yaml")
@@ -87,9 +93,7 @@ def test_a_skew_after_scaling_down_is_drawn_in_the_zones_that_the_test_labelled(
     async def body(cluster):
         await cluster.kubectl(f"label node node-1 node-2 {ZONE}=a")
         await cluster.kubectl(f"label node node-3 {ZONE}=b")
-        selector = {"matchLabels": {"app": "web"}}
-        spread = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector}
-        await cluster.apply(workload(3, topologySpreadConstraints=[spread]))
+        await cluster.apply(workload(3, topologySpreadConstraints=spread_over(ZONE)))
         await cluster.run_for(20)
         await cluster.kubectl("scale deployment/web --replicas=2")
         await cluster.run_for(20)
@@ -99,6 +103,34 @@ def test_a_skew_after_scaling_down_is_drawn_in_the_zones_that_the_test_labelled(
     assert stops[-2].words.say.startswith("Scaling down ignores topology spread constraints")
     assert "zone a has 2 and zone b has 0" in stops[-1].words.say
     assert stops[-1].frames[-1].state.plan.zones == ["a", "a", "b"]
+
+
+def test_a_node_that_the_node_selector_excludes_has_no_count_and_causes_no_skew():
+    async def body(cluster):
+        await cluster.kubectl("label node node-1 node-2 disk=ssd")
+        await cluster.apply(workload(4, nodeSelector={"disk": "ssd"}, topologySpreadConstraints=spread_over(HOSTNAME)))
+        await cluster.run_for(5)
+        assert len(set(nodes_of(cluster))) == 3
+
+    texts = " ".join(map(text_of, stops_after(body)))
+    assert "it counts these Pods" in texts
+    assert "0 on node-3" not in texts
+    assert "although maxSkew" not in texts
+
+
+def test_an_earlier_scale_down_is_not_the_reason_for_a_skew():
+    async def body(cluster):
+        await cluster.apply(workload(4, topologySpreadConstraints=spread_over(HOSTNAME, "ScheduleAnyway")))
+        await cluster.run_for(5)
+        await cluster.kubectl("scale deployment/web --replicas=3")
+        await cluster.run_for(5)
+        await cluster.kubectl("drain node-1")
+        await cluster.run_for(5)
+        assert len(set(nodes_of(cluster))) == 3
+
+    text = text_of(stops_after(body)[-2])
+    assert "although maxSkew is 1" in text
+    assert "Scaling down ignores" not in text
 
 
 def test_a_loop_shows_one_cycle_its_repetitions_and_its_reason():

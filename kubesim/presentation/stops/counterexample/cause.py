@@ -188,9 +188,8 @@ class Causes:
         placement = self._placement
         pods = placement.cluster.all("Pod")
         is_all_bound = all(field(pod, "spec.nodeName") for pod in pods.values())
-        for text, keys in placement.skews(
-            {each.subject for each in self._decisions if each.rule.topic == "pod-ranking"}
-        ):
+        deletions = {each.subject: each.time_ns for each in self._decisions if each.rule.topic == "pod-ranking"}
+        for text, keys in placement.skews(deletions):
             yield Reason(DIRECT if is_all_bound else OBSTACLE, text, keys)
         for binding in reversed(placement.bindings_of(pods, self._past.now_ns / 1e9)):
             text = " ".join(placement.explain(binding))

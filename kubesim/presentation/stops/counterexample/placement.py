@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 import msgspec
 
@@ -11,7 +11,8 @@ from kubesim.api.meta import field
 from kubesim.api.scheduling import tolerates
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import Node, Pod
+from kubesim.api.views import Node, Pod, PodSpec
+from kubesim.controllers.daemon_set.nodes import matches_node
 from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
@@ -23,6 +24,7 @@ from kubesim.sim import DecisionRecord, Effect, Record
 from kubesim.why.state import labels_of
 
 HOSTNAME = "kubernetes.io/hostname"
+ACTION = "whenUnsatisfiable"
 PREFERENCES = {
     "PodTopologySpread": "domains with fewer Pods of the same workload",
     "NodeResourcesFit": "nodes by their free resources",
@@ -88,18 +90,16 @@ class Placement:
         pod = self.cluster.get(record.subject)
         node = self.cluster.get(f"Node {record.values['node']}")
         if pod is not None and node is not None:
-            self.bindings.setdefault(record.subject, []).append(Binding(record, pod, node, self.spreads_of(pod)))
+            spreads = [self._count(each, pod) for each in _constraints_of(pod)]
+            self.bindings.setdefault(record.subject, []).append(Binding(record, pod, node, spreads))
             self._chosen[record.uid] = record.values["node"]
 
-    def spreads_of(self, pod: Object) -> list[Spread]:
-        """Counts the active Pods for each of a Pod's topology spread constraints."""
-        return [self._count(each, pod) for each in field(pod, "spec.topologySpreadConstraints") or ()]
-
     def _count(self, constraint: Object, pod: Object) -> Spread:
-        labels = {short(key): labels_of(node) for key, node in self.cluster.of_kind("Node").items()}
-        domains = {
-            name: each[constraint["topologyKey"]] for name, each in labels.items() if constraint["topologyKey"] in each
-        }
+        """Counts the active Pods for one of a Pod's topology spread constraints."""
+        spec = Stored(0, pod).view(Pod).spec
+        nodes = (Stored(0, node).view(Node) for node in self.cluster.of_kind("Node").values())
+        eligible = (node.metadata for node in nodes if _is_eligible(node, constraint, spec))
+        domains = {node.name: node.labels[constraint["topologyKey"]] for node in eligible}
         pods: dict[str, list[str]] = {domain: [] for domain in sorted(domains.values())}
         selector = label_selector(constraint.get("labelSelector"))  # The API server has merged matchLabelKeys into it.
         for key, other in self.cluster.all("Pod").items():
@@ -147,21 +147,26 @@ class Placement:
         others = (each for key in spread.keys for each in self.bindings.get(key, ())[-1:])
         return [each.record.subject for each in others if _revision_of(each.pod) != _revision_of(pod)]
 
-    def skews(self, deletions: Collection[str]) -> Iterator[tuple[str, list[str]]]:
-        """Yields the explanation and the Pods of each exceeded maxSkew. `deletions` were scaled away."""
+    def skews(self, deletions: Mapping[str, int]) -> Iterator[tuple[str, list[str]]]:
+        """Yields the explanation and the Pods of each exceeded maxSkew.
+
+        `deletions` has the Pods that a scale-down has selected, with the times in nanoseconds.
+        """
         seen: list[Object] = []
         for pod in filter(is_active, self.cluster.all("Pod").values()):
-            for spread in (each for each in self.spreads_of(pod) if each.constraint not in seen):
-                seen.append(spread.constraint)
-                if spread.is_exceeded:
+            for constraint in (each for each in _constraints_of(pod) if each not in seen):
+                seen.append(constraint)
+                if (spread := self._count(constraint, pod)).is_exceeded:
                     yield " ".join(self._explain_skew(spread, deletions)), spread.keys
 
-    def _explain_skew(self, spread: Spread, deletions: Collection[str]) -> Iterator[str]:
+    def _explain_skew(self, spread: Spread, deletions: Mapping[str, int]) -> Iterator[str]:
         bindings = [each for key in spread.keys for each in self.bindings.get(key, ())[-1:]]
         earlier = [(each, seen) for each in bindings for seen in each.spreads if seen.constraint == spread.constraint]
         old = [key for each, seen in earlier for key in self._of_other_revisions(seen, each.pod) if key in deletions]
-        removed = [key for key in deletions if any(seen.constraint == spread.constraint for seen in self._seen_by(key))]
-        if spread.constraint.get("whenUnsatisfiable") == "ScheduleAnyway":
+        last_bound_ns = max((each.record.time_ns for each in bindings), default=0)
+        later = (key for key, time_ns in deletions.items() if time_ns >= last_bound_ns)
+        removed = [key for key in later if any(seen.constraint == spread.constraint for seen in self._seen_by(key))]
+        if spread.constraint[ACTION] == "ScheduleAnyway":
             yield "With ScheduleAnyway, a topology spread constraint only affects a node's score."
         if old:
             yield (
@@ -205,6 +210,22 @@ def pods_named(keys: Sequence[str]) -> str:
     """`Pod a`, `Pods a and b`."""
     names = list(dict.fromkeys(map(short, keys)))
     return f"{'Pod' if len(names) == 1 else 'Pods'} {format_list(names)}"
+
+
+def _constraints_of(pod: Object) -> list[Object]:
+    return field(pod, "spec.topologySpreadConstraints") or []
+
+
+def _is_eligible(node: Node, constraint: Object, spec: PodSpec) -> bool:
+    """Whether the scheduler counts a node's Pods for one of a Pod's constraints."""
+    alike = (each for each in spec.topology_spread_constraints if each.when_unsatisfiable == constraint[ACTION])
+    taints = (each for each in node.spec.taints if each.effect != "PreferNoSchedule")
+    is_tolerated = all(any(tolerates(toleration, taint) for toleration in spec.tolerations) for taint in taints)
+    return (
+        all(each.topology_key in node.metadata.labels for each in alike)
+        and (constraint.get("nodeAffinityPolicy") == "Ignore" or matches_node(spec, node))
+        and (constraint.get("nodeTaintsPolicy") != "Honor" or is_tolerated)
+    )
 
 
 def _revision_of(pod: Object) -> str | None:
