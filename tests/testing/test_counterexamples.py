@@ -22,6 +22,7 @@ from kubesim.lessons.scenario.fingerprint import fingerprint_of
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.schema import Counterexample
 from kubesim.lessons.scenario.state_text import describe_workload, ranked_workloads
+from kubesim.presentation.stops.counterexample.limits import LIMITS
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, checked_cluster, never
@@ -259,3 +260,16 @@ def test_the_last_stop_counts_missing_and_terminating_pods():
 def test_the_last_stop_counts_bare_pods_with_generated_names():
     facts = {"pods": 2, "ready": 1, "terminating": 0, "podsPerNode": [2]}
     assert describe_workload("Pod/agent-", facts) == "Pods named agent-*: 1 of 2 ready."
+
+
+def test_a_limit_is_stated_only_if_it_concerns_the_run():
+    def stated(source, *rules):
+        return " ".join(limit.text for limit in LIMITS if limit.concerns(rules, source))
+
+    terminating = "deletion.awaits-kubelet"
+    assert "applies only to rollouts" in stated("type: Recreate", terminating)
+    assert not stated("type: Recreate", terminating, "deployment.recreate-scale-down")
+    assert "A deleted Pod counts" in stated("kubectl delete pod a", terminating, "admission.quota-exceeded")
+    assert not stated("kubectl delete service a", "admission.quota-exceeded")
+    assert "concurrencyPolicy" in stated("kubectl create job a --from=cronjob/b", "cronjob.create-job")
+    assert not stated("kubectl set env cronjob/b --from=configmap/a", "cronjob.create-job")

@@ -219,10 +219,9 @@ class Causes:
     def _limits(self) -> Iterator[Reason]:
         """Also a PDB that a Pod has bypassed, and what the last manifest has changed."""
         of_text = self._relevance.of_text
-        for limit in LIMITS:
+        for limit in (each for each in LIMITS if each.concerns(self._counts, self._relevance.source)):
             subjects = [each.subject for each in self._decisions if each.rule.id.startswith(limit.rules)]
-            if subjects and re.search(limit.pattern, self._relevance.source):
-                yield Reason(ACTION + 2 * of_text(limit.text), limit.text, subjects[-1:])
+            yield Reason(ACTION + 2 * of_text(limit.text), limit.text, subjects[-1:])
         for pod in (each for each in self._past.living("Pod") if each.metadata.deletion_timestamp):
             for statement in bypassed_budget(self._past, pod):
                 yield Reason(ACTION + 2 * of_text(statement.text), statement.text, [f"Pod {pod.key}"])

@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Collection
 from typing import NamedTuple
 
 
 class Limit(NamedTuple):
-    """It is shown if one of the `rules` has applied, and the test's claim, commands or manifests match `pattern`."""
+    """A sentence, and the runs that it concerns."""
 
-    rules: tuple[str, ...]  # Prefixes of identifiers.
-    pattern: str
+    rules: tuple[str, ...]  # Prefixes of identifiers. One of them must have applied.
+    pattern: str  # For the test's claim, commands and manifests.
     text: str
+    requires: str = ""  # A rule that must also have applied.
+    unless: str = ""  # A rule that must not have applied.
+
+    def concerns(self, applied: Collection[str], source: str) -> bool:
+        """Whether a run with these rules needs the sentence. `source` is what its test's author has written."""
+        has_rule = any(each.startswith(self.rules) for each in applied)
+        has_others = self.unless not in applied and (not self.requires or self.requires in applied)
+        return has_rule and has_others and bool(re.search(self.pattern, source))
 
 
 LIMITS = (
     Limit(
         ("cronjob.create-job", "cronjob.forbid"),
-        r"--from[= ]c",
+        r"--from[= ](cronjob|cj)",
         "A CronJob's concurrencyPolicy counts only the Jobs that its controller has created, and not those of "
         "`kubectl create job --from`.",
     ),
@@ -28,7 +38,7 @@ LIMITS = (
     Limit(
         ("job.outcome.backoff-limit",),
         r"backoffLimit",
-        "backoffLimit counts retries, so a Job fails only when it has more failures than that.",
+        "backoffLimit counts retries, so it is exceeded only when more Pods than that have failed.",
     ),
     Limit(
         ("eviction.granted-by-budget", "eviction.refused", "pdb.requires-all-pods"),
@@ -44,6 +54,7 @@ LIMITS = (
         ("deletion.awaits-kubelet",),
         r"\bRecreate\b",
         "The Recreate strategy applies only to rollouts. A ReplicaSet replaces a deleted or evicted Pod at once.",
+        unless="deployment.recreate-scale-down",
     ),
     Limit(
         ("deployment.scale",),
@@ -54,6 +65,7 @@ LIMITS = (
         ("admission.quota-exceeded",),
         r"(?i)delet|terminat|drain|evict",
         "A deleted Pod counts against a ResourceQuota while it is terminating, until its grace period has ended.",
+        requires="deletion.awaits-kubelet",
     ),
     Limit(
         ("endpoints.all-ready",),
@@ -63,7 +75,7 @@ LIMITS = (
     Limit(
         ("gc.orphaned",),
         r"(?s)^(?!.*--cascade).*\bJob",
-        "Orphan is the API's default for deleting a Job. kubectl deletes its Pods because it requests Background.",
+        "Orphan is the API's default for deleting a Job. kubectl requests Background, which also deletes the Pods.",
     ),
     Limit(
         ("hpa.out-of-range",),
