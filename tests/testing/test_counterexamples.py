@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import invariant, rule
 
 from kubesim.api.resources import NODES, PODS
+from kubesim.api.stored import Stored
 from kubesim.cli.comparison.lessons import advice_for
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.interop.comparison.observing import observe_counterexample
@@ -21,8 +22,9 @@ from kubesim.lessons.scenario.counterexample import pytest_command
 from kubesim.lessons.scenario.fingerprint import fingerprint_of
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.schema import Counterexample
-from kubesim.lessons.scenario.state_text import describe_workload, ranked_workloads
+from kubesim.lessons.scenario.state_text import describe_state, describe_workload, ranked_workloads
 from kubesim.presentation.stops.counterexample.limits import LIMITS
+from kubesim.presentation.stops.counterexample.reads import Reads, format_value
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, checked_cluster, never
@@ -273,3 +275,21 @@ def test_a_limit_is_stated_only_if_it_concerns_the_run():
     assert not stated("kubectl delete service a", "admission.quota-exceeded")
     assert "concurrencyPolicy" in stated("kubectl create job a --from=cronjob/b", "cronjob.create-job")
     assert not stated("kubectl set env cronjob/b --from=configmap/a", "cronjob.create-job")
+
+
+@pytest.mark.parametrize(
+    ("read", "text"),
+    [
+        ("ConfigMap kube-system/dns", "ConfigMap dns exists."),
+        ("ConfigMap default/dns", "ConfigMap dns does not exist."),
+        ("ConfigMap dns", 'No ConfigMap has the key "dns", because a key starts with the namespace.'),
+        ("ConfigMap", "No ConfigMap exists, apart from those of the system."),
+    ],
+)
+def test_the_last_stop_does_not_deny_an_object_that_exists(read, text):
+    stored = Stored(1, {"kind": "ConfigMap", "metadata": {"name": "dns", "namespace": "kube-system"}})
+    assert describe_state({"ConfigMap": {stored.key: stored}}, Reads((read,))) == text
+
+
+def test_a_value_is_shown_as_in_a_manifest():
+    assert list(map(format_value, (None, True, "", "x" * 99))) == ["null", "true", '""', "x" * 60 + "…"]

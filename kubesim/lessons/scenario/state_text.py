@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from kubesim.api.meta import controller_of, field
@@ -33,11 +33,10 @@ def describe_state(world: World, reads: Reads) -> str:
 
 def _describe_kind(world: World, kind: str, reads: Reads) -> str:
     """Returns "" if the counts of a workload's Pods say more."""
-    found = [each for each in objects_of(world, kind) if reads.has(f"{kind} {each.key}")]
-    found = [each for each in found if (kind, each.name) not in BUILT_IN and each.key != API_SERVER]
+    named = [key.partition(" ")[2] for key in reads.objects if key.startswith(f"{kind} ")]
+    found = [each for key, each in world[kind].items() if key in named or (reads.has(kind) and not _is_built_in(each))]
     if not found:
-        named = [key.partition(" ")[2] for key in reads.objects if key.startswith(f"{kind} ")]
-        return f"{kind} {named[0].rpartition('/')[2]} does not exist." if named else f"No {kind} exists."
+        return _describe_absence(world, kind, named)
     if kind == "Pod" and kind in reads.objects:
         return ""
     if values := [text for each in found[:DESCRIBED_MAX] for text in _describe_fields(each, reads)]:
@@ -46,6 +45,19 @@ def _describe_kind(world: World, kind: str, reads: Reads) -> str:
         return ""
     names = format_list([each.name for each in found])
     return f"{kind} {names} exists." if len(found) == 1 else f"{len(found)} {plural_of(kind)} exist: {names}."
+
+
+def _is_built_in(stored: Stored) -> bool:
+    is_listed = (stored.object["kind"], stored.name) in BUILT_IN or stored.key == API_SERVER
+    return is_listed or stored.namespace.startswith("kube-")
+
+
+def _describe_absence(world: World, kind: str, keys: Sequence[str]) -> str:
+    if not keys:
+        return f"No {kind} exists, apart from those of the system." if world[kind] else f"No {kind} exists."
+    if any(each.name == keys[0] for each in world[kind].values()):
+        return f'No {kind} has the key "{keys[0]}", because a key starts with the namespace.'
+    return f"{kind} {keys[0].removeprefix('default/')} does not exist."
 
 
 def _describe_fields(stored: Stored, reads: Reads) -> Iterator[str]:

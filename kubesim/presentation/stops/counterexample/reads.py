@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
-from textwrap import shorten
 from typing import Any
 
 import msgspec
@@ -60,4 +60,5 @@ def leaves_of(value: Any, name: str = "") -> Iterator[tuple[str, Any]]:
 
 def format_value(value: object) -> str:
     """A scalar as in a manifest."""
-    return str(value).lower() if isinstance(value, bool) else shorten(str(value), VALUE_CHARACTERS_MAX, placeholder="…")
+    text = " ".join(value.split()) if isinstance(value, str) else json.dumps(value)
+    return (text or '""') if len(text) <= VALUE_CHARACTERS_MAX else f"{text[:VALUE_CHARACTERS_MAX]}…"
