@@ -149,7 +149,8 @@ def test_a_run_with_another_seed_leaves_the_property_to_the_test():
     notes_of(run_web)
     spec, result = run_saved(SAVED / "no-pods", seed=1)
     assert result.judged[0].text == 'This run reaches the state in which the test of "No pods" failed'
-    assert result.advice.endswith(f"does not decide the property. To decide it:\n  pytest {spec.counterexample.test}")
+    assert "does not decide the property. To decide it, make any changes in the test too" in result.advice
+    assert result.advice.endswith(f":\n  pytest {spec.counterexample.test}")
     assert not result.ok
 
 

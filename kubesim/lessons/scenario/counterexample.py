@@ -30,6 +30,7 @@ DIFFERENCES_MAX = 2  # In one stop.
 MESSAGE_CHARACTERS_MAX = 240
 IS_CHANGED = "Its steps, manifests, cluster or seed differ from the test's"
 MAY_BE_CHANGED = "The file has no fingerprint, so it may have been edited"
+TO_DECIDE = "To decide it, make any changes in the test too, and run the test"
 
 
 class Conclusion(NamedTuple):
@@ -116,10 +117,11 @@ class CounterexampleCheck:
         return f"{change}, and the same state alone does not decide the property."
 
     def _undecided(self, verdict: TrafficExpectation, title: str, say: str, doubt: str) -> Conclusion:
-        note = advice = f"{doubt} To decide it, run the test again."
+        text = f"{doubt} {TO_DECIDE}"
+        note = advice = f"{text}."
         if command := pytest_command(self._counterexample):
-            note = f"{doubt} To decide it: {code_span(command)}"
-            advice = f"{doubt} To decide it:\n  {command}"
+            note = f"{text}: {code_span(command)}"
+            advice = f"{text}:\n  {command}"
         stop = {"title": title, "say": escape_markdown(say.strip()), "note": note}
         return Conclusion(verdict, {"stop": stop, "reads": self._reads.as_object()}, advice)
 
