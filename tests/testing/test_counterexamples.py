@@ -28,7 +28,7 @@ from kubesim.presentation.stops.counterexample.reads import Reads, format_value
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, checked_cluster, never
-from kubesim.testing.counterexamples.naming import node_id
+from kubesim.testing.counterexamples.naming import is_misspelling, node_id
 from kubesim.testing.counterexamples.scenario import NoScenarioError, node_spec
 
 STORED = Path(__file__).parents[1] / "golden/stored/0.4.0/counterexample"
@@ -193,6 +193,16 @@ def test_the_recording_is_saved_if_no_scenario_repeats_the_run():
 def test_a_node_that_no_scenario_can_describe_needs_a_recording():
     with pytest.raises(NoScenarioError, match="node-1"):
         node_spec(NodeConfig("node-1", capacity={"pods": "1k"}))
+
+
+def test_a_misspelled_method_is_no_counterexample_but_a_missing_object_is():
+    with pytest.raises(AttributeError) as failure:
+        notes_of(lambda cluster: cluster.kill_node("node-1"))
+    assert "No counterexample is saved" in "".join(failure.value.__notes__)
+    assert not SAVED.exists()
+    with pytest.raises(AttributeError) as failure:
+        assert {}.get("default/web").object
+    assert not is_misspelling(failure.value)
 
 
 def test_an_unwritable_directory_does_not_hide_the_failure():

@@ -16,7 +16,7 @@ from kubesim.lessons.scenario.state_facts import facts_of
 from kubesim.lessons.scenario.state_text import describe_state
 from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE
 from kubesim.testing.counterexamples.journal import MANIFESTS, Journal
-from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test, node_id
+from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test, is_misspelling, node_id
 from kubesim.testing.counterexamples.reading import ReadLog
 from kubesim.testing.counterexamples.scenario import SCENARIO, NoScenarioError, scenario_files, write_files
 from kubesim.testing.recorder import ClusterRecorder
@@ -41,6 +41,8 @@ class FinalRun:
     def save(self, error: BaseException, *, machine: type | None = None, case: str = "") -> str:
         """Saves the run up to now, and returns what to tell the user."""
         self._recorder.stop()
+        if is_misspelling(error) and not self._cluster.custom_components:  # The crash of a component is a finding.
+            return "No counterexample is saved, because this error is in the test's own code."
         failure = failure_of_machine(error, machine) if machine else failure_of_test(error, self._test, case)
         try:
             return self._save(self._with_unique_name(failure, case))
