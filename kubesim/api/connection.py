@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from io import BytesIO
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from kubesim.api.stored import Object
@@ -45,6 +46,15 @@ class Reply(NamedTuple):
         finally:
             self.close()
         return b"".join(pieces)
+
+    async def changed(self, change: Callable[[bytes], bytes]) -> Reply:
+        """Reads the whole body, and returns a reply with another one."""
+        body = BytesIO(change(await self.body()))
+
+        async def read() -> bytes:
+            return body.read()
+
+        return self._replace(read=read, close=body.close)
 
 
 class ApiConnection(Transport, Protocol):

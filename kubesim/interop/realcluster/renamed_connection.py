@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from io import BytesIO
 
 from kubesim.api.connection import ApiConnection, Reply
 from kubesim.api.errors import ApiError
@@ -34,9 +33,4 @@ class RenamedConnection:
             error.message = self._transport.text_inward(error.message)
             error.args = (error.message,)
             raise
-        body = BytesIO(self._transport.text_inward((await reply.body()).decode()).encode())
-
-        async def read() -> bytes:
-            return body.read()
-
-        return reply._replace(read=read, close=body.close)
+        return await reply.changed(lambda body: self._transport.text_inward(body.decode()).encode())

@@ -27,7 +27,13 @@ from kubesim.kubectl.terminal import Terminal
 from kubesim.kubelet import NodeConfig
 from kubesim.sim import Faults
 from kubesim.testing.repeating.limits import only_simulated, why_no_command, why_no_read
-from kubesim.testing.repeating.visibility import is_cached, is_listed, within_namespace
+from kubesim.testing.repeating.visibility import (
+    API_SERVICE_LISTS,
+    is_cached,
+    is_listed,
+    within_namespace,
+    without_api_service,
+)
 
 Result = TypeVar("Result")
 Sent = TypeVar("Sent", bound=Request | HttpRequest)
@@ -140,7 +146,8 @@ class GuardedConnection(GuardedTransport):
 
     async def open(self, http: HttpRequest) -> Reply:
         """Sends a request for a path."""
-        return await self._backing.send(http, self._open)
+        reply = await self._backing.send(http, self._open)
+        return await reply.changed(without_api_service) if http.path.endswith(API_SERVICE_LISTS) else reply
 
 
 class GuardedKubectl(Kubectl):

@@ -19,9 +19,11 @@ from kubesim.private_names.hypothesis import as_given_test, choices_so_far, repl
 from kubesim.testing.repeating.activity import Activity
 from kubesim.testing.world import World
 
+__tracebackhide__ = True
 STEPS_MAX = 1_000_000  # The choices of an example end its run.
 SHORT_SECONDS = 300
 STEP = re.compile(r"\bstate\.(?!teardown\()(\w+)\(")
+FRAME = re.compile(r"state = |state\.teardown\(")
 
 
 class Example(NamedTuple):
@@ -34,7 +36,7 @@ class Example(NamedTuple):
     def describe(self, name: str, printed: list[str]) -> str:
         """The example as Hypothesis would show it. `printed` are its lines from `run`."""
         if self.machine is not None:
-            return "; ".join(line.replace("state.", "", 1) for line in printed if STEP.search(line))
+            return "; ".join(line.replace("state.", "", 1) for line in printed if not FRAME.match(line))
         drawn = (f"{key}={value!r}" for key, value in (self.arguments or {}).items() if value is not DataObject)
         return "; ".join([f"{name}({', '.join(drawn)})", *printed])
 

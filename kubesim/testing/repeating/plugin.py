@@ -85,6 +85,8 @@ class Repeating:
         try:
             if len(reports) == 2 and (not reports[1].skipped or hasattr(reports[1], "wasxfail")):
                 self._repeat(item, recorder, error, reports[1])
+            elif reports[0].failed and recorder.has_cluster:
+                self._summary += ["", item.nodeid, f"  NOT RUN on {self._context}: one of its fixtures fails."]
         finally:
             for report in reports:
                 item.ihook.pytest_runtest_logreport(report=report)
@@ -114,8 +116,8 @@ class Repeating:
             repetition = Repetition(item, self._reruns, self._target, self._tell)
             result = [f"INTERRUPTED on {self._context}."]
             try:
-                recorded = _example_of(item, recorder, failure)
                 self._print(heading)
+                recorded = _example_of(item, recorder, failure)
                 judgement = repetition.run(recorded, None if failure is None else failure_of(failure))
                 counts = f"It fails in {judgement.simulated} in kubesim, and in {judgement.real} on {self._context}."
                 result = [counts, f"{judgement.verdict.value}: {judgement.sentence}"]
@@ -127,6 +129,7 @@ class Repeating:
                 place = getattr(reason, "place", "") or f"{item.location[0]}:{(item.location[1] or 0) + 1}"
                 result = [f"NOT RUN on {self._context}: {place}: {reason}."]
             finally:
+                self._tell(result[-1].partition(":")[0].removesuffix("."))
                 self._summary += ["", heading, *(f"  {line}" for line in (*repetition.lines, *result))]
 
     def _tell(self, text: str) -> None:

@@ -123,7 +123,7 @@ class RealWorld(PortableWorld):
                 async with asyncio.timeout(PROGRESS_SECONDS * self._session.speed):
                     await self._is_over.wait()
             except TimeoutError:
-                self._tell(f"at {self.activity.seconds:.0f} s of about {self._needs.seconds:.0f} s")
+                self._tell(f"the test is at {self.activity.seconds:.0f} s of about {self._needs.seconds:.0f} s")
                 if self.activity.seconds > SECONDS_MAX:
                     self.abort("the real run has not ended within an hour")
 

@@ -82,8 +82,10 @@ class Repetition:
         self._show("example" if failure or recorded.example == Example() else "busiest example", chosen)
         if chosen.first.failure is not None and chosen.share < STEADY_SHARE and chosen.example != Example():
             chosen = self._prefer_steady(chosen, chosen.first.failure)
-        if shown := most_common_failure([chosen.first] if failure else chosen.runs):
-            self.lines.append(f"in kubesim: {shown.message}")
+        seeded = {recorded.seed: chosen.first} if failure else dict(enumerate(chosen.runs, FIRST_SEED))
+        if shown := most_common_failure(list(seeded.values())):
+            seed = next(seed for seed, run in seeded.items() if run.failure is shown)
+            self.lines.append(f"in kubesim{'' if failure else f', with seed={seed}'}: {shown.message}")
         return self._run_on_cluster(chosen)
 
     def _rehearse(self, recorded: Recorded, failure: Failure | None) -> Rehearsed:
@@ -102,9 +104,7 @@ class Repetition:
         is_same = failure.is_like(first.failure) if failure and first.failure else failure is first.failure
         if first.problem or not is_same:
             result = first.problem or (first.failure.message if first.failure else "it passes")
-            raise NotRunError(
-                f"with only the objects and methods of a real run, kubesim has a different result ({result})"
-            )
+            raise NotRunError(f"its result changes when kubesim repeats it with the limits of a real run ({result})")
         runs = [rehearse(FIRST_SEED + number, printed)[0] for number in range(self._target.seeds)]
         return Rehearsed(recorded.example, printed, first, runs, needs)
 

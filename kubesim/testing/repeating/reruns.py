@@ -14,6 +14,7 @@ from kubesim.testing.items import is_given
 from kubesim.testing.repeating.examples import around_examples
 from kubesim.testing.world import OPEN_WORLD, WorldFactory
 
+__tracebackhide__ = True
 Around = Callable[[Callable[[], None], dict[str, Any]], None]
 Call = Callable[[Callable[[], None]], None]
 

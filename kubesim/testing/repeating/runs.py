@@ -29,7 +29,7 @@ def failure_of(error: BaseException) -> Failure:
     """A condition other than `eventually` can be broken during any line of the test, so only its text identifies it."""
     frames = list(walk_tb(error.__traceback__))
     is_at_change = any(frame.f_code is Observer.flush.__code__ for frame, _ in frames)
-    message = message_of(error)
+    message = message_of(error).replace(" virtual seconds ", " seconds ")
     is_condition = isinstance(error, BrokenInvariantError)
     lines = own_lines(frames) if not is_condition or isinstance(error.__context__, NotReachedError) else ()
     identity = (message if is_condition else type(error).__name__, *lines)

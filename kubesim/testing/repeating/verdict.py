@@ -15,7 +15,7 @@ REACTION_SECONDS = 2
 RUNS_MAX = 100
 DEFAULT_RUNS = 3
 DEFAULT_RUNS_MAX = 10
-WAIT_LONGER = "wait longer, or use `eventually`"
+ADVICE = "allow more time, or check every state with `always`"
 
 
 class Verdict(Enum):
@@ -144,9 +144,9 @@ def _why_not_counted(run: Run, wanted: Failure | None, reference: Sequence[Endin
     if run.failure.is_at_change:
         return ""
     if _is_reacting(run.ending):
-        return f"it failed within {REACTION_SECONDS} s of a write, while the cluster was reacting; {WAIT_LONGER}"
+        return f"it failed within {REACTION_SECONDS} s of a write, while the cluster was reacting; {ADVICE}"
     if not any(each.is_changing for each in reference) and (lag := _lag(run.ending, reference)):
-        return f"{lag}, unlike in kubesim, so its speed may be the cause; {WAIT_LONGER}"
+        return f"{lag}, unlike in kubesim, so its speed may be the cause; {ADVICE}"
     return ""
 
 
@@ -174,7 +174,7 @@ def _after_failure(run: Run, reference: Sequence[Ending], *, is_known: bool) -> 
 def _after_passes(ours: Tally, real: Sequence[Run], reference: Sequence[Ending]) -> tuple[Verdict, str]:
     if all(map(_is_reacting, reference)):
         early = f"kubesim fails within {REACTION_SECONDS} s of a write, which depends on its speed"
-        return Verdict.UNDECIDED, f"{early}; {WAIT_LONGER}."
+        return Verdict.UNDECIDED, f"{early}; {ADVICE}."
     chance = chance_of_none(ours, len(real))
     if chance <= CHANCE_MAX:
         sentence = f"if both sides failed equally often, this result would have a chance of {chance:.2%}."

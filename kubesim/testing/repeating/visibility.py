@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from kubesim.api import json_codec
+from kubesim.api.meta import field
 from kubesim.api.resources import LEASES, NAMESPACES, Resource
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Request
@@ -11,6 +13,7 @@ from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES
 from kubesim.interop.realcluster.stage import OF_THE_API_SERVICE
 
 API_SERVICE = f"{DEFAULT}/kubernetes"
+API_SERVICE_LISTS = tuple(f"/namespaces/{DEFAULT}/{resource.plural}" for resource in OF_THE_API_SERVICE)
 
 
 def watched_namespace(resource: Resource) -> str:
@@ -28,6 +31,13 @@ def is_cached(resource: Resource, stored: Stored) -> bool:
 def is_listed(resource: Resource, stored: Stored) -> bool:
     """Whether the client finds an object. The Service `kubernetes` is not in the namespace of a real run."""
     return resource not in OF_THE_API_SERVICE or stored.key != API_SERVICE
+
+
+def without_api_service(body: bytes) -> bytes:
+    """The same for a list or a table that kubectl has read from one of API_SERVICE_LISTS."""
+    page = json_codec.loads(body)
+    key, path = ("rows", "object.metadata.name") if page["kind"] == "Table" else ("items", "metadata.name")
+    return json_codec.dumps(page | {key: [each for each in page[key] or () if field(each, path) != "kubernetes"]})
 
 
 def within_namespace(request: Request) -> Request:

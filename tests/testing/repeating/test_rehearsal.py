@@ -62,6 +62,8 @@ def test_only_the_objects_of_a_real_run_are_visible():
         listed = world.run(cluster.client.list(CONFIG_MAPS)).items
         assert [each.key for each in (*cluster.all(CONFIG_MAPS), *listed)] == ["default/kube-root-ca.crt"] * 2
         assert not world.run(cluster.client.list(SERVICES, "default")).items
+        assert not world.run(cluster.kubectl("get services,endpointslices")).objects
+        assert "kubernetes" not in world.run(cluster.kubectl("get services -o name"))
 
 
 def test_two_waits_for_the_same_condition_are_different_failures():
