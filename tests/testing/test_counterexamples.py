@@ -15,6 +15,7 @@ from kubesim.api.stored import Stored
 from kubesim.cli.comparison.lessons import advice_for
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.interop.comparison.observing import observe_counterexample
+from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.comparison.simulating import simulate
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import load_scenario, run_scenario
@@ -142,7 +143,8 @@ def test_a_stored_test_name_is_only_an_argument_of_pytest():
     found = Counterexample(property="p", state={"Nodes": {}}, test="-p x; ls\x1b\n")
     assert pytest_command(found) == "pytest './-p x; ls??'"
     found = found.model_copy(update={"test": "test_a.py::test_b"})
-    assert advice_for(found, "three").endswith("\n  pytest test_a.py::test_b --kubesim-context three")
+    advice = advice_for(found, RealRuns(context="three", allow_disruption=True))
+    assert advice.endswith("\n  pytest test_a.py::test_b --kubesim-context three --kubesim-allow-disruption")
 
 
 def test_a_run_with_another_seed_leaves_the_property_to_the_test():

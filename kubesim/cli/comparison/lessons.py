@@ -48,13 +48,17 @@ def compare_scenario(
     else:
         raise ComparisonError(comparison.replayed[name].refusal or result.problem)
     if (counterexample := loaded.scenario.spec.counterexample) is not None:
-        click.echo(f"\n{advice_for(counterexample, request.context)}", err=output != "text")
+        click.echo(f"\n{advice_for(counterexample, request)}", err=output != "text")
     return code
 
 
-def advice_for(counterexample: Counterexample, context: str) -> str:
+def advice_for(counterexample: Counterexample, request: RealRuns) -> str:
     """A comparison checks the stored state. Only the test checks the property."""
-    options = ("--kubesim-context", context or "CONTEXT")
+    options = ["--kubesim-context", request.context or "CONTEXT"]
+    options += [f"--kubesim-allow-context={name}" for name in request.allowed]
+    options += [f"--kubesim-driver={request.driver}"] if request.driver != "auto" else []
+    options += ["--kubesim-allow-disruption"] if request.allow_disruption else []
+    options += ["--kubesim-any-version"] if request.any_version else []
     command = pytest_command(counterexample, *options) or shlex.join(["pytest", "TEST", *options])
     return f"The state alone does not decide the property. To run the test itself on the cluster:\n  {command}"
 
