@@ -9,11 +9,13 @@ from contextlib import suppress
 
 from kubesim.api.conditions import condition, has_terminated, is_ready
 from kubesim.api.meta import field
+from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.client.observer import Change, Observer, is_heartbeat
 from kubesim.interop.realcluster.requirements import images_in
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.testing.repeating.verdict import REACTION_SECONDS, Ending
+from kubesim.testing.repeating.visibility import is_cached
 
 WATCH_SECONDS = 10  # After the end of a run. A real kubelet reports some progress of a container within this time.
 QUIET_SECONDS = 0.3  # Real controllers react to each other's writes within this time.
@@ -22,7 +24,7 @@ INSUFFICIENT = re.compile(r"Insufficient ([\w./-]*\w)")
 
 
 class Activity:
-    """Counts the changes of objects, apart from heartbeats and Events."""
+    """Counts the changes of the objects that a test sees, apart from heartbeats and Events."""
 
     def __init__(self, observer: Observer) -> None:
         self.changes = 0
@@ -59,7 +61,9 @@ class Activity:
         """The state of the cluster now, and whether it changes soon."""
         seconds = self.seconds
         is_early = self._clock.now() - self._written_at < REACTION_SECONDS
-        busy_pods = sum(_is_busy(pod.object) for pod in self._observer.latest.get("Pod", {}).values())
+        busy_pods = sum(
+            _is_busy(pod.object) for pod in self._observer.latest.get("Pod", {}).values() if is_cached(PODS, pod)
+        )
         return Ending(seconds, is_early, await self._changes_within(WATCH_SECONDS), busy_pods)
 
     async def _changes_within(self, seconds: float) -> bool:
@@ -70,13 +74,13 @@ class Activity:
         return self._changed.is_set()
 
     def _see(self, change: Change) -> None:
-        if change.kind in ("Lease", "Event") or is_heartbeat(change):
+        if change.kind in ("Lease", "Event") or is_heartbeat(change) or not is_cached(change.resource, change.new):
             return
         self.changes += 1
         self._changed_at = self._clock.now()
         self._changed.set()
         self.has_cron_jobs |= change.kind == "CronJob"
-        if change.kind == "Pod" and change.new.key.startswith("default/"):
+        if change.kind == "Pod":
             pod = change.object
             self.images.update(dict.fromkeys(images_in([pod])))
             self.insufficient.update(INSUFFICIENT.findall(condition(pod, "PodScheduled").get("message", "")))

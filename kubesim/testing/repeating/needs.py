@@ -48,28 +48,26 @@ class Needs:
         self._writes_cluster_wide = False
 
     def add(self, rehearsal: Rehearsal) -> None:
-        """Adds a finished run. Raises RealClusterError if no real cluster can repeat it."""
-        cluster = rehearsal.simulated
+        """Adds a finished run, or raises RealClusterError. The first run must have the test's own nodes."""
         activity = rehearsal.activity
+        if not rehearsal.loads:
+            self._add_cluster(rehearsal)
+        elif activity.insufficient:
+            raise RealClusterError(f"the real nodes have too little free {min(activity.insufficient)} for its Pods")
         self.seconds = max(self.seconds, activity.seconds)
-        self.nodes = cluster.nodes
-        self.folder = cluster.kubectl.folder
         self.kinds |= rehearsal.kinds
         self.faults |= rehearsal.faults
         self.insufficient |= activity.insufficient
         self.has_cron_jobs |= activity.has_cron_jobs
         self._images |= activity.images
         self._writes_cluster_wide |= rehearsal.writes_cluster_wide
-        if "cpu" in activity.insufficient or activity.largest_milli_cpu >= LARGE_MILLI_CPU:
-            sizes = (milli(field(node.object, "status.allocatable.cpu")) for node in cluster.all(NODES))
-            self._milli_cpu_per_node = max(sizes, default=0)
-        try:
-            self._cluster = cluster_section(cluster)
-        except NoScenarioError as reason:
-            text = str(reason).replace("a scenario cannot express", "a real cluster does not have")
-            raise RealClusterError(text) from None
-        if reason_text := self._why_impossible():
-            raise RealClusterError(reason_text)
+        if reason := self._why_impossible():
+            raise RealClusterError(reason)
+
+    @property
+    def fills_nodes(self) -> bool:
+        """Whether the real nodes must be fitted to the simulated ones, instead of the other way round."""
+        return bool(self._milli_cpu_per_node)
 
     def as_scenario(self) -> Loaded:
         """A scenario with the test's cluster and faults. Its commands are checked when they run."""
@@ -103,6 +101,19 @@ class Needs:
         if self._writes_cluster_wide:
             await check_permissions(session.client, session.access, cluster_wide=True)
         return msgspec.structs.replace(plan, images=list(self._images))
+
+    def _add_cluster(self, rehearsal: Rehearsal) -> None:
+        cluster = rehearsal.simulated
+        self.nodes = cluster.nodes
+        self.folder = cluster.kubectl.folder
+        if "cpu" in rehearsal.activity.insufficient or rehearsal.activity.largest_milli_cpu >= LARGE_MILLI_CPU:
+            sizes = (milli(field(node.object, "status.allocatable.cpu")) for node in cluster.all(NODES))
+            self._milli_cpu_per_node = max(sizes, default=0)
+        try:
+            self._cluster = cluster_section(cluster)
+        except NoScenarioError as reason:
+            text = str(reason).replace("a scenario cannot express", "a real cluster does not have")
+            raise RealClusterError(text) from None
 
     def _why_impossible(self) -> str:
         if self.seconds > SECONDS_MAX:

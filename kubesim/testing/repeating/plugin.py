@@ -20,6 +20,7 @@ from kubesim.testing.errors import BROKEN_INVARIANTS, is_finding
 from kubesim.testing.items import cluster_options, is_given
 from kubesim.testing.repeating.examples import Example, Recorded, Recorder
 from kubesim.testing.repeating.limits import only_simulated, with_pytest_options
+from kubesim.testing.repeating.real_nodes import read_loads
 from kubesim.testing.repeating.repetition import NotRunError, Repetition, Target
 from kubesim.testing.repeating.reruns import Reruns
 from kubesim.testing.repeating.runs import failure_of, message_of
@@ -60,11 +61,11 @@ class Repeating:
         config.pluginmanager.register(self._reruns)
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
-        """Checks that the cluster can be reached, before any search takes time."""
+        """Reads the nodes. That also shows whether the cluster can be reached, before any search takes time."""
 
         async def connect(sim: Simulation) -> None:
-            async with Session(sim, self._target.access, self._target.options, lambda _: None):
-                pass
+            async with Session(sim, self._target.access, self._target.options, lambda _: None) as opened:
+                self._target = self._target._replace(loads=await read_loads(opened.client))
 
         if session.items and not self._config.option.collectonly:
             try:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Mapping
 from typing import Any
 
 from kubesim.api.resources import Resource
@@ -10,16 +10,22 @@ from kubesim.cluster.reader import ClusterReader
 from kubesim.interop.realcluster.drivers import Driver
 from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.portable_world import PortableWorld
+from kubesim.testing.repeating.real_nodes import NodeLoad, create_placeholders
 from kubesim.testing.tested_cluster import TestedCluster
 
 
 class Rehearsal(PortableWorld):
-    """A simulated cluster with the limits of a real one."""
+    """A simulated cluster with the limits of a real one. With `loads`, its nodes are like those real ones."""
 
     simulated: TestedCluster
 
-    def __init__(self, options: dict[str, Any], driver: Driver, *, may_disrupt: bool) -> None:
-        super().__init__(options, driver, may_disrupt=may_disrupt)
+    def __init__(
+        self, options: dict[str, Any], driver: Driver, *, may_disrupt: bool, loads: Mapping[str, NodeLoad] | None = None
+    ) -> None:
+        self.loads = loads or {}
+        self._has_other_nodes = bool(loads) and options.get("nodes", 3) != len(self.loads)
+        nodes = {"nodes": [load.as_config(name) for name, load in self.loads.items()]} if loads else {}
+        super().__init__(options | nodes, driver, may_disrupt=may_disrupt)
         self.kinds: dict[Resource, None] = {}  # Those that the test has read from the cache.
 
     def read(self, resource: Resource) -> ClusterReader:
@@ -45,7 +51,10 @@ class Rehearsal(PortableWorld):
             super().close()
 
     def _connect(self) -> PortableCluster:
+        if self._has_other_nodes:
+            self.refuse("its number of nodes is not that of the real cluster in every run")
         inner = self.simulated = self.run(self._boot())
+        self.run(create_placeholders(inner.client, self.loads))
         connect = inner.client.make_connection
         assert connect is not None, "a simulated cluster's client has one"
         cluster = PortableCluster(self, inner.observer, inner.client, connect, inner.nodes, inner.kubectl.folder)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 import pytest
@@ -19,6 +19,7 @@ from kubesim.testing.counterexamples.naming import slug
 from kubesim.testing.repeating.examples import Example, Recorded, steps_in
 from kubesim.testing.repeating.needs import Needs
 from kubesim.testing.repeating.portable_world import PortableWorld
+from kubesim.testing.repeating.real_nodes import NodeLoad, by_test_name
 from kubesim.testing.repeating.real_world import RealWorld
 from kubesim.testing.repeating.rehearsal import Rehearsal
 from kubesim.testing.repeating.reruns import Reruns
@@ -40,6 +41,7 @@ class Target(NamedTuple):
     driver: Driver
     seeds: int
     runs: int | None  # The most runs on the real cluster, if the user has chosen.
+    loads: Sequence[NodeLoad] = ()
 
 
 class NotRunError(Exception):
@@ -55,9 +57,10 @@ class Rehearsed(NamedTuple):
 
     example: Example
     printed: list[str]  # By Hypothesis, during the first run.
-    first: Run  # With the seed for which the example was chosen.
+    first: Run  # The run for which the example was chosen.
     runs: list[Run]
     needs: Needs
+    loads: dict[str, NodeLoad]  # Empty if `runs` have the test's own nodes.
 
     @property
     def share(self) -> float:
@@ -88,11 +91,12 @@ class Repetition:
             self.lines.append(f"in kubesim{'' if failure else f', with seed={seed}'}: {shown.message}")
         return self._run_on_cluster(chosen)
 
-    def _rehearse(self, recorded: Recorded, failure: Failure | None) -> Rehearsed:
+    def _rehearse(self, recorded: Recorded, failure: Failure | None, *, is_steady: bool = False) -> Rehearsed:
+        """The search ran on the test's own nodes, and that for a steady example on nodes like the real ones."""
         needs = Needs(slug(self._item.name.removeprefix("test_"))[:40].strip("-"))
 
-        def rehearse(seed: int, expected: list[str]) -> tuple[Run, list[str]]:
-            run, world, printed = self._run(recorded.example, lambda options: self._simulate(options, seed), expected)
+        def rehearse(seed: int, loads: dict[str, NodeLoad], expected: list[str]) -> tuple[Run, list[str]]:
+            run, world, printed = self._run(recorded.example, lambda each: self._simulate(each, seed, loads), expected)
             assert isinstance(world, Rehearsal)
             try:
                 needs.add(world)
@@ -100,23 +104,28 @@ class Repetition:
                 raise NotRunError(str(error)) from None
             return run, printed
 
-        first, printed = rehearse(recorded.seed, [])
+        first, printed = rehearse(recorded.seed, {}, [])
+        loads = {}
+        if not needs.fills_nodes and len(needs.nodes) == len(self._target.loads):
+            loads = by_test_name(self._target.loads, {operation.node for operation in needs.faults})
+        if is_steady:
+            first, printed = rehearse(recorded.seed, loads, [])
         is_same = failure.is_like(first.failure) if failure and first.failure else failure is first.failure
         if first.problem or not is_same:
             result = first.problem or (first.failure.message if first.failure else "it passes")
             raise NotRunError(f"its result changes when kubesim repeats it with the limits of a real run ({result})")
-        runs = [rehearse(FIRST_SEED + number, printed)[0] for number in range(self._target.seeds)]
-        return Rehearsed(recorded.example, printed, first, runs, needs)
+        runs = [rehearse(FIRST_SEED + number, loads, printed)[0] for number in range(self._target.seeds)]
+        return Rehearsed(recorded.example, printed, first, runs, needs, loads)
 
     def _prefer_steady(self, shrunk: Rehearsed, failure: Failure) -> Rehearsed:
         rate = f"fails in only {tally(shrunk.runs, failure)}"
         self._tell(f"it {rate}; searching up to {SECONDS_MAX} s for an example that fails more often")
         search = SteadySearch(self._item, shrunk.example.machine, failure)
-        self._reruns.run(self._item, lambda options, _: self._simulate(options, search.seed), call=search.run)
+        self._reruns.run(self._item, lambda each, _: self._simulate(each, search.seed, shrunk.loads), call=search.run)
         if search.found is None or search.found == shrunk.example:
             return shrunk
         try:
-            other = self._rehearse(Recorded(search.found, search.seed), failure)
+            other = self._rehearse(Recorded(search.found, search.seed), failure, is_steady=True)
         except NotRunError:
             return shrunk
         if other.share <= shrunk.share:
@@ -151,9 +160,9 @@ class Repetition:
             if judgement.is_final or number == runs_max:
                 return judgement
 
-    def _simulate(self, options: dict[str, Any], seed: int) -> Rehearsal:
-        target = self._target
-        return Rehearsal(options | {"seed": seed}, target.driver, may_disrupt=target.options.allow_disruption)
+    def _simulate(self, options: dict[str, Any], seed: int, loads: dict[str, NodeLoad]) -> Rehearsal:
+        may_disrupt = self._target.options.allow_disruption
+        return Rehearsal(options | {"seed": seed}, self._target.driver, may_disrupt=may_disrupt, loads=loads)
 
     def _run(
         self, example: Example, open_world: Callable[[dict[str, Any]], PortableWorld], expected: list[str]

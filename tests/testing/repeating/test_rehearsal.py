@@ -12,15 +12,16 @@ from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.testing import always, eventually
 from kubesim.testing.repeating.limits import NotPortable
 from kubesim.testing.repeating.needs import Needs
+from kubesim.testing.repeating.real_nodes import NodeLoad, by_test_name
 from kubesim.testing.repeating.rehearsal import Rehearsal
 from kubesim.testing.repeating.runs import failure_of
 
 pytestmark = pytest.mark.full("programs")
 
 
-def rehearsal(*, may_disrupt=True, **options):
+def rehearsal(*, may_disrupt=True, loads=None, **options):
     driver = Driver("k3d", CONTAINERS, {"network": "k3d"})
-    return contextlib.closing(Rehearsal({"seed": 1, **options}, driver, may_disrupt=may_disrupt))
+    return contextlib.closing(Rehearsal({"seed": 1, **options}, driver, may_disrupt=may_disrupt, loads=loads))
 
 
 @pytest.mark.parametrize(
@@ -75,6 +76,19 @@ def test_two_waits_for_the_same_condition_are_different_failures():
             world.run(eventually(lambda c: c.pods(), within=1))
     assert str(first.value) == str(second.value)
     assert not failure_of(first.value).is_like(failure_of(second.value))
+
+
+def test_the_load_of_the_real_nodes_decides_the_placement_but_is_not_visible():
+    def load(name, requests):
+        return NodeLoad({"metadata": {"name": name}, "status": {"allocatable": {"cpu": "8"}}}, requests)
+
+    loads = by_test_name([load("b", []), load("a", [{"cpu": "4"}])], ())
+    for seed in range(5):
+        with rehearsal(loads=loads, nodes=2, seed=seed) as world:
+            world.run(world.cluster.kubectl("run web --image=nginx"))
+            world.run(world.cluster.run_for(5))
+            assert [pod.object["spec"]["nodeName"] for pod in world.cluster.pods()] == ["node-2"]
+    assert list(world.activity.images) == ["nginx"]
 
 
 def needs_of(*commands, seconds=5, **options):

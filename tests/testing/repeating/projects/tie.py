@@ -1,25 +1,23 @@
-"""Tests whose smallest failing example depends on a tie, unlike a larger one."""
+"""Tests whose smallest failing example depends on chance, unlike a larger one."""
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
-from kubesim.api.resources import PODS
-from kubesim.testing import ClusterMachine, eventually
+from kubesim.testing import ClusterMachine
 
 
-async def check_placement(cluster, replicas):
-    await cluster.kubectl(f"create deployment web --image=nginx --replicas={replicas}")
-    await eventually(lambda c: c.count(PODS, phase="Running") == replicas)
+async def toss(cluster, replicas):
+    created = await cluster.kubectl("create configmap coin")
     await cluster.run_for(60)
-    assert all(pod.object["spec"]["nodeName"] != "node-2" for pod in cluster.pods())
+    assert replicas == 1 and created.objects[0]["metadata"]["uid"] < "8"  # noqa: PT018
 
 
 @pytest.mark.cluster(nodes=2)
 @given(replicas=st.integers(1, 4))
 async def test_given(cluster, replicas):
-    await check_placement(cluster, replicas)
+    await toss(cluster, replicas)
 
 
 @settings(stateful_step_count=1)
@@ -28,7 +26,7 @@ class Machine(ClusterMachine):
 
     @rule(replicas=st.integers(1, 4))
     def create(self, replicas):
-        self.cluster.run(check_placement(self.cluster, replicas))
+        self.cluster.run(toss(self.cluster, replicas))
 
 
 TestMachine = Machine.TestCase
