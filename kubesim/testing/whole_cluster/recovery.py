@@ -12,6 +12,7 @@ from kubesim.testing.whole_cluster.fault_log import RECONNECT_SECONDS
 from kubesim.testing.whole_cluster.progress.situation import Situation
 from kubesim.testing.whole_cluster.state import State
 from kubesim.testing.whole_cluster.store_history import StoreHistory
+from kubesim.testing.whole_cluster.tenant import activity, namespaces
 
 # An eviction takes 350 s, a forced detach 360 s, and a controller's back-off up to 1000 s.
 RECOVERY_SECONDS_MAX = 1800
@@ -23,11 +24,13 @@ ACCEPTS_WRITES = "The API server accepts writes"
 class Recovery:
     """Acts as an administrator after the last step of a run."""
 
-    def __init__(self, machine: ClusterMachine, history: StoreHistory) -> None:
+    def __init__(self, machine: ClusterMachine, history: StoreHistory, *, has_tenant: bool = False) -> None:
         self._machine = machine  # Its `wait` keeps the history current.
         self._cluster = machine.cluster
         self._history = history
         self._faults = history.faults
+        self._has_tenant = has_tenant
+        self._properties = progress.PROPERTIES | (activity.PROGRESS if has_tenant else {})
 
     def insist(self, write: Callable[[], bool]) -> None:
         """Repeats a write while clients may still be failing over."""
@@ -47,6 +50,8 @@ class Recovery:
             self._machine.wait(POLL_SECONDS)
             situation = Situation(self._cluster, self._history.state, lost)
             due = [*remedies.preparations(situation.state), *more_remedies(situation.state)]
+            if self._has_tenant:
+                due += namespaces.releases(situation.state)
             name, problems = self._unmet_property(situation)
             if not problems and not due:
                 return
@@ -58,7 +63,7 @@ class Recovery:
             self._register_deleted_nodes(situation)
 
     def _unmet_property(self, situation: Situation) -> tuple[str, list[str]]:
-        for name, check in progress.PROPERTIES.items():
+        for name, check in self._properties.items():
             if problems := list(check(situation)):
                 return name, problems
         if not self._faults.present() and (violations := self._cluster.run(check_settled(self._cluster))):

@@ -25,6 +25,8 @@ class ApiObject:
         self.spec: Object = self._typed.get("spec") or {}
         self.status: Object = self._typed.get("status") or {}
         self.name: str = self.metadata["name"]
+        self.namespace: str = self.metadata.get("namespace", "")
+        self.scoped_kind = self.kind if self.namespace in ("", "default") else f"{self.namespace}/{self.kind}"
         self.uid: str = self.metadata["uid"]
         self.labels: Mapping[str, str] = self.metadata.get("labels") or {}
         self.annotations: Mapping[str, str] = self.metadata.get("annotations") or {}
@@ -64,10 +66,10 @@ class ApiObject:
 
 
 class State:
-    """An immutable snapshot of the cluster-scoped objects and those in the namespace default, and of all Pods."""
+    """An immutable snapshot of all objects. Outside the namespace default, their kind is written `NAMESPACE/KIND`."""
 
     def __init__(self, objects: Mapping[str, Mapping[str, ApiObject]], seconds: float) -> None:
-        self._objects = objects  # By kind and name. A Pod of another namespace has the kind `NAMESPACE/Pod`.
+        self._objects = objects  # By kind and name.
         self.seconds = seconds
 
     def changed(self, kind: str, name: str, obj: ApiObject | None, seconds: float) -> State:
@@ -94,7 +96,8 @@ class State:
 
     def version_of(self, obj: ApiObject) -> ApiObject | None:
         """This state's revision of an object."""
-        return self.resolve({"kind": obj.kind, "name": obj.name, "uid": obj.uid})
+        found = self.get(obj.scoped_kind, obj.name)
+        return found if found and found.uid == obj.uid else None
 
     def owned(self, owner: ApiObject, kind: str = "Pod") -> list[ApiObject]:
         """The objects of a kind that `owner` controls."""
@@ -107,6 +110,10 @@ class State:
     def all_pods(self) -> list[ApiObject]:
         """The Pods of all namespaces."""
         return self.all(*(kind for kind in self._objects if kind.rpartition("/")[2] == "Pod"))
+
+    def in_namespace(self, namespace: str) -> list[ApiObject]:
+        """The objects of all kinds in a namespace other than default."""
+        return self.all(*(kind for kind in self._objects if kind.rpartition("/")[0] == namespace))
 
     def placement_problems(self, pod: ApiObject, node_name: str, others: list[ApiObject]) -> list[str]:
         """The constraints that a Pod would violate on a node, if `others` were the Pods of the cluster."""

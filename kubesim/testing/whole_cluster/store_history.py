@@ -61,6 +61,8 @@ class StoreHistory:
         self.cluster = cluster
         self.faults = faults
         self.revision = 0
+        self.namespaces = {"", "default"}  # Those whose writes are yielded. "" stands for cluster-scoped objects.
+        self.has_pressure = False  # Whether the run creates Pods that fill a node.
         self.deleted_by: dict[str, str] = {}  # By UID.
         self.evicted: set[str] = set()  # UIDs.
         self.released: set[str] = set()  # The values of the labels `app` that Pods have lost.
@@ -108,9 +110,9 @@ class StoreHistory:
 
         origin = self.cluster.sim.trace.origins.get(kv.mod_revision)
         seconds = max(self.state.seconds, origin.time_ns / 1e9 if origin else self._read_seconds)
-        namespace = new.metadata.get("namespace", "default")
-        if namespace != "default":
-            self._states.append(self.state.changed(f"{namespace}/{new.kind}", new.name, stored, seconds))
+        after = self.state.changed(new.scoped_kind, new.name, stored, seconds)
+        if new.namespace not in self.namespaces:
+            self._states.append(after)
             return None
 
         decided = origin.decision.time_ns / 1e9 if origin and origin.decision else seconds
@@ -121,7 +123,7 @@ class StoreHistory:
             is_removal=stored is None,
             by=origin.by if origin else "",
             request=origin.request if origin else "",
-            after=self.state.changed(new.kind, new.name, stored, seconds),
+            after=after,
             known_seconds=known_seconds,
             views=self.since(known_seconds),
             is_reliable=self.faults.is_reliable(seconds),

@@ -50,14 +50,14 @@ def concurrent_decisions(write: Write) -> tuple[dict[str, ApiObject], set[str]]:
     history = ClusterHistory(write.history.cluster)
 
     def selections(pod: ApiObject) -> list[DecisionRecord]:
-        records = history.decisions(f"Pod default/{pod.name}")
+        records = history.decisions(f"Pod {pod.namespace}/{pod.name}")
         made = (each for each in records if each.uid == pod.uid and each.time_ns / 1e9 <= write.after.seconds)
         return [each for each in made if each.rule.id in SELECTIONS]
 
     number = max((each.number for each in selections(write.new)), default=math.inf)
     assumed = {}
     later = set()
-    for pod in write.views[-1].all("Pod"):
+    for pod in write.views[-1].all_pods():
         records = selections(pod)
         if earlier := [each for each in records if each.number < number]:
             assumed[pod.uid] = ApiObject(with_fields(pod.raw, {"nodeName": earlier[-1].values["node"]}, "spec"))
