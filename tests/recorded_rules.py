@@ -15,6 +15,7 @@ from tempfile import NamedTemporaryFile
 import pytest
 
 from kubesim.history.rule_catalog import all_rules
+from kubesim.sim import Rule
 from kubesim.sim.decision_log import DecisionLog
 
 VARIABLE = "RECORDED_RULES"
@@ -41,11 +42,15 @@ def _list_recorded_rules() -> Iterator[None]:
         file.write("\n".join(identifiers))
 
 
+def unrecorded_rules(directory: Path) -> list[Rule]:
+    """The built-in rules that are in none of the directory's lists."""
+    recorded = {identifier for path in directory.iterdir() for identifier in path.read_text(encoding="utf-8").split()}
+    return [rule for rule in all_rules() if rule.id not in recorded]
+
+
 def main() -> int:
-    lists = Path(os.environ[VARIABLE]).iterdir()
-    recorded = {identifier for path in lists for identifier in path.read_text(encoding="utf-8").split()}
     rules = all_rules()
-    missing = [rule for rule in rules if rule.id not in recorded]
+    missing = unrecorded_rules(Path(os.environ[VARIABLE]))
     for rule in missing:
         print(f"no test records the rule {rule.id} of {rule.module}")
     print(f"the tests record {len(rules) - len(missing)} of {len(rules)} rules")

@@ -48,7 +48,7 @@ class Recovery:
         lost = [node for node in self._cluster.runtimes if any(each.affects(node) for each in self._faults.present())]
         while True:
             self._machine.wait(POLL_SECONDS)
-            situation = Situation(self._cluster, self._history.state, lost)
+            situation = Situation(self._cluster, self._history.state, lost, self._history)
             due = [*remedies.preparations(situation.state), *more_remedies(situation.state)]
             if self._has_tenant:
                 due += namespaces.releases(situation.state)
@@ -58,7 +58,7 @@ class Recovery:
             if clock.now() > deadline:
                 self._machine.require(name, problems)
                 self._machine.require(ACCEPTS_WRITES, (f"kubectl {each} fails" for each in due))
-            for command in (*due, *remedies.workarounds(situation, self._history.released)):
+            for command in (*due, *remedies.workarounds(situation)):
                 self._machine.kubectl(command)
             self._register_deleted_nodes(situation)
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 
+from kubesim.testing.whole_cluster.desired import daemon_nodes
 from kubesim.testing.whole_cluster.generators.commands import patch
 from kubesim.testing.whole_cluster.generators.pods import TAINT
 from kubesim.testing.whole_cluster.progress.situation import Situation
@@ -37,9 +38,10 @@ def resumptions(state: State) -> Iterator[str]:
     yield from (f"patch job {each.name} {patch(suspend=False)}" for each in state.all("Job") if each.spec["suspend"])
 
 
-def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str]:
+def workarounds(situation: Situation) -> Iterator[str]:
     """Works around the known flaws of Kubernetes that the cluster has met."""
     state = situation.state
+    released = situation.history.released
     now = situation.cluster.sim.clock.now()
     history = ClusterHistory(situation.cluster)
 
@@ -58,6 +60,11 @@ def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str
         nodes = [pod.node for pod in situation.active_pods(daemon_set) if pod.has("Ready")]
         if daemon_set.spec.get("minReadySeconds") and len(nodes) > len(set(nodes)):
             yield f"annotate daemonset {daemon_set.name} --overwrite sync={now:.0f}"
+    # A node that registers again triggers no sync of a DaemonSet whose Pod is still there, so the status omits it.
+    for daemon_set in state.all("DaemonSet"):
+        nodes = [pod.node for pod in situation.active_pods(daemon_set) if has_outlived_node(pod, situation)]
+        if nodes and daemon_set.get("status.desiredNumberScheduled") != len(daemon_nodes(daemon_set, state)):
+            yield f"annotate daemonset {daemon_set.name} --overwrite sync={now:.0f}"
     # The disruption controller does not notice that a Pod has lost the labels of its budget.
     for budget in state.all("PodDisruptionBudget"):
         has_expression = any(each["key"] == "app" for each in budget.get("spec.selector.matchExpressions", ()))
@@ -71,3 +78,9 @@ def workarounds(situation: Situation, released: Collection[str]) -> Iterator[str
             for replica_set in state.owned(deployment, "ReplicaSet"):
                 yield f"annotate replicaset {replica_set.name} --overwrite {desired}"
             yield f"patch deployment {deployment.name} {patch(strategy={'type': 'RollingUpdate'})}"
+
+
+def has_outlived_node(pod: ApiObject, situation: Situation) -> bool:
+    """Whether a Pod's node was deleted, and has registered again."""
+    lifetime = (state for state in situation.history.since(0) if state.version_of(pod))
+    return bool(situation.state.get("Node", pod.node)) and not all(state.get("Node", pod.node) for state in lifetime)

@@ -62,7 +62,6 @@ class StoreHistory:
         self.faults = faults
         self.revision = 0
         self.namespaces = {"", "default"}  # Those whose writes are yielded. "" stands for cluster-scoped objects.
-        self.has_pressure = False  # Whether the run creates Pods that fill a node.
         self.deleted_by: dict[str, str] = {}  # By UID.
         self.evicted: set[str] = set()  # UIDs.
         self.released: set[str] = set()  # The values of the labels `app` that Pods have lost.

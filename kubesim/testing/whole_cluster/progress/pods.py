@@ -10,6 +10,7 @@ from kubesim.testing.whole_cluster.desired import toleration_seconds
 from kubesim.testing.whole_cluster.generators.pods import flaw_of, is_generated
 from kubesim.testing.whole_cluster.generators.workloads import NAMES
 from kubesim.testing.whole_cluster.progress.situation import Situation
+from kubesim.testing.whole_cluster.state import ApiObject
 
 DEPENDENTS = (*NAMES, "Pod", "ControllerRevision", "EndpointSlice", "PersistentVolumeClaim")
 
@@ -44,11 +45,25 @@ def evictions(situation: Situation) -> Iterator[str]:
             yield f"{pod} is on the deleted node {pod.node}"
         if node is None or not pod.is_active:
             continue
-        if pod.node in situation.lost_nodes and pod.is_ready:
+        if pod.node in situation.lost_nodes and pod.is_ready and not may_stay_ready(pod, situation):
             yield f"{pod} is Ready on the lost node {pod.node}"
         is_recreated = pod.controller.get("kind") == "DaemonSet"
         if toleration_seconds(pod, node) < math.inf and not is_recreated and is_generated(pod):
             yield f"{pod} is still on {pod.node}"
+
+
+def may_stay_ready(pod: ApiObject, situation: Situation) -> bool:
+    """As upstream, the controller marks Pods only at the moment when it changes their node from Ready to Unknown.
+
+    So a Pod stays Ready if its kubelet had reported the node as not ready before, or reports the Pod again later.
+    """
+    states = situation.history.since(0)
+    nodes = [state.get("Node", pod.node) for state in states]
+    lost = max((index + 1 for index, node in enumerate(nodes[:-1]) if node and node.has("Ready")), default=0)
+    node = nodes[lost]
+    if node is None or node.condition("Ready").get("status") != "Unknown":
+        return True
+    return not all(each and each.is_ready for each in (state.version_of(pod) for state in states[lost:]))
 
 
 def execution(situation: Situation) -> Iterator[str]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from kubesim.cluster import SimCluster
 from kubesim.testing.whole_cluster.generators.pods import flaw_of, is_generated
 from kubesim.testing.whole_cluster.state import ApiObject, State
+from kubesim.testing.whole_cluster.store_history import StoreHistory
 
 
 @dataclass(frozen=True)
@@ -17,6 +18,7 @@ class Situation:
     cluster: SimCluster
     state: State
     lost_nodes: Collection[str]
+    history: StoreHistory
 
     def is_blocked(self, pod: ApiObject) -> bool:
         """Whether a Pod may never become ready, finish or be removed, so that its controller may wait forever."""

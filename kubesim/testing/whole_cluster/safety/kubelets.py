@@ -45,9 +45,9 @@ def admission(write: Write) -> Iterator[str]:
     pod = write.new
     if pod.kind != "Pod" or write.old is None or write.old.is_finished or not is_undisturbed(write):
         return
+    if pod.status.get("reason") == "Evicted":
+        return  # As upstream, a node under pressure rejects Pods that fit. `tenant/pressure.py` checks that.
     is_rejected = is_generated(pod) and pod.status.get("message", "").startswith("Pod was rejected")
-    if pod.status.get("reason") == "Evicted" and write.history.has_pressure:
-        return  # The properties of node pressure judge it.
     bound = (view for view in write.views if (version := view.version_of(pod)) and version.node)
     if (
         is_rejected

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from hypothesis import strategies as st
 
@@ -63,29 +63,28 @@ PROGRESS: dict[str, Callable[[Situation], Iterator[str]]] = {
 @st.composite
 def features(draw: st.DrawFn) -> list[str]:
     """The tenant's features in one run."""
-    return [name for name in STEPS if draw(choice(False, False, True))]
+    return [name for name in STEPS if draw(choice(False, False, False, True, True))]
 
 
 class Tenant:
     """Runs the tenant's steps, and checks its properties of safety."""
 
-    def __init__(self, machine: ClusterMachine, history: StoreHistory, features: Collection[str]) -> None:
+    def __init__(self, machine: ClusterMachine, history: StoreHistory) -> None:
         self._machine = machine  # Its `wait` keeps the history current.
         self._history = history
-        self._features = features
         self._pods = 0
         history.namespaces.add(TENANT)
-        history.has_pressure = "pressure" in features
 
-    def create(self) -> None:
+    def create(self, features: Sequence[str]) -> None:
         """Creates the namespace, and what the features need."""
-        needed = [each for name in self._features for each in PREREQUISITES.get(name, ())]
-        self._machine.apply(namespaces.NAMESPACE, *needed)
+        self.run([namespaces.NAMESPACE, *(each for name in features for each in PREREQUISITES.get(name, ()))])
 
     def run(self, actions: Sequence[Action]) -> None:
         """Runs commands and applies manifests, one after the other."""
         for action in actions:
-            if isinstance(action, str):
+            if isinstance(action, float):
+                self._machine.wait(action)
+            elif isinstance(action, str):
                 self._machine.kubectl(action)
             elif action["kind"] == "Pod":
                 self._create_pod(action)

@@ -9,12 +9,11 @@ from kubesim.testing.whole_cluster.progress.situation import Situation
 from kubesim.testing.whole_cluster.state import ApiObject, State
 from kubesim.testing.whole_cluster.store_history import Write
 from kubesim.testing.whole_cluster.tenant.objects import TENANT, tenant_object, tenant_objects
-from kubesim.testing.whole_cluster.tenant.storage import DELETABLE, LOCAL
+from kubesim.testing.whole_cluster.tenant.storage import DELETABLE, LOCAL, RECLAIM_POLICY
 
 CLAIM = "PersistentVolumeClaim"
 VOLUME = "PersistentVolume"
 BINDER = "persistent-volume-binder"
-RECLAIM_POLICY = "spec.persistentVolumeReclaimPolicy"
 
 
 def is_tenant_volume(obj: ApiObject) -> bool:
@@ -101,7 +100,9 @@ def protection(write: Write) -> Iterator[str]:
     if is_tenant_volume(obj) and obj.status["phase"] == "Bound":
         yield f"{obj} was removed while it was Bound"
     if obj.kind == CLAIM and obj.namespace == TENANT:
-        states = (state for state in reversed(write.history.since(0)) if (each := state.version_of(obj)) and each.is_active)
+        states = (
+            state for state in reversed(write.history.since(0)) if (each := state.version_of(obj)) and each.is_active
+        )
         for pod in tenant_objects(next(states), "Pod"):
             current = write.after.version_of(pod)
             if pod.node and obj.name in pod.claims() and current and not (obj.controller and current.is_terminating):
@@ -118,7 +119,9 @@ def reclaiming(write: Write) -> Iterator[str]:
         yield f"{volume} was reclaimed, although {claim} exists"
     if write.deletes(VOLUME) and volume.get(RECLAIM_POLICY) != "Delete":
         yield f"{volume} was deleted despite the policy {volume.get(RECLAIM_POLICY)}"
-    is_reused = write.old.status["phase"] == "Released" and "claimRef" in write.old.spec and "claimRef" not in volume.spec
+    is_reused = (
+        write.old.status["phase"] == "Released" and "claimRef" in write.old.spec and "claimRef" not in volume.spec
+    )
     if is_reused and volume.get(RECLAIM_POLICY) != "Recycle":
         yield f"{volume} was made available despite the policy {volume.get(RECLAIM_POLICY)}"
 

@@ -15,6 +15,7 @@ from kubesim.testing.whole_cluster.tenant.objects import (
     Action,
     cluster_scoped,
     namespaced,
+    some,
     tenant_objects,
     tenant_pod,
 )
@@ -31,11 +32,12 @@ def steps(state: State) -> st.SearchStrategy[list[Action]]:
     held = namespaced("v1", "ConfigMap", "held")
     held["metadata"]["finalizers"] = [HOLD]
     hold_namespace = f"""patch namespace {TENANT} -p '{{"metadata":{{"finalizers":["{HOLD}"]}}}}'"""
-    slow = tenant_pod("slow", behavior={"stopTime": "20s"})
-    content = st.lists(choice(slow, slow, held, hold_namespace) | deployments(), min_size=1, max_size=2)
+    slow = tenant_pod("slow", {}, {"stopTime": "20s"})
+    additions: list[Action] = [slow, slow, held, hold_namespace]
+    added = some(choice(*additions) | deployments(), 1, 2)
     if state.get("Namespace", TENANT) is None:
-        return content.map(lambda actions: [*actions[:1], NAMESPACE, *actions])
-    return st.builds(lambda first, last: [*first, *last], content, choice([], [DELETE], [DELETE, slow]))
+        return added.map(lambda actions: [actions[0], NAMESPACE, *actions])  # The first attempt must fail.
+    return st.builds(lambda first, last: [*first, *last], added, choice([], [DELETE], [DELETE, slow]))
 
 
 def releases(state: State) -> Iterator[str]:

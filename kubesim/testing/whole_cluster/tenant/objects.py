@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
+from kubesim.testing.whole_cluster.generators.clusters import Value, choice
 from kubesim.testing.whole_cluster.generators.pods import SIDECAR
 from kubesim.testing.whole_cluster.generators.workloads import manifest
 from kubesim.testing.whole_cluster.state import ApiObject, State
@@ -16,8 +17,15 @@ TENANT = "tenant"
 BEHAVIOR = "kubesim.dev/behavior"
 LABELS = {TENANT: "true"}  # Of the tenant's objects that are not in a namespace.
 
-Action = Object | str  # A manifest to apply, or a kubectl command.
+Action = Object | str | float  # A manifest to apply, a kubectl command, or the seconds to wait.
 Actions = st.SearchStrategy[Action]
+
+
+def some(values: st.SearchStrategy[Value], *counts: int) -> st.SearchStrategy[list[Value]]:
+    """A list with one of these lengths. It is empty if there are no values."""
+    if values.is_empty:
+        return st.builds(list)
+    return choice(*counts).flatmap(lambda count: st.lists(values, min_size=count, max_size=count))
 
 
 def namespaced(api_version: str, kind: str, name: str, **fields: Any) -> Object:
@@ -30,7 +38,7 @@ def cluster_scoped(api_version: str, kind: str, name: str, **fields: Any) -> Obj
     return manifest(api_version, kind, name, metadata={"name": name, "labels": LABELS}, **fields)
 
 
-def tenant_pod(name: str, main: Object | None = None, behavior: Object | None = None, **spec: Any) -> Object:
+def tenant_pod(name: str, main: Object | None = None, behavior: Object | None = None, /, **spec: Any) -> Object:
     """A Pod that does nothing, with more fields for its container. The name gets a number when the Pod is created."""
     container = {"name": "main", "image": SIDECAR["image"], **(main or {})}
     pod = namespaced("v1", "Pod", name, spec={"containers": [container], **spec})
@@ -56,7 +64,7 @@ def deletions_of(state: State, *kinds: str) -> Actions:
     for kind in kinds:
         names = (each.name for each in tenant_objects(state, kind))
         commands += [f"delete {kind.lower()} {name} --wait=false -n {TENANT}" for name in names]
-    return st.sampled_from(commands) if commands else st.nothing()
+    return choice(*commands) if commands else st.nothing()
 
 
 def node_names(state: State) -> st.SearchStrategy[str]:

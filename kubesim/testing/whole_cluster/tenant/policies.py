@@ -14,6 +14,7 @@ from kubesim.testing.whole_cluster.tenant.objects import (
     cluster_scoped,
     deletions_of,
     namespaced,
+    some,
     tenant_pod,
 )
 
@@ -47,6 +48,7 @@ REFERENCED = (
     cluster_scoped("node.k8s.io/v1", "RuntimeClass", "plain", handler="runc"),
     namespaced("v1", "ServiceAccount", "robot"),
 )
+SETTLE_SECONDS = (2.0, 2.0, 0.0)  # The properties accept that the API server does not know a very new policy.
 KINDS = (
     "LimitRange",
     "ResourceQuota",
@@ -58,22 +60,25 @@ KINDS = (
 )
 
 
-def steps(state: State) -> st.SearchStrategy[list[Action]]:
-    """Changes a policy, and creates Pods."""
-    change = policies() | policies() | deletions_of(state, *KINDS, "Pod").map(lambda command: [command])
-    creations = st.lists(pods() | pods() | pods() | deployments(), min_size=1, max_size=3)
-    return st.builds(lambda first, later: [*first, *later], change, creations)
+@st.composite
+def steps(draw: st.DrawFn, state: State) -> list[Action]:
+    """Changes the policies, and creates Pods."""
+    actions = draw(some(deletions_of(state, *KINDS, "Pod"), 0, 0, 1))
+    for policy in draw(some(policies(), 1, 2)):
+        actions += policy
+    actions.append(draw(choice(*SETTLE_SECONDS)))
+    return [*actions, *draw(some(pods(), 2, 3)), *draw(some(deployments(), 0, 0, 1))]
 
 
 def policies() -> st.SearchStrategy[list[Action]]:
     """The objects of one policy, or the label that selects a Pod Security Standard."""
-    level = choice(*LEVELS).map(lambda name: f"label namespace {TENANT} --overwrite {ENFORCE}={name}")
-    single = st.one_of(limit_ranges(), quotas(), quotas(), level, choice(*REFERENCED), webhooks())
-    bound = choice(
-        with_binding("ValidatingAdmissionPolicy", VALIDATION, validationActions=["Deny"]),
-        with_binding("MutatingAdmissionPolicy", MUTATION),
+    levels = choice(*LEVELS).map(lambda name: f"label namespace {TENANT} --overwrite {ENFORCE}={name}")
+    singles = st.one_of(limit_ranges(), quotas(), quotas(), levels, choice(*REFERENCED), webhooks())
+    return st.one_of(
+        singles.map(lambda action: [action]),
+        st.just(with_binding("ValidatingAdmissionPolicy", VALIDATION, validationActions=["Deny"])),
+        st.just(with_binding("MutatingAdmissionPolicy", MUTATION)),
     )
-    return st.one_of(*[single.map(lambda action: [action]) for _ in range(4)], bound)
 
 
 def with_binding(kind: str, spec: Object, **binding: object) -> list[Action]:
@@ -95,7 +100,11 @@ def limit_ranges(draw: st.DrawFn) -> Action:
 @st.composite
 def quotas(draw: st.DrawFn) -> Action:
     """A ResourceQuota."""
-    limits = {"pods": choice("1", "2", "4"), "requests.cpu": choice(None, "200m"), "persistentvolumeclaims": choice("1")}
+    limits = {
+        "pods": choice("1", "2", "4"),
+        "requests.cpu": choice(None, "200m"),
+        "persistentvolumeclaims": choice("1"),
+    }
     return namespaced("v1", "ResourceQuota", "limits", spec={"hard": draw(optional(**limits))})
 
 

@@ -1,4 +1,4 @@
-"""Generates PersistentVolumes without a provisioner, PVCs that may or may not match them, and Pods that use the PVCs."""
+"""Generates PersistentVolumes without a provisioner, PVCs that may or may not match them, and Pods with those PVCs."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from kubesim.testing.whole_cluster.tenant.objects import (
     deletions_of,
     namespaced,
     node_names,
+    some,
     tenant_pod,
 )
 
@@ -26,9 +27,10 @@ STORAGE_CLASSES = [
 ]
 MAKE_DEFAULT = f"annotate storageclass {STATIC} --overwrite storageclass.kubernetes.io/is-default-class=true"
 VOLUME_NAMES = ("disk-a", "disk-b", "disk-c")
-CLAIM_NAMES = ("data-a", "data-b", "data-c")
+CLAIM_NAMES = ("data-a", "data-b")
 ONCE = ["ReadWriteOnce"]
 MANY = ["ReadWriteMany"]
+RECLAIM_POLICY = "spec.persistentVolumeReclaimPolicy"
 DELETABLE = "/tmp/"  # The reclaim policy Delete fails for a hostPath volume in any other directory.
 
 
@@ -36,10 +38,16 @@ DELETABLE = "/tmp/"  # The reclaim policy Delete fails for a hostPath volume in 
 def steps(draw: st.DrawFn, state: State) -> list[Action]:
     """Creates and deletes volumes, PVCs and Pods. Those of one step have the same StorageClass, so they often match."""
     class_name = draw(choice(STATIC, STATIC, LOCAL, LOCAL, ""))
-    creations = st.one_of(volumes(state, class_name), claims(class_name), pods(class_name))
-    deletions = deletions_of(state, "PersistentVolumeClaim") | deletions_of(state, "PersistentVolume", "Pod")
-    changes = st.one_of(deletions, deletions, commands())
-    return [*draw(st.lists(creations, min_size=2, max_size=4)), *draw(st.lists(changes, max_size=2))]
+    creations = [*draw(some(volumes(state, class_name), 1, 2)), *draw(some(claims(class_name), 1, 2))]
+    creations += draw(some(pods(class_name), 0, 1, 1))
+    changes = draw(some(deletions() | deletions_of(state, "Pod") | commands(state), 0, 1, 2, 3))
+    return [*draw(st.permutations(creations)), draw(choice(0.0, 3.0)), *changes]
+
+
+def deletions() -> st.SearchStrategy[Action]:
+    """Deletes a PVC or a volume, whether or not it is in use."""
+    targets = [*(f"pvc {name} -n {TENANT}" for name in CLAIM_NAMES), *(f"pv {name}" for name in VOLUME_NAMES)]
+    return choice(*(f"delete {target} --wait=false" for target in targets))
 
 
 @st.composite
@@ -89,8 +97,11 @@ def pods(draw: st.DrawFn, class_name: str) -> Action:
     return tenant_pod("user", main, volumes=[{"name": "data", **source}])
 
 
-def commands() -> st.SearchStrategy[Action]:
-    """Sets the default StorageClass, expands a PVC, or makes a volume available by removing its claimRef."""
+def commands(state: State) -> st.SearchStrategy[Action]:
+    """Sets the default StorageClass, expands a PVC, or makes a retained volume available again."""
     larger = patch(resources={"requests": {"storage": "3Gi"}})
-    expansions = choice(*(f"patch pvc {name} -n {TENANT} {larger}" for name in CLAIM_NAMES))
-    return st.just(MAKE_DEFAULT) | expansions | choice(*(f"patch pv {name} {patch(claimRef=None)}" for name in VOLUME_NAMES))
+    expansions = (f"patch pvc {name} -n {TENANT} {larger}" for name in CLAIM_NAMES)
+    released = (each for each in state.all("PersistentVolume") if each.status["phase"] == "Released")
+    retained = (each for each in released if each.name in VOLUME_NAMES and each.get(RECLAIM_POLICY) == "Retain")
+    releases = (f"patch pv {each.name} {patch(claimRef=None)}" for each in retained)
+    return choice(MAKE_DEFAULT, *expansions, *releases)
