@@ -42,8 +42,8 @@ MUTATION = {
 }
 WEBHOOK_KINDS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
 # The value of the global default is 0, so that it does not make the workloads preempt each other.
+DEFAULT_PRIORITY = cluster_scoped("scheduling.k8s.io/v1", "PriorityClass", "normal", value=0, globalDefault=True)
 REFERENCED = (
-    cluster_scoped("scheduling.k8s.io/v1", "PriorityClass", "normal", value=0, globalDefault=True),
     cluster_scoped("scheduling.k8s.io/v1", "PriorityClass", "patient", value=5, preemptionPolicy="Never"),
     cluster_scoped("node.k8s.io/v1", "RuntimeClass", "plain", handler="runc"),
     namespaced("v1", "ServiceAccount", "robot"),
@@ -73,9 +73,10 @@ def steps(draw: st.DrawFn, state: State) -> list[Action]:
 def policies() -> st.SearchStrategy[list[Action]]:
     """The objects of one policy, or the label that selects a Pod Security Standard."""
     levels = choice(*LEVELS).map(lambda name: f"label namespace {TENANT} --overwrite {ENFORCE}={name}")
-    singles = st.one_of(limit_ranges(), quotas(), quotas(), levels, choice(*REFERENCED), webhooks())
+    singles = st.one_of(limit_ranges(), quotas(), quotas(), levels, st.just(DEFAULT_PRIORITY), webhooks())
     return st.one_of(
         singles.map(lambda action: [action]),
+        st.just(list(REFERENCED)),
         st.just(with_binding("ValidatingAdmissionPolicy", VALIDATION, validationActions=["Deny"])),
         st.just(with_binding("MutatingAdmissionPolicy", MUTATION)),
     )

@@ -24,6 +24,7 @@ from kubesim.testing.whole_cluster.tenant.objects import (
     Action,
     cluster_scoped,
     node_names,
+    some,
     tenant_objects,
     tenant_pod,
 )
@@ -52,9 +53,10 @@ PRIORITY_CLASS = cluster_scoped("scheduling.k8s.io/v1", "PriorityClass", "batch"
 
 @st.composite
 def steps(draw: st.DrawFn, state: State) -> list[Action]:
-    """Starts Pods that use one resource on one node."""
+    """Starts Pods that use one resource on one node. The last may arrive when the node is already under pressure."""
     resource = draw(choice(MEMORY, MEMORY, DISK))
-    return draw(st.lists(consumers(resource, draw(node_names(state))), min_size=1, max_size=3))
+    pods = consumers(resource, draw(node_names(state)))
+    return [*draw(some(pods, 1, 2, 2, 3)), draw(choice(0.0, 15.0)), *draw(some(pods, 0, 1))]
 
 
 @st.composite

@@ -12,7 +12,6 @@ from kubesim.testing.whole_cluster.tenant.objects import (
     TENANT,
     Action,
     cluster_scoped,
-    deletions_of,
     namespaced,
     node_names,
     some,
@@ -28,6 +27,7 @@ STORAGE_CLASSES = [
 MAKE_DEFAULT = f"annotate storageclass {STATIC} --overwrite storageclass.kubernetes.io/is-default-class=true"
 VOLUME_NAMES = ("disk-a", "disk-b", "disk-c")
 CLAIM_NAMES = ("data-a", "data-b")
+USERS = f"pods -l role=user -n {TENANT}"
 ONCE = ["ReadWriteOnce"]
 MANY = ["ReadWriteMany"]
 RECLAIM_POLICY = "spec.persistentVolumeReclaimPolicy"
@@ -40,14 +40,14 @@ def steps(draw: st.DrawFn, state: State) -> list[Action]:
     class_name = draw(choice(STATIC, STATIC, LOCAL, LOCAL, ""))
     creations = [*draw(some(volumes(state, class_name), 1, 2)), *draw(some(claims(class_name), 1, 2))]
     creations += draw(some(pods(class_name), 0, 1, 1))
-    changes = draw(some(deletions() | deletions_of(state, "Pod") | commands(state), 0, 1, 2, 3))
+    changes = draw(some(deletions() | deletions() | commands(state), 0, 1, 2, 3))
     return [*draw(st.permutations(creations)), draw(choice(0.0, 3.0)), *changes]
 
 
 def deletions() -> st.SearchStrategy[Action]:
-    """Deletes a PVC or a volume, whether or not it is in use."""
+    """Deletes the Pods with PVCs, or a PVC or a volume, whether or not it is in use."""
     targets = [*(f"pvc {name} -n {TENANT}" for name in CLAIM_NAMES), *(f"pv {name}" for name in VOLUME_NAMES)]
-    return choice(*(f"delete {target} --wait=false" for target in targets))
+    return choice(*(f"delete {target} --wait=false" for target in (*targets, USERS, USERS)))
 
 
 @st.composite
@@ -94,7 +94,9 @@ def pods(draw: st.DrawFn, class_name: str) -> Action:
     if draw(RARELY):
         source = {"ephemeral": {"volumeClaimTemplate": {"spec": draw(claim_specs(class_name))}}}
     main = {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
-    return tenant_pod("user", main, volumes=[{"name": "data", **source}])
+    pod = tenant_pod("user", main, volumes=[{"name": "data", **source}])
+    pod["metadata"]["labels"] = {"role": "user"}
+    return pod
 
 
 def commands(state: State) -> st.SearchStrategy[Action]:
