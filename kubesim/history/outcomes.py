@@ -32,6 +32,7 @@ BINDINGS = {
     "pvc.named-volume": "spec.volumeName",
     "pvc.reserved-volume": "spec.volumeName",
 }
+SEPARATE_ACTIONS = ("deployment.history.", "controller-revision.", "ownership.")  # Never a part of another action.
 WRITE_VOLUMES = ("provisioner.", "attach-detach.")
 WATCHED_KINDS = frozenset(row.kind for row in RECORDED)
 
@@ -68,6 +69,8 @@ def carries_out(write: Write, record: DecisionRecord) -> bool:
         return (is_subject or _is_target(change, record)) and not origin.request.endswith("/status")
     if origin.decision.number == record.number:
         return True
+    if origin.decision.rule.id.startswith(SEPARATE_ACTIONS):
+        return False
     # One action can have two decisions: for example, a ReplicaSet scales down, and selects a Pod for that.
     is_same_action = origin.decision.subject != record.subject and origin.decision.rule.effect is Effect.ACTS
     return is_same_action and (is_subject or _is_target(change, record))

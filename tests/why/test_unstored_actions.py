@@ -5,13 +5,14 @@ from io import BytesIO
 
 import pytest
 
-from kubesim.api.resources import PODS
+from kubesim.api.resources import PODS, REPLICA_SETS
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.writer import decode_lines
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.testing.checks.explanations import Explanations
 from kubesim.why import ClusterHistory, why
+from kubesim.why.statement import is_attempt
 
 MANAGER = "controller-manager"
 DONE = "controller deleted Pod"
@@ -50,6 +51,25 @@ async def test_an_eviction_is_an_attempt_until_the_deletion_is_stored(writes, is
         assert (cluster.get(PODS, "default/web") is None) == is_deleted
         assert (DONE in said, TRIED in said) == (is_deleted, not is_deleted)
         assert await explanations.problems(["pod/web", "pod/absent"]) == []
+
+
+async def test_the_deletion_of_an_old_replica_set_does_not_carry_out_an_earlier_scaling():
+    async with SimCluster(nodes=1) as cluster:
+        await cluster.kubectl.run("create deployment web --image=nginx")
+        await asyncio.sleep(5)
+        cluster.faults.partition(MANAGER, "apiserver", one_way=True)
+        await cluster.kubectl.run("scale deployment web --replicas=2")
+        await asyncio.sleep(1)
+        cluster.faults.crash(MANAGER)
+        cluster.faults.repair(MANAGER, "apiserver")
+        await cluster.kubectl.run("""patch deployment web -p '{"spec":{"replicas":1,"revisionHistoryLimit":0}}'""")
+        await cluster.kubectl.run("rollout restart deployment/web")
+        cluster.faults.restart(MANAGER)
+        await asyncio.sleep(60)
+        past = ClusterHistory(cluster)
+        (scaling,) = (each for each in past.decisions("Deployment default/web") if each.values.get("after") == 2)
+        assert len(cluster.all(REPLICA_SETS)) == 1
+        assert is_attempt(past, scaling)
 
 
 async def test_the_check_finds_a_false_claim_and_a_different_recording(monkeypatch):
