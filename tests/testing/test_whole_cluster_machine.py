@@ -245,6 +245,34 @@ def test_a_deployment_that_switches_to_recreate_while_it_is_scaled_converges_aft
         assert len(machine.cluster.pods()) == 5
 
 
+def test_pods_converge_after_the_remedies_if_their_nodes_register_again_with_other_pod_cidrs():
+    service = manifest("v1", "Service", "agent", spec={"selector": {"app": "agent"}, "ports": [{"port": 80}]})
+    service["metadata"]["labels"] = {GENERATED: "true"}
+    with started() as machine:
+        assert machine.apply(workload("DaemonSet", "agent"), service)
+        machine.wait(10)
+        assert machine.kubectl("delete node node-1 node-2")
+        machine.fault("crash", "controller-manager")
+        recovery.restart(machine, "kubelet/node-2")
+        machine.fault("restart", "controller-manager")
+        machine.wait(20)
+        assert machine._history.state.get("Node", "node-2").spec["podCIDR"] != "10.244.2.0/24"
+
+
+def test_a_pod_may_stay_ready_on_a_lost_node_that_had_reported_not_ready(monkeypatch):
+    def finish(self):
+        self.fault("partition", "node-2", "apiserver")
+        recovery.Recovery(self, self._history).converge()
+        assert all(each.is_ready for each in self._history.state.all("Pod"))
+
+    monkeypatch.setattr(WholeClusterMachine, "finish", finish)
+    with started() as machine:
+        assert machine.apply(workload("DaemonSet", "agent"))
+        machine.wait(10)
+        machine.fault("crash", "runtime/node-2")
+        machine.wait(60)
+
+
 def test_a_daemon_set_that_misses_the_availability_of_a_surge_pod_converges_after_the_remedy():
     strategy = {"rollingUpdate": {"maxSurge": 2, "maxUnavailable": 0}}
     with started() as machine:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from ipaddress import ip_address, ip_network
 
 from kubesim.testing.whole_cluster.desired import daemon_nodes
 from kubesim.testing.whole_cluster.generators.commands import patch
@@ -60,11 +61,6 @@ def workarounds(situation: Situation) -> Iterator[str]:
         nodes = [pod.node for pod in situation.active_pods(daemon_set) if pod.has("Ready")]
         if daemon_set.spec.get("minReadySeconds") and len(nodes) > len(set(nodes)):
             yield f"annotate daemonset {daemon_set.name} --overwrite sync={now:.0f}"
-    # A node that registers again triggers no sync of a DaemonSet whose Pod is still there, so the status omits it.
-    for daemon_set in state.all("DaemonSet"):
-        nodes = [pod.node for pod in situation.active_pods(daemon_set) if has_outlived_node(pod, situation)]
-        if nodes and daemon_set.get("status.desiredNumberScheduled") != len(daemon_nodes(daemon_set, state)):
-            yield f"annotate daemonset {daemon_set.name} --overwrite sync={now:.0f}"
     # The disruption controller does not notice that a Pod has lost the labels of its budget.
     for budget in state.all("PodDisruptionBudget"):
         has_expression = any(each["key"] == "app" for each in budget.get("spec.selector.matchExpressions", ()))
@@ -78,9 +74,29 @@ def workarounds(situation: Situation) -> Iterator[str]:
             for replica_set in state.owned(deployment, "ReplicaSet"):
                 yield f"annotate replicaset {replica_set.name} --overwrite {desired}"
             yield f"patch deployment {deployment.name} {patch(strategy={'type': 'RollingUpdate'})}"
+    yield from after_registrations(situation)
+
+
+def after_registrations(situation: Situation) -> Iterator[str]:
+    """Repairs what a node that was deleted leaves behind, if it registers again before its Pods are collected."""
+    state = situation.state
+    for pod in state.all("Pod"):
+        node = state.get("Node", pod.node)
+        if node is None or not pod.is_active or not has_outlived_node(pod, situation):
+            continue
+        # The node can get another Pod CIDR, and then no route leads to the Pod's address.
+        address = None if pod.spec.get("hostNetwork") else pod.status.get("podIP")
+        if address and "podCIDR" in node.spec and ip_address(address) not in ip_network(node.spec["podCIDR"]):
+            yield f"delete pod {pod.name} --wait=false"
+        # The new node triggers no sync of a DaemonSet that has a Pod there, so the status does not count the node.
+        owner = state.resolve(pod.controller)
+        if owner is None or owner.kind != "DaemonSet":
+            continue
+        if owner.get("status.desiredNumberScheduled") != len(daemon_nodes(owner, state)):
+            yield f"annotate daemonset {owner.name} --overwrite sync={situation.cluster.sim.clock.now():.0f}"
 
 
 def has_outlived_node(pod: ApiObject, situation: Situation) -> bool:
-    """Whether a Pod's node was deleted, and has registered again."""
+    """Whether a Pod's node was missing at some time."""
     lifetime = (state for state in situation.history.since(0) if state.version_of(pod))
-    return bool(situation.state.get("Node", pod.node)) and not all(state.get("Node", pod.node) for state in lifetime)
+    return not all(state.get("Node", pod.node) for state in lifetime)
