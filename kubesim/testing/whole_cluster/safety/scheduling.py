@@ -36,7 +36,9 @@ def bindings(write: Write) -> Iterator[str]:
         if not view.get("Node", pod.node):
             continue
         known = {each.uid: each for each in view.all_pods() if each.node and each.uid not in later}
-        candidates = [assumed | known]
+        # An assumed Pod counts until the scheduler sees its deletion, which can precede a delayed binding.
+        existing = {uid: each for uid, each in assumed.items() if view.version_of(each) or before.version_of(each)}
+        candidates = [existing | known]
         if not write.is_reliable:
             candidates.append(known)  # A scheduler that has restarted has forgotten its bindings on the way.
         for others in candidates:
@@ -57,7 +59,7 @@ def concurrent_decisions(write: Write) -> tuple[dict[str, ApiObject], set[str]]:
     number = max((each.number for each in selections(write.new)), default=math.inf)
     assumed = {}
     later = set()
-    for pod in write.views[-1].all_pods():
+    for pod in {each.uid: each for view in write.views for each in view.all_pods()}.values():
         records = selections(pod)
         if earlier := [each for each in records if each.number < number]:
             assumed[pod.uid] = ApiObject(with_fields(pod.raw, {"nodeName": earlier[-1].values["node"]}, "spec"))
