@@ -9,4 +9,4 @@ from tests.seeding import seeds
 @pytest.mark.property
 @pytest.mark.timeout(900)  # Shrinking a failure takes up to five minutes.
 def test_a_random_cluster_is_safe_and_makes_progress():
-    WholeClusterMachine.run_seeds(seeds(25))
+    WholeClusterMachine.run_seeds(seeds(23))

@@ -61,6 +61,12 @@ def workarounds(situation: Situation) -> Iterator[str]:
         nodes = [pod.node for pod in situation.active_pods(daemon_set) if pod.has("Ready")]
         if daemon_set.spec.get("minReadySeconds") and len(nodes) > len(set(nodes)):
             yield f"annotate daemonset {daemon_set.name} --overwrite sync={now:.0f}"
+    # With maxSurge, a failed Pod is replaced at once, but is deleted only after a back-off of up to 15 minutes. So the
+    # evictions of a node under pressure leave many, and the status counts a node's oldest Pod.
+    for daemon_set in state.all("DaemonSet"):
+        evicted = [pod.name for pod in state.owned(daemon_set) if pod.status.get("reason") == "Evicted"]
+        if len(evicted) > 1 and daemon_set.get("spec.updateStrategy.rollingUpdate.maxSurge"):
+            yield f"delete pod {' '.join(evicted)} --wait=false"
     # The disruption controller does not notice that a Pod has lost the labels of its budget.
     for budget in state.all("PodDisruptionBudget"):
         has_expression = any(each["key"] == "app" for each in budget.get("spec.selector.matchExpressions", ()))

@@ -31,14 +31,17 @@ def bindings(write: Write) -> Iterator[str]:
     problems = set(before.placement_problems(pod, pod.node, before.all_pods()))
     if not problems:
         return
-    assumed, later = concurrent_decisions(write)
+    selected, later = concurrent_decisions(write)
     for view in write.views:
         if not view.get("Node", pod.node):
             continue
         known = {each.uid: each for each in view.all_pods() if each.node and each.uid not in later}
         # An assumed Pod counts until the scheduler sees its deletion, which can precede a delayed binding.
-        existing = {uid: each for uid, each in assumed.items() if view.version_of(each) or before.version_of(each)}
-        candidates = [existing | known]
+        pods = (each for state in (before, view) for each in state.all_pods() if each.uid in selected)
+        assumed = {
+            each.uid: ApiObject(with_fields(each.raw, {"nodeName": selected[each.uid]}, "spec")) for each in pods
+        }
+        candidates = [assumed | known]
         if not write.is_reliable:
             candidates.append(known)  # A scheduler that has restarted has forgotten its bindings on the way.
         for others in candidates:
@@ -47,8 +50,8 @@ def bindings(write: Write) -> Iterator[str]:
         yield f"{pod} was bound to {pod.node}: {', '.join(sorted(problems))}"
 
 
-def concurrent_decisions(write: Write) -> tuple[dict[str, ApiObject], set[str]]:
-    """The Pods for which a node was selected before this one, and the UIDs of the others. Bindings can overtake."""
+def concurrent_decisions(write: Write) -> tuple[dict[str, str], set[str]]:
+    """By UID, the nodes of the Pods that were scheduled before this one, and the later Pods. Bindings can overtake."""
     history = ClusterHistory(write.history.cluster)
 
     def selections(pod: ApiObject) -> list[DecisionRecord]:
@@ -57,15 +60,15 @@ def concurrent_decisions(write: Write) -> tuple[dict[str, ApiObject], set[str]]:
         return [each for each in made if each.rule.id in SELECTIONS]
 
     number = max((each.number for each in selections(write.new)), default=math.inf)
-    assumed = {}
+    selected = {}
     later = set()
     for pod in {each.uid: each for view in write.views for each in view.all_pods()}.values():
         records = selections(pod)
         if earlier := [each for each in records if each.number < number]:
-            assumed[pod.uid] = ApiObject(with_fields(pod.raw, {"nodeName": earlier[-1].values["node"]}, "spec"))
+            selected[pod.uid] = earlier[-1].values["node"]
         elif records:
             later.add(pod.uid)
-    return assumed, later
+    return selected, later
 
 
 def retries(write: Write) -> Iterator[str]:
