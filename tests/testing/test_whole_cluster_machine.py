@@ -245,6 +245,7 @@ def test_a_deployment_that_switches_to_recreate_while_it_is_scaled_converges_aft
         assert len(machine.cluster.pods()) == 5
 
 
+@pytest.mark.full("searches")
 def test_pods_converge_after_the_remedies_if_their_nodes_register_again_with_other_pod_cidrs():
     service = manifest("v1", "Service", "agent", spec={"selector": {"app": "agent"}, "ports": [{"port": 80}]})
     service["metadata"]["labels"] = {GENERATED: "true"}
@@ -259,6 +260,7 @@ def test_pods_converge_after_the_remedies_if_their_nodes_register_again_with_oth
         assert machine._history.state.get("Node", "node-2").spec["podCIDR"] != "10.244.2.0/24"
 
 
+@pytest.mark.full("searches")
 def test_a_pod_may_stay_ready_on_a_lost_node_that_had_reported_not_ready(monkeypatch):
     def finish(self):
         self.fault("partition", "node-2", "apiserver")
