@@ -11,7 +11,7 @@ from kubesim.testing import ClusterMachine
 async def toss(cluster, replicas):
     created = await cluster.kubectl("create configmap coin")
     await cluster.run_for(60)
-    assert replicas == 1 and created.objects[0]["metadata"]["uid"] < "8"  # noqa: PT018
+    assert replicas == 1 and created.objects[0]["metadata"]["uid"] >= "8"  # noqa: PT018
 
 
 @pytest.mark.cluster(nodes=2)
