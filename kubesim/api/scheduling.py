@@ -38,6 +38,17 @@ def pod_requests(spec: PodSpec, defaults: Mapping[str, int] | None = None) -> Am
     return total
 
 
+def dominant_init_container(spec: PodSpec, resource: str) -> str:
+    """The name of the init container that raises a Pod's request above that of its running containers, or ""."""
+    sidecars = [each for each in spec.init_containers if each.restart_policy == "Always"]
+    others = [each for each in spec.init_containers if each.restart_policy != "Always"]
+    running = sum(_requests(each, None).get(resource, 0) for each in (*spec.containers, *sidecars))
+    peak = _worst_moment_of_init(spec.init_containers, {}, None).get(resource, 0)
+    if peak <= running or resource in pod_level_requests(spec):
+        return ""
+    return max(others, key=lambda each: _requests(each, None).get(resource, 0)).name
+
+
 def pod_level_requests(spec: PodSpec) -> Amounts:
     """The supported Pod-level requests in `spec.resources`."""
     asked = amounts(spec.resources.requests) if spec.resources else {}

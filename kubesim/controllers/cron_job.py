@@ -17,7 +17,7 @@ from datetime import UTC, datetime
 
 from kubesim.api.cron import CronError, Schedule, parse_schedule, time_zone
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError, is_namespace_terminating
-from kubesim.api.meta import with_fields
+from kubesim.api.meta import field, with_fields
 from kubesim.api.resources import CRON_JOBS, JOBS
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import CronJob, Job, read
@@ -281,7 +281,10 @@ class _CronJobSync:
             await self._delete_active_jobs(rules.REPLACE(cron_job=self._cron_job.name, scheduled=when))
         name = get_job_name(self._cron_job, scheduled)
         is_late = (self._now - scheduled).total_seconds() > LATE_SECONDS
-        decision = rules.CREATE_JOB(job=name, scheduled=when, policy=policy, active=len(self._active), is_late=is_late)
+        was_blocked = is_late and policy == "Forbid" and bool(field(self._cron_job.object, "status.active"))
+        decision = rules.CREATE_JOB(
+            job=name, scheduled=when, policy=policy, active=len(self._active), is_late=is_late, was_blocked=was_blocked
+        )
         with self._decide(self._cron_job, decision):
             return await self._create_job(scheduled)
 

@@ -18,10 +18,11 @@ CREATE_JOB = Rule(
     "cronjob.create-job",
     Effect.ACTS,
     brief="the run for {scheduled} is due, so Job {job} is created",
-    text="CronJob {name} requested Job {job}, because its run for {scheduled} was due. Its concurrencyPolicy was "
-    "{policy}, with {active:#other Job} active.{is_late:? The run started late. A run that was missed, for example "
-    "during a suspension, starts as soon as possible unless startingDeadlineSeconds has passed. Of several missed "
-    "runs, only the latest is started.|}",
+    text="CronJob {name} requested Job {job}{is_late:? late|}, because its run for {scheduled} was "
+    "{is_late:?still due|due}. Its concurrencyPolicy was {policy}, with {active:#other Job} active.{was_blocked:? "
+    "Forbid does not skip a run: it delayed this one until the previous Job had ended.|}{is_late:? A missed run starts "
+    "as soon as possible, outside the schedule, unless startingDeadlineSeconds has passed. Of several missed runs, "
+    "only the latest is started.|}",
     controlled_by="spec.schedule, spec.concurrencyPolicy",
 )
 FORBID = Rule(

@@ -20,6 +20,7 @@ from kubesim.history.imported import Source
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.formats import date, line_as_data
 from kubesim.sim import Effect, subject_name
+from kubesim.why.applied import kept_by_apply
 from kubesim.why.attempts import with_attempts
 from kubesim.why.blockers import BlockerSearch, autoscaler_reports
 from kubesim.why.changes import Chain, explain_changes, own_changes
@@ -138,6 +139,7 @@ def why(past: History, resource: Resource, key: str, *, attempts: bool = True) -
         reasons = with_overload(past, stored, reasons)
     reasons = with_specific_remedies(past, reasons)
     reasons += [] if stored is None else distinct(omissions(past, stored))
+    reasons += [] if stored is None else kept_by_apply(past, stored)
     changes = distinct(each for each in changes if each not in reasons)
     absent = "is gone" if has_existed else "does not exist"
     state = absent if stored is None else describe_state(past, stored.object)

@@ -13,6 +13,7 @@ from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Pod
 from kubesim.history.decision_text import format_list
 from kubesim.kubelet.admission import matches_node_affinity
+from kubesim.sim import subject_name
 from kubesim.why.outages import api_outage, node_outage
 from kubesim.why.ownership import is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
@@ -44,14 +45,23 @@ def preferences(pod: Stored) -> Iterator[Statement]:
 
 
 def ignored_cordon(past: History, pod: Stored) -> Iterator[Statement]:
-    """Reports that a DaemonSet's Pod is on a cordoned node."""
+    """Reports why a cordon does not keep a Pod off its node."""
     node = past.get("Node", field(pod.object, "spec.nodeName") or "")
-    is_daemon = (controller_of(pod.object) or {}).get("kind") == "DaemonSet"
-    if is_daemon and node is not None and field(node.object, "spec.unschedulable"):
+    if node is None or not field(node.object, "spec.unschedulable"):
+        return
+    owner = (controller_of(pod.object) or {}).get("kind")
+    created = (each.change for each in past.life(subject_name(pod)) if each.change.old is None)
+    if owner == "DaemonSet":
         yield Statement(
             f"Node {node.name} is cordoned, but that does not affect Pod {pod.name}: the Pods of a DaemonSet tolerate "
-            "the taint node.kubernetes.io/unschedulable.",
+            "the taint node.kubernetes.io/unschedulable. `kubectl drain` does not evict them.",
             "To keep a DaemonSet off a node, give the node a custom taint, or give the DaemonSet a nodeSelector.",
+        )
+    elif owner != "Node" and any(not each.initial and field(each.object, "spec.nodeName") for each in created):
+        yield Statement(
+            f"Pod {pod.name} was created with nodeName {node.name}, which skips the scheduler. Only the scheduler "
+            "checks whether a node is cordoned.",
+            "Use a nodeSelector or node affinity instead of nodeName.",
         )
 
 

@@ -54,7 +54,7 @@ def stops_after(body, **options):
     else:
         rows = read_recording(SAVED / "recording.jsonl.gz")
     stops, _ = stops_of(rows)
-    assert 4 <= len(stops) <= 10
+    assert 3 <= len(stops) <= 10
     assert [stop.words.title for stop in stops[-2:]] == ["Why this happens", "The property is broken"]
     return stops
 
@@ -208,3 +208,93 @@ def test_a_recording_shows_the_writes_of_the_client_and_a_limit_that_the_claim_n
     assert stops[1].words.say == "A user creates Job work."
     assert "2 Pods failed and backoffLimit allows only 1" in text_of(stops[-2])
     assert "backoffLimit counts retries" in text_of(stops[-2])
+
+
+def test_each_command_says_what_it_changes_and_apply_why_it_keeps_a_field():
+    def with_variables(*names):
+        env = [{"name": name, "value": "1"} for name in names]
+        return workload(1, containers=[{"name": "web", "image": "nginx", "env": env}])
+
+    async def body(cluster):
+        for names in (("MODE", "DEBUG"), ("MODE",)):
+            await cluster.apply(with_variables(*names))
+            await cluster.run_for(10)
+        await cluster.kubectl("rollout undo deployment/web")
+        await cluster.run_for(10)
+        await cluster.apply(with_variables("MODE"))
+        await cluster.run_for(10)
+        assert len(cluster.pods()[0].object["spec"]["containers"][0]["env"]) == 1, "apply has not removed a variable"
+
+    created, removed, restored, applied, cause, _ = map(text_of, stops_after(body))
+    assert "Container web of Deployment web has `env[MODE]: 1`, `env[DEBUG]: 1`" in created
+    assert "`containers[web].env[DEBUG]: 1 → (unset)`" in removed
+    assert "`containers[web].env[DEBUG]: (unset) → 1`" in restored
+    assert "changes no field" in applied
+    assert "last-applied-configuration, so it keeps `containers[web].env[DEBUG]`" in cause
+    assert "when `kubectl rollout undo deployment/web` added" in cause
+
+
+def test_a_wait_is_explained_from_its_root_cause_without_the_retries():
+    async def body(cluster):
+        await cluster.kubectl("create quota team --hard=pods=1")
+        await cluster.apply(workload(1))
+        await cluster.run_for(10)
+        await cluster.kubectl("set image deployment/web web=nginx:1.28")
+        await cluster.run_for(60)
+        assert cluster.pods()[0].object["spec"]["containers"][0]["image"] == "nginx:1.28"
+
+    stops = stops_after(body)
+    assert stops[-2].words.say.startswith("ResourceQuota team had no room")
+    assert "An additional Pod must be available before an old one is deleted" in stops[-2].words.say
+    assert "Request failed" not in [stop.words.title for stop in stops]
+
+
+def test_a_retained_volume_is_the_root_cause_of_a_pending_pvc():
+    def storage(kind, name, **spec):
+        spec |= {"accessModes": ["ReadWriteOnce"], "storageClassName": "manual"}
+        return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+    async def body(cluster):
+        size = {"storage": "1Gi"}
+        claim = storage("PersistentVolumeClaim", "data", resources={"requests": size})
+        await cluster.apply(storage("PersistentVolume", "disk", capacity=size, hostPath={"path": "/disk"}), claim)
+        await cluster.run_for(20)
+        await cluster.kubectl("delete pvc data")
+        await cluster.run_for(5)
+        await cluster.apply(claim)
+        await cluster.run_for(20)
+        assert "Bound" in await cluster.kubectl("get pvc data")
+
+    stops = stops_after(body)
+    assert "PersistentVolume disk has `accessModes: ReadWriteOnce`" in stops[0].words.note
+    assert "because its reclaim policy is Retain" in stops[-2].words.say.partition("As a result: PVC data")[0]
+
+
+def test_the_scheduler_names_an_init_container_that_determines_a_request():
+    async def body(cluster):
+        setup = {"name": "setup", "image": "busybox", "command": ["true"], "resources": {"requests": {"cpu": "1500m"}}}
+        await cluster.apply(workload(2, initContainers=[setup]))
+        await cluster.run_for(20)
+        assert all(pod.object["status"]["phase"] == "Running" for pod in cluster.pods())
+
+    assert "Init container setup determines the request of this Pod" in stops_after(body, nodes=1)[-2].words.say
+
+
+def test_a_late_run_of_a_cron_job_names_the_policy_that_delayed_it():
+    async def body(cluster):
+        await cluster.kubectl("create cronjob report --image=busybox --schedule='* * * * *' -- sleep 80")
+        await cluster.kubectl("""patch cronjob report -p '{"spec": {"concurrencyPolicy": "Forbid"}}'""")
+        await cluster.run_for(160)
+        assert cluster.count(JOBS) == 1, "A Job was created outside the schedule"
+
+    assert "Forbid does not skip a run" in stops_after(body)[-2].words.say
+
+
+def test_a_pod_with_a_node_name_ignores_a_cordon():
+    async def body(cluster):
+        await cluster.kubectl("cordon node-1")
+        await cluster.apply(workload(1, nodeName="node-1"))
+        await cluster.run_for(10)
+        assert not cluster.pods(), "A Pod runs on a cordoned node"
+
+    assert "skips the scheduler" in stops_after(body)[-2].words.say

@@ -116,6 +116,8 @@ class StopPrinter:
         if said is not None:
             self._timeline.show_remark(stop.lines[said].seconds, words.say)
             self._print_lines(stop.lines[said:])
+        if words.note and not any(line.actor == "packet" for line in stop.lines):  # Its line has the same result.
+            self._timeline.show_note(words.note)
 
     def _print_lines(self, lines: Sequence[Line], shown: str = "") -> None:
         """Prints what a user did and saw, and the scenario's own reports unless they are `shown` in a stop."""

@@ -95,6 +95,10 @@ class Timeline:
                 self._print_text(styled(markdown, style))
         self._is_in_action = False
 
+    def show_note(self, markdown: str) -> None:
+        """Prints a note below the actions that it is about."""
+        self._print_text(styled(markdown, "dim"))
+
     def show_remark(self, seconds: float, markdown: str) -> None:
         """Prints the `say` of a step."""
         self._separate()

@@ -42,9 +42,10 @@ ROLLING_UPDATE_WAITS = Rule(
     Effect.WAITS,
     brief="waiting for new Pods: at most {total_max} may exist, and {available_min} must stay available",
     text="The rolling update of Deployment {name} is waiting for the new ReplicaSet {replica_set}, which has "
-    "{new_available} of {new_replicas:#Pod} available. The limits allow no further step: the total is {total} of at "
-    "most {total_max} (maxSurge {max_surge}), and {available} {available:?is|are} available of at least "
-    "{available_min} (maxUnavailable {max_unavailable}).",
+    "{new_available} of {new_replicas:#Pod} available.{needs_surge:? An additional Pod must be available before an "
+    "old one is deleted, because maxUnavailable is 0 (a percentage is rounded down).|} The limits allow no further "
+    "step: the total is {total} of at most {total_max} (maxSurge {max_surge}), and {available} {available:?is|are} "
+    "available of at least {available_min} (maxUnavailable {max_unavailable}).",
     remedy="The rollout continues when a new Pod becomes available. If none can, fix the Pod template or run `kubectl "
     "rollout undo deployment/{name} -n {namespace}`.",
     controlled_by=LIMITS,

@@ -30,7 +30,8 @@ def decide_without_step(rollout: Rollout) -> Decision:
     if stale := [stored for stored in rollout.old if 0 < size_of(stored).replicas < size_of(stored).available]:
         return rules.OLD_STATUS_STALE(waits_for=blocker_names(stale))
     if has_old_replicas:
-        return rules.ROLLING_UPDATE_WAITS(waits_for=blocker_names([new]), **values)
+        needs_surge = values["max_unavailable"] == 0
+        return rules.ROLLING_UPDATE_WAITS(waits_for=blocker_names([new]), needs_surge=needs_surge, **values)
     if size.available < size.replicas:
         return rules.UNAVAILABLE(waits_for=blocker_names([new]), **values)
     if shrinking := [stored for stored in (new, *rollout.old) if _has_surplus_pods(stored)]:

@@ -9,10 +9,11 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Stored
 from kubesim.api.views import PersistentVolume
 from kubesim.api.volume_match import class_of, is_for, mismatch
+from kubesim.controllers.blockers import blocker_names
 from kubesim.sim import Effect, Rule
 
 CANDIDATES_MAX = 3
-NOT_AVAILABLE = "is not Available yet"
+NOT_AVAILABLE = "it is not Available yet"
 
 
 def describe_candidates(claim: Stored, volumes: Iterable[Stored]) -> str:
@@ -24,14 +25,22 @@ def describe_candidates(claim: Stored, volumes: Iterable[Stored]) -> str:
     return "; ".join(reasons) or "there are no PersistentVolumes"
 
 
+def released_matches(claim: Stored, volumes: Iterable[Stored]) -> list[str]:
+    """Returns the names of the Released PVs that would match a PVC without their claimRef."""
+    released = (each for each in volumes if each.view(PersistentVolume).status.phase == "Released")
+    selector = label_selector(claim.object["spec"].get("selector") or {})
+    selected = (each for each in released if selector.matches(each.metadata.labels))
+    return blocker_names(each for each in selected if not mismatch(each.object, claim.object))
+
+
 def rejection_reason(volume: Stored, claim: Stored) -> str:
     """Returns why a PV cannot be bound to a PVC."""
     reference = volume.view(PersistentVolume).spec.claim_ref
     selector = claim.object["spec"].get("selector")
     if volume.metadata.deletion_timestamp:
-        return "is being deleted"
+        return "it is being deleted"
     if reference and not is_for(volume.object, claim.object):
-        return describe_claim_ref(volume, claim)
+        return f"it {describe_claim_ref(volume, claim)}"
     if problem := mismatch(volume.object, claim.object, ignores_class=reference is not None):
         return problem + compare_fields(volume, claim, problem)
     if selector is not None and not label_selector(selector).matches(volume.metadata.labels):
@@ -148,8 +157,8 @@ CLASS_MISSING = Rule(
     "pvc.class-not-found",
     Effect.WAITS,
     brief="StorageClass {storage_class} does not exist",
-    text="PVC {name} is Pending, because its StorageClass {storage_class} does not exist and no PersistentVolume "
-    "matches it ({candidates}).",
+    text="PVC {name} is Pending, because no PersistentVolume matches it ({candidates}). None can be provisioned, "
+    "because its StorageClass {storage_class} does not exist.",
     remedy="Create the StorageClass or a matching PersistentVolume, or recreate the PVC with a class from `kubectl "
     "get storageclass`." + RESERVE,
     controlled_by="spec.storageClassName",

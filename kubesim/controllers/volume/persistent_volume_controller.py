@@ -41,7 +41,7 @@ from kubesim.controllers.volume import recycler
 from kubesim.controllers.volume.binder_rules import describe_candidates
 from kubesim.controllers.volume.in_tree_plugins import CSI_DRIVER_OF_PLUGIN, deletion_error, provisioning_error
 from kubesim.controllers.volume.protection_controllers import CLAIM_INDEX, is_pod_terminated, pods_by_claim
-from kubesim.sim import Tasks
+from kubesim.sim import Rule, Tasks
 
 PROVISIONER = "volume.kubernetes.io/storage-provisioner"
 PROVISIONER_BETA = "volume.beta.kubernetes.io/storage-provisioner"
@@ -150,8 +150,13 @@ class PersistentVolumeBinder(Controller):
         elif class_of(claim.object):
             await self._provision_claim(claim)
         else:
-            self.decide(claim, rules.NO_CLASS(candidates=describe_candidates(claim, self.volumes.list())))
+            self._decide_no_match(claim, rules.NO_CLASS)
             self.recorder.event(claim, "Normal", "FailedBinding", NO_VOLUMES_MESSAGE)
+
+    def _decide_no_match(self, claim: Stored, rule: Rule, **values: Any) -> None:
+        volumes = self.volumes.list()
+        candidates = describe_candidates(claim, volumes)
+        self.decide(claim, rule(**values, candidates=candidates, waits_for=rules.released_matches(claim, volumes)))
 
     async def _sync_prebound_claim(self, claim: Stored, name: str) -> None:
         """Binds a PVC whose `spec.volumeName` was set by the user or by an earlier sync."""
@@ -200,15 +205,13 @@ class PersistentVolumeBinder(Controller):
         name = class_of(claim.object)
         class_ = self.classes.get(name)
         if class_ is None:
-            candidates = describe_candidates(claim, self.volumes.list())
-            self.decide(claim, rules.CLASS_MISSING(storage_class=name, candidates=candidates))
+            self._decide_no_match(claim, rules.CLASS_MISSING, storage_class=name)
             message = f'storageclass.storage.k8s.io "{name}" not found'
             self.recorder.event(claim, "Warning", "ProvisioningFailed", message)
             return
         provisioner = class_.view(StorageClass).provisioner
         if message := provisioning_error(provisioner):
-            candidates = describe_candidates(claim, self.volumes.list())
-            self.decide(claim, rules.NO_PROVISIONING(storage_class=name, candidates=candidates))
+            self._decide_no_match(claim, rules.NO_PROVISIONING, storage_class=name)
             self.recorder.event(claim, "Warning", "ProvisioningFailed", message)
             return
         provisioner = CSI_DRIVER_OF_PLUGIN.get(provisioner, provisioner)

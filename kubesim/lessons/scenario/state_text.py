@@ -27,6 +27,8 @@ def describe_state(world: World, reads: Reads) -> str:
     if "Pod" in reads.objects or not sentences:
         facts = facts_of(world)
         names = ranked_workloads(facts, reads.claim)[:DESCRIBED_MAX]
+        if names:  # The workloads say that they have no Pods.
+            sentences = [each for each in sentences if not each.startswith("No Pod exists")]
         sentences += [describe_workload(name, facts[name], _placement(world, name, facts, reads)) for name in names]
     return " ".join(sentences)
 

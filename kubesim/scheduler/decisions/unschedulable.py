@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
+from kubesim.api.scheduling import dominant_init_container
 from kubesim.plurals import pluralize
 from kubesim.scheduler.explain.rejections import EXPLAINERS, Rejection, explain_with_nominated_pods, format_amount_pair
 from kubesim.scheduler.explain.table import EXTENDER, OMITTED_BY_EXTENDER
@@ -91,6 +92,7 @@ def unschedulable_decision(attempt: FailedAttempt) -> Decision:
     if shortage := _shortage(attempt, main):
         rule = EXCEEDS_ALLOCATABLE if shortage["exceeds_allocatable"] else INSUFFICIENT_RESOURCES
         scope = f" (among {len(main.nodes)} of {nodes} nodes)" if len(main.nodes) < nodes else ""
+        values["others"] = _init_sentence(attempt, shortage["resource"], shortage["node"]) + values["others"]
         return rule(scope=scope, **shortage, **values)
     if detail := _examples(attempt, main, EXAMPLES_MAX):
         return _rule_of(main)(detail=detail, waits_for=_blockers(attempt, main), **values)
@@ -229,6 +231,19 @@ def _shortage(attempt: FailedAttempt, cause: Cause) -> dict[str, Any] | None:
         "allocatable": format_amount_pair(resource, shown, request)[0],
         "exceeds_allocatable": exceeds,
     }
+
+
+def _init_sentence(attempt: FailedAttempt, resource: str, node: str) -> str:
+    """Names an init container that determines the request of the Pod, or of one on the node."""
+    neighbours = (pod for each in _node_infos(attempt, [node]) for pod in each.pods.values())
+    for pod in (attempt.pod, *neighbours):
+        if name := dominant_init_container(pod.pod.spec, resource):
+            whose = "this Pod" if pod is attempt.pod else f"Pod {pod.pod.metadata.name}"
+            return (
+                f" Init container {name} determines the request of {whose}, because it needs more than the other "
+                "containers together. That amount stays reserved after an init container has finished."
+            )
+    return ""
 
 
 def _examples(attempt: FailedAttempt, cause: Cause, limit: int) -> str:

@@ -46,7 +46,7 @@ def scenario_files(cluster: TestedCluster, journal: Journal, name: str, found: C
     if journal.has_other_writes():
         raise NoScenarioError("a scenario cannot express writes through cluster.client")
     spec: Object = {
-        "title": f"Counterexample: {found.property}",
+        "title": f'Counterexample to "{found.property}"',
         "replayable": False,
         "replay": {"minNodes": max(len(cluster.nodes), 1)},
         "seed": cluster.sim.chance.seed,

@@ -1,5 +1,6 @@
 """The stops of a counterexample, which are chosen by what its test read (ADR 67).
 
 `reads` describes that, and `relevance` rates objects and texts by it. `choice` selects among the `episodes` of the run,
-and `texts` writes their stops. `cause` ranks the reasons for the stop before the last, with `placement` and `limits`.
+and `texts` and `edits` write their stops. `cause` ranks the reasons for the stop before the last, with `chains`,
+`placement` and `limits`.
 """

@@ -18,19 +18,22 @@ from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.picture.entries import is_of_system, short
+from kubesim.presentation.stops.counterexample.chains import chain_through
+from kubesim.presentation.stops.counterexample.edits import changes_of
 from kubesim.presentation.stops.counterexample.episodes import LOOP_TIMES_MIN, Episode, cycle_of
 from kubesim.presentation.stops.counterexample.limits import LIMITS
 from kubesim.presentation.stops.counterexample.placement import Placement, is_binding, pods_named, tolerated_taints
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance
-from kubesim.presentation.stops.counterexample.texts import applied_changes
 from kubesim.presentation.stops.news import ESSENTIAL_RULES, group_of
 from kubesim.sim import DecisionRecord, Effect
 from kubesim.why import History, why
+from kubesim.why.applied import kept_by_apply
 from kubesim.why.ownership import bypassed_budget
 from kubesim.why.statement import Statement, age, statement_of
 
 REASONS_MAX = 3
 REASON_SHARE_MIN = 0.6  # Of the best score.
+CLAIM_WORDS_MIN = 2
 OBJECTS_MAX = 30  # `why` is asked about the most relevant ones.
 RECENT_NS = 10**9
 BINDING = "binding"  # Instead of a rule.
@@ -52,6 +55,7 @@ DISRUPTIONS = (
 CONSEQUENCES = (
     "deployment.rolling-update-waits", "daemonset.rolling-update-waits", "statefulset.ordered-ready",
     "statefulset.update-waits", "deletion.awaits-finalizers", "deployment.progress.deadline-exceeded",
+    "replicaset.request-failed",
 )  # fmt: skip
 USUAL_RULES = (
     "cronjob.next-run", "daemonset.sync-nodes", "deletion.awaits-kubelet", "deployment.old-status-stale",
@@ -68,6 +72,9 @@ BOOKKEEPING_RULES = (
     "kubelet.pod.start", "node-ipam.allocate", "node-ttl.", "node.heartbeat.on-time", "node.no-execute.reset",
     "node.no-schedule.none", "replicaset.availability.available", "root-ca.", "serviceaccount.", "workqueue.",
 )  # fmt: skip
+EXCLUSIONS = ("daemonset.nodes.some-excluded",)  # They are settled, but say what a controller does not do.
+ROLLOUT_STEPS = ("deployment.scale", "pod-ranking.all", "replicaset.scale-")
+FILE_COMMANDS = ("kubectl apply", "kubectl replace")
 CREATIONS = ("replicaset.scale-up", "job.create-pods")
 
 
@@ -89,21 +96,40 @@ class Causes:
         sources = dropwhile(_is_of_boot, (moment.source for moment in moments))
         records = [each for each in sources if isinstance(each, DecisionRecord) and not is_of_system(each.subject)]
         self._decisions = records
+        self._chains: dict[str, list[Statement]] = {}  # By the rule of a link: the longest one that `why` has found.
         self._counts = Counter(each.rule.id for each in records)
         self._last_action = next((each for each in reversed(episodes) if each.is_action), None)
         before = (each.source for each in moments[: self._last_action.news.first if self._last_action else 0])
         self._earlier_rules = {each.rule.id for each in before if isinstance(each, DecisionRecord)}
 
     def best(self) -> list[Reason]:
-        """The best reason, and those of other topics that come close to it."""
+        """The best reason with the chain that it is part of, and those of other topics that come close to it."""
         found = chain(
-            self._loops(), self._placements(), self._uncounted_pods(), self._limits(), self._answers(), self._history()
-        )
-        best: dict[str, Reason] = {}
+            self._loops(), self._placements(), self._uncounted_pods(), self._kept_fields(), self._limits(),
+            self._answers(), self._history(),
+        )  # fmt: skip
         ranked = sorted(found, key=lambda each: -each.score)
+        best: dict[str, Reason] = {}
         for reason in (each for each in ranked if each.score >= ranked[0].score * REASON_SHARE_MIN):
             best.setdefault(_topic_of(reason), reason)
-        return list(best.values())[:REASONS_MAX]
+        if not best:
+            return []
+        first, *others = list(best.values())[:REASONS_MAX]
+        links = self._chain_of(first) or [first]
+        linked = [each.rule for each in links if each.rule]
+        return links + [each for each in others if not each.is_routine and each.rule not in linked]
+
+    def _chain_of(self, reason: Reason) -> list[Reason]:
+        """The root cause of a wait, the wait, and its last result. They still apply, so they have no age."""
+        statements = self._chains.get(reason.rule, [])
+        found = [each for each in statements if each.rule == reason.rule or not each.rule.startswith(USUAL_RULES)]
+        links: list[Reason] = []
+        for each in found:
+            if each.decision and (each.rule == reason.rule or each in (found[0], found[-1])):
+                text = describe_decision(each.decision, self._past.now_ns).text.partition("\n")[0]
+                remedy = max(each.remedy, reason.remedy, key=self._relevance.claim_words)
+                links.append(Reason(reason.score, text, [each.decision.subject], each.rule, remedy, False, bool(links)))
+        return links if len(links) > 1 else []
 
     # -- recorded decisions ---------------------------------------------------------------------------------
 
@@ -113,14 +139,19 @@ class Causes:
         keys = [key for key in reversed(relevance.resources) if kind_of(key) != "Node" or relevance.is_used(key)]
         for key in sorted(keys, key=lambda each: -relevance.of_object(each))[:OBJECTS_MAX]:
             answer = why(self._past, relevance.resources[key], key.partition(" ")[2])
-            for statement in answer.reasons if answer else ():
+            reasons = answer.reasons if answer else []
+            for statement in reasons:
                 text = statement.text.partition("\n")[0]
+                if statement.is_blocking:
+                    chains = self._chains.get(statement.rule, []), chain_through(reasons, statement)
+                    self._chains[statement.rule] = max(chains, key=len)
                 if statement.decision is not None:
                     is_root = statement.is_blocking and statement.depth > 0 and relevance.reads.has(key)
                     yield from self._of_decision(statement.decision, statement, 1.5 if is_root else 0.5, asked=key)
                 elif _is_finding(statement) and any(short(each) in text for each in relevance.resources):
                     score = (ROOT_CAUSE if statement.is_cause else DISRUPTION) + relevance.of_text(text)
-                    yield Reason(score * relevance.of_object(key), text, [key], remedy=statement.remedy)
+                    is_aside = not statement.is_cause and not relevance.claim_words(text)
+                    yield Reason(score * relevance.of_object(key), text, [key], "", statement.remedy, is_aside)
 
     def _history(self) -> Iterator[Reason]:
         """The latest decision by each rule, because a test can also depend on what no longer applies."""
@@ -151,7 +182,10 @@ class Causes:
         score = self._score(record) + bonus + self._relevance.of_text(f"{text} {rule.controlled_by}")
         score += 1 if statement.is_cause else 0
         weight = max(map(self._relevance.of_object, filter(None, (record.subject, asked))))
-        yield Reason(score * weight, text, [record.subject], rule.id, statement.remedy)
+        is_usual = is_routine(record, self._relevance)
+        is_over = self._last_action is not None and record.time_ns / 1e9 < self._last_action.news.began
+        if not (is_usual and is_over and rule.id.startswith(ROLLOUT_STEPS)):
+            yield Reason(score * weight, text, [record.subject], rule.id, statement.remedy, is_usual)
 
     def _score(self, record: DecisionRecord) -> float:
         score = usual = score_of(record)
@@ -216,6 +250,19 @@ class Causes:
                 score = (DISRUPTION + 1 if is_counted else SETTLED) + relevance.of_text(text)
                 yield Reason(DIRECT if is_counted and self._is_recent(creation) else score, text, terminating)
 
+    def _kept_fields(self) -> Iterator[Reason]:
+        """The fields that the test's latest `kubectl apply` of an object has not removed."""
+        applies = [each for each in self._episodes if any(line.startswith("kubectl apply") for line in each.commands)]
+        for key in filter(self._relevance.is_used, self._relevance.resources):
+            kind, _, name = key.partition(" ")
+            output = re.compile(rf"{kind.lower()}[\w.]*/{re.escape(short(key))} (configured|unchanged)")
+            times = [each.news.began for each in applies if any(output.match(line.text) for line in each.news.lines)]
+            stored = self._past.get(kind, name)
+            for each in kept_by_apply(self._past, stored) if stored and times else ():
+                if each.time_ns / 1e9 <= times[-1]:
+                    score = ACTION + 2 * self._relevance.claim_words(each.text)
+                    yield Reason(score, each.text, [key], remedy=each.remedy)
+
     def _limits(self) -> Iterator[Reason]:
         """Also a PDB that a Pod has bypassed, and what the last manifest has changed."""
         of_text = self._relevance.of_text
@@ -225,18 +272,30 @@ class Causes:
         for pod in (each for each in self._past.living("Pod") if each.metadata.deletion_timestamp):
             for statement in bypassed_budget(self._past, pod):
                 yield Reason(ACTION + 2 * of_text(statement.text), statement.text, [f"Pod {pod.key}"])
-        for key, text in applied_changes(self._last_action) if self._last_action else ():
+        writes = self._last_action.writes if self._last_action else []
+        applied = [each for each in writes if any(str(cause).startswith(FILE_COMMANDS) for cause in each.origin.causes)]
+        for key, text in changes_of(applied, self._relevance.reads):
             yield Reason(DISRUPTION + of_text(text), text, [key])
 
 
 def score_of(record: DecisionRecord) -> float:
     """How likely a decision is to matter, whatever the test has read."""
     rule = record.rule
+    if rule.id in EXCLUSIONS:
+        return OBSTACLE
     if rule.effect is Effect.SETTLED or rule.id.startswith(USUAL_RULES):
         return SETTLED
     if rule.id.startswith(DISRUPTIONS) and rule.id != "eviction.granted":  # The test has requested that eviction.
         return DISRUPTION
     return ACTION if rule.effect is Effect.ACTS or rule.id.startswith(CONSEQUENCES) else OBSTACLE
+
+
+def is_routine(record: DecisionRecord, relevance: Relevance) -> bool:
+    """Whether a decision is an ordinary step of a component, about which the claim says little."""
+    rule = record.rule
+    text = rule.controlled_by if rule.id.startswith(ROLLOUT_STEPS) else describe_decision(record).text
+    is_step = rule.effect is Effect.ACTS and (score_of(record) == ACTION or rule.id.startswith("gc.owner-"))
+    return (is_step or score_of(record) == SETTLED) and relevance.claim_words(text) < CLAIM_WORDS_MIN
 
 
 def _is_of_boot(source: Source) -> bool:

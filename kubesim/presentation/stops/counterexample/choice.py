@@ -8,12 +8,20 @@ from msgspec.structs import replace
 
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
-from kubesim.history.recording.moments import Write
+from kubesim.history.recording.moments import Write, recorded
+from kubesim.history.recording.scope import APPENDIX
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE
 from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.stops.automatic import SELECTED_MAX, TOGETHER_SECONDS, occurrence_of
 from kubesim.presentation.stops.counterexample import texts
-from kubesim.presentation.stops.counterexample.cause import BINDING, DISRUPTION, SETTLED, Causes, score_of
+from kubesim.presentation.stops.counterexample.cause import (
+    BINDING,
+    DISRUPTION,
+    SETTLED,
+    Causes,
+    is_routine,
+    score_of,
+)
 from kubesim.presentation.stops.counterexample.episodes import Episode, cycle_of, episodes_of
 from kubesim.presentation.stops.counterexample.placement import Placement
 from kubesim.presentation.stops.counterexample.reads import Reads
@@ -23,7 +31,6 @@ from kubesim.presentation.stops.selection import Cue, StopSpec
 from kubesim.sim import Effect
 from kubesim.why import RecordingHistory
 
-STOPS_MIN = 5
 STOPS_MAX = 10
 ACTIONS_MAX = 4  # The commands of any others are listed at the next stop.
 SIMILAR_MAX = 2  # Stops of one type, except for bindings.
@@ -40,9 +47,11 @@ class CounterexampleStops:
         self._last_index = len(moments) - 1
         self._end = end
         self._reads = reads
-        self._relevance = Relevance(reads, rows, moments)
+        appendix = recorded(each for row in rows for each in row.get(APPENDIX, ()))
+        unwatched = [each for each in appendix if isinstance(each, Write) and not each.change.initial]
+        self._relevance = Relevance(reads, moments, unwatched)
         self._placement = Placement(moments)
-        self._episodes = episodes_of(moments, end)
+        self._episodes = episodes_of(moments, unwatched, end)
         self._cycle = cycle_of(self._episodes)
         causes = Causes(RecordingHistory(rows, end), moments, self._episodes, self._relevance, self._placement)
         self._reasons = causes.best() if reads.is_reached else []
@@ -56,9 +65,8 @@ class CounterexampleStops:
             spec = self._with_figure(texts.spec_of_repetitions(cycle, main))
             cues = sorted([*cues, replace(main.repetitions[-1].cue, spec=spec)], key=lambda each: each.index)
         for reason in self._reasons[:1]:
-            cues.append(
-                self._at_end(self._with_figure(texts.spec_of_cause(self._reasons)), reason.rule, reason.objects)
-            )
+            spec = self._with_figure(texts.spec_of_cause(self._reasons, self._relevance))
+            cues.append(self._at_end(spec, reason.rule, reason.objects))
         if last is not None:
             cues.append(self._at_end(replace(last, figure=DEFAULT_FIGURE), "", self._read_objects()))
         return cues
@@ -72,7 +80,7 @@ class CounterexampleStops:
         for episode in sorted(scores, key=lambda each: -scores[each]):
             similar = sum(each.news.type == episode.news.type for each in chosen)
             is_worth_a_stop = scores[episode] >= SCORE_MIN and (episode.is_binding or similar < SIMILAR_MAX)
-            if len(chosen) + closing_stops < (STOPS_MAX if is_worth_a_stop else STOPS_MIN):
+            if is_worth_a_stop and len(chosen) + closing_stops < STOPS_MAX:
                 chosen.append(episode)
         return chosen
 
@@ -87,9 +95,12 @@ class CounterexampleStops:
             return DISRUPTION + 2 if is_after_last_action else DISRUPTION
         records = episode.decisions
         score = score_of(records[0]) if records else SETTLED
+        is_reason = any(record.rule.id == each.rule for record in records for each in self._reasons)
+        if not (is_after_last_action or is_reason or self._may_cause_failure(episode)):
+            return 0
         if score > SETTLED and is_after_last_action:
             score += 1
-        if any(record.rule.id == each.rule for record in records for each in self._reasons):
+        if is_reason:
             score += 3
         is_last = self._end - episode.cue.seconds <= TOGETHER_SECONDS
         if news.effect is Effect.ACTS and (episode in self._cycle or is_last):
@@ -97,9 +108,15 @@ class CounterexampleStops:
         score += self._relevance.of_text(episode.cue.spec.say) / 2
         return score * max(map(self._relevance.of_object, news.objects), default=1)
 
+    def _may_cause_failure(self, episode: Episode) -> bool:
+        """Whether news before the last action is more than the test's setup."""
+        notable = (each for each in episode.decisions[:1] if not is_routine(each, self._relevance))
+        is_named = self._relevance.claim_words(episode.cue.spec.say) > 0
+        return any(is_named or score_of(each) >= DISRUPTION for each in notable)
+
     def _cue_of(self, episode: Episode) -> Cue:
         if episode.is_action:
-            return replace(episode.cue, spec=texts.spec_of_action(episode))
+            return replace(episode.cue, spec=texts.spec_of_action(episode, self._reads))
         return replace(episode.cue, spec=self._with_figure(texts.spec_of_news(episode, self._placement)))
 
     def _with_figure(self, spec: StopSpec) -> StopSpec:

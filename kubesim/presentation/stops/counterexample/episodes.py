@@ -15,8 +15,8 @@ from kubesim.history.recording.moments import Write
 from kubesim.presentation.stops.automatic import TOGETHER_SECONDS, AutomaticStops
 from kubesim.presentation.stops.counterexample.reads import READING_COMMANDS
 from kubesim.presentation.stops.news import News, Rank, group_of, is_by_user, news_of_write
-from kubesim.presentation.stops.selection import Cue
-from kubesim.sim import DecisionRecord
+from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue
+from kubesim.sim import DecisionRecord, Effect
 
 LOOP_TIMES_MIN = 4
 
@@ -36,6 +36,11 @@ class Episode(msgspec.Struct, eq=False):
         return self.news.rank is Rank.SCRIPT or self.news.actor == "kubectl"
 
     @property
+    def commands(self) -> list[str]:
+        """The command lines of an action."""
+        return [line.text for line in self.news.lines if line.style == "step"]
+
+    @property
     def is_binding(self) -> bool:
         """Whether the scheduler binds Pods in it."""
         return self.news.type == What.POD_BOUND
@@ -51,16 +56,22 @@ class Episode(msgspec.Struct, eq=False):
         return [each for each in self.news.sources if isinstance(each, DecisionRecord)]
 
 
-def episodes_of(moments: Sequence[Moment], end: float) -> list[Episode]:
-    """Returns the episodes in order. Of repeated news, it returns only the first, except for a few bindings."""
+def episodes_of(moments: Sequence[Moment], unwatched: Sequence[Write], end: float) -> list[Episode]:
+    """Returns the episodes in order. Of repeated news, it returns only the first, except for a few bindings.
+
+    `unwatched` are the writes to the kinds that have no moments.
+    """
     episodes = []
     firsts: dict[tuple[int, str, str], Episode] = {}
     step = 0
+    is_rejected = False  # After that, a controller's failed requests only repeat the rejection.
     for episode in _AllNews(moments).episodes:
         news = episode.news
         is_undecided = (news.is_wait or not news.succeeded) and end - news.began < TOGETHER_SECONDS
         commands = [line.text for line in news.lines if line.style in ("step", "fault")]
-        if is_undecided or (commands and all(each.startswith(READING_COMMANDS) for each in commands)):
+        is_reading = bool(commands) and all(each.startswith(READING_COMMANDS) for each in commands)
+        is_rejected = is_rejected or (news.type.startswith("admission.") and news.effect is Effect.REFUSES)
+        if is_undecided or is_reading or (is_rejected and news.type.endswith(".request-failed")):
             continue
         first = episode
         if episode.is_action:
@@ -73,7 +84,17 @@ def episodes_of(moments: Sequence[Moment], end: float) -> list[Episode]:
         episodes.append((episode, first))
         if first is not episode:
             first.repetitions.append(episode)
+    _add_writes([each for each, _ in episodes if each.is_action], moments, unwatched)
     return [each for each, first in episodes if each is first or (first.is_binding and not first.is_loop)]
+
+
+def _add_writes(actions: Sequence[Episode], moments: Sequence[Moment], writes: Sequence[Write]) -> None:
+    """Adds each write of the test to the latest action that had begun."""
+    known = {write.change.revision for each in actions for write in each.writes}
+    for write in (each for each in writes if is_by_user(each) and each.change.revision not in known):
+        until = write.time_ns / 1e9 + SAME_INSTANT_SECONDS
+        for action in [each for each in actions if moments[each.news.first].seconds <= until][-1:]:
+            action.writes = sorted([*action.writes, write], key=lambda each: each.change.revision)
 
 
 def cycle_of(episodes: Sequence[Episode]) -> list[Episode]:

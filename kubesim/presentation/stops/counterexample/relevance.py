@@ -6,21 +6,19 @@ import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kubesim.api import json_codec
 from kubesim.api.resources import Resource
-from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, MODIFIED
 from kubesim.client.observer import Change
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
-from kubesim.history.recording.moments import Write, recorded
-from kubesim.history.recording.scope import APPENDIX
+from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import key_of, kind_of
 from kubesim.presentation.picture.entries import is_of_system, owner_of
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value, leaves_of
 from kubesim.presentation.stops.news import is_by_user
 from kubesim.sim import DecisionRecord
+from kubesim.why.applied import manifest_of
 
 READ = 1.0
 RELATED = 0.9  # It shares its topmost owner with an object that was read.
@@ -34,6 +32,7 @@ SYNONYMS = {
     "PodDisruptionBudget": "PDB",
     "PersistentVolumeClaim": "PVC",
     "HorizontalPodAutoscaler": "HPA",
+    "Set": "set",  # The name of a kind is one word.
 }
 COMMON_TEXT = """the and that this with not for its are has have was were been after before never always every all any
     one two only than more most least when while from does get gets there should still once then pod pods node nodes
@@ -54,12 +53,14 @@ class Reason(NamedTuple):
     objects: Sequence[str]
     rule: str = ""
     remedy: str = ""
+    is_routine: bool = False  # An ordinary step of a component, about which the claim says little.
+    is_result: bool = False  # It follows from the reason before it.
 
 
 class Relevance:
     """Knows the objects of a whole run."""
 
-    def __init__(self, reads: Reads, rows: Sequence[Object], moments: Sequence[Moment]) -> None:
+    def __init__(self, reads: Reads, moments: Sequence[Moment], unwatched: Sequence[Write]) -> None:
         self.reads = reads
         self.resources: dict[str, Resource] = {}  # Of the objects that changed, in the order of their last changes.
         self._written: set[str] = set()  # By the test. Only used for membership tests.
@@ -73,12 +74,12 @@ class Relevance:
             elif isinstance(source, Write) and not source.change.initial:
                 self._add(source)
                 settings += settings_of(source.change.object) if is_by_user(source) else ()
-        for unwatched in recorded(each for row in rows for each in row.get(APPENDIX, ())):
-            if isinstance(unwatched, Write) and not unwatched.change.initial:
-                self._add(unwatched)
+        for write in unwatched:
+            self._add(write)
         self._read_workloads = {self.workload_of(key) for key in self.resources if reads.has(key)}
         self.source = "\n".join([reads.claim, *settings])  # All that the test's author has written.
         self._claim = stems_of(" ".join([reads.claim, *reads.fields]))
+        self._kinds = stems_of(" ".join(map(kind_of, self.resources)))
         self._settings = stems_of(" ".join(settings)) - self._claim
 
     def _add(self, write: Write) -> None:
@@ -118,6 +119,10 @@ class Relevance:
             return READ if kind_of(key) != "Node" or self.reads.kinds == ["Node"] else OTHER
         return RELATED if self.workload_of(key) in self._read_workloads else OTHER
 
+    def claim_words(self, text: str) -> int:
+        """Counts the words that a text shares with the claim, without the names of kinds, which most texts have."""
+        return len(stems_of(text) & self._claim - self._kinds)
+
     def of_text(self, text: str) -> float:
         """Counts the words that a text shares with the claim, and at half weight with the manifests and commands."""
         stems = stems_of(text)
@@ -134,11 +139,7 @@ def stems_of(text: str) -> set[str]:
 
 def settings_of(obj: Object) -> list[str]:
     """The fields that an object's manifest sets, such as `replicas: 3`, without those that every manifest has."""
-    try:
-        manifest = json_codec.loads((obj["metadata"].get("annotations") or {})[LAST_APPLIED])
-    except (KeyError, ValueError):
-        return []
-    leaves = leaves_of(_without_plain_fields(manifest))
+    leaves = leaves_of(_without_plain_fields(manifest_of(obj)))
     return list(dict.fromkeys(f"{name}: {format_value(value)}" for name, value in leaves))
 
 

@@ -2,56 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import pairwise
 
 from msgspec.structs import replace
 
-from kubesim.history.decision_text import format_list, format_seconds, short_name
+from kubesim.history.decision_text import format_seconds
 from kubesim.history.narration.formats import clock
-from kubesim.presentation.figures.cluster_state import key_of
 from kubesim.presentation.figures.scheduler import SchedulerFigure
-from kubesim.presentation.picture.field_changes import field_changes
+from kubesim.presentation.stops.counterexample.edits import describe_edits
 from kubesim.presentation.stops.counterexample.episodes import Episode
 from kubesim.presentation.stops.counterexample.placement import Placement, tolerated_taints
-from kubesim.presentation.stops.counterexample.relevance import Reason, settings_of
-from kubesim.presentation.stops.news_text import SAY_WORDS, SENTENCE_END
+from kubesim.presentation.stops.counterexample.reads import Reads
+from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance, stems_of
+from kubesim.presentation.stops.news_text import SENTENCE_END
 from kubesim.presentation.stops.selection import StopSpec
-from kubesim.presentation.stops.sentences import CODE_SPAN, code_span, escape_markdown
+from kubesim.presentation.stops.sentences import CODE_SPAN, escape_markdown
 
-NOTE_WORDS_MAX = 70
-MANIFESTS_MAX = 3
-SETTINGS_MAX = 10
+NOTE_WORDS_MAX = 90
+SAY_WORDS_MAX = 90
+NEW_WORDS_MIN = 3  # A reason with fewer only repeats the others.
 QUOTED_COMMANDS_MAX = 2  # The page also lists them, with their output.
-FILE_COMMANDS = ("kubectl apply", "kubectl replace")
 REGULAR_RATIO_MAX = 1.5  # Between the longest and the shortest period of a loop.
 
 
-def spec_of_action(episode: Episode) -> StopSpec:
-    """Adds what the manifests set or change, because the page does not show their files."""
+def spec_of_action(episode: Episode, reads: Reads) -> StopSpec:
+    """Adds what the action sets or changes."""
     spec = episode.cue.spec
-    notes = [spec.note]
-    created = {key_of(each): settings_of(each.change.object) for each in episode.writes if each.change.old is None}
-    for key in [key for key, settings in created.items() if settings][:MANIFESTS_MAX]:
-        settings = ", ".join(map(code_span, created[key][:SETTINGS_MAX]))
-        notes.append(
-            f"{escape_markdown(short_name(key))} has {settings}{', …' if created[key][SETTINGS_MAX:] else '.'}"
-        )
-    notes += [_as_markdown([text]) for _, text in applied_changes(episode)]
-    commands = [line for line in episode.news.lines if line.style == "step"]
-    if len(commands) > QUOTED_COMMANDS_MAX and spec.title.startswith("kubectl"):
-        spec = replace(spec, title="Commands", say=f"You run {len(commands)} kubectl commands.")
-    return replace(spec, note=" ".join(filter(None, notes)))
-
-
-def applied_changes(episode: Episode) -> Iterator[tuple[str, str]]:
-    """Yields each existing object whose spec an action's manifest has changed, with a sentence."""
-    for write in episode.writes:
-        old = write.change.old
-        if old is not None and any(str(each).startswith(FILE_COMMANDS) for each in write.origin.causes):
-            changes = field_changes({"spec": old.object.get("spec")}, {"spec": write.change.object.get("spec")})
-            if shown := [f"`{each.replace('`', '')}`" for each in changes]:
-                yield key_of(write), f"The manifest changes {short_name(key_of(write))}: {format_list(shown)}."
+    if len(episode.commands) > QUOTED_COMMANDS_MAX and spec.title.startswith("kubectl"):
+        spec = replace(spec, title="Commands", say=f"You run {len(episode.commands)} kubectl commands.")
+    return replace(spec, note=f"{spec.note} {_as_markdown(describe_edits(episode, reads))}".strip())
 
 
 def spec_of_news(episode: Episode, placement: Placement) -> StopSpec:
@@ -83,16 +63,32 @@ def spec_of_repetitions(cycle: Sequence[Episode], main: Episode) -> StopSpec:
     return StopSpec("Repetitions", escape_markdown(say))
 
 
-def spec_of_cause(reasons: Sequence[Reason]) -> StopSpec:
-    """Gives the first reason. Its note has the others and the remedy, as far as there is room."""
+def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
+    """Gives the first reason. Its note has the results, the other reasons and the remedy, as far as there is room."""
     first, *others = reasons
     sentences = SENTENCE_END.split(first.text)
-    said = next((n for n in range(1, len(sentences)) if _count_words(sentences[:n]) >= SAY_WORDS), len(sentences))
-    remedy = "" if "`kubesim " in first.remedy else first.remedy  # The test's cluster is not served.
-    for text in (*(each.text for each in others), remedy):
-        more = [each for each in SENTENCE_END.split(text) if each not in sentences]
-        sentences += more if _count_words([*sentences[said:], *more]) <= NOTE_WORDS_MAX else ()
-    return StopSpec("Why this happens", _as_markdown(sentences[:said]), _as_markdown(sentences[said:]))
+    said = max(n for n in range(1, len(sentences) + 1) if n == 1 or _count_words(sentences[:n]) <= SAY_WORDS_MAX)
+    say = sentences[:said]
+    note = _essential(sentences[said:], relevance)
+    for reason in others:
+        main, *rest = SENTENCE_END.split(reason.text)
+        rest = rest[:1] if reason.is_result else _essential(rest, relevance) if reason.rule else rest
+        more = [main, *rest]
+        if len(stems_of(" ".join(more)) - stems_of(" ".join(say + note))) < NEW_WORDS_MIN:
+            continue
+        if reason.is_result and not note and _count_words(say + more) <= SAY_WORDS_MAX:
+            say += ["As a result:", *more]
+        elif _count_words(note + more) <= NOTE_WORDS_MAX:
+            note += ["As a result:" if reason.is_result else "Also:", *more]
+    remedy, *details = SENTENCE_END.split(first.remedy)
+    if remedy and "`kubesim " not in first.remedy:  # The test's cluster is not served.
+        note += ["Possible fix:", remedy, *_essential(details[:1], relevance)]
+    return StopSpec("Why this happens", _as_markdown(say), _as_markdown(note))
+
+
+def _essential(sentences: Iterable[str], relevance: Relevance) -> list[str]:
+    """Leaves out the general notes of a rule that have nothing to do with the test."""
+    return [each for each in sentences if relevance.of_text(each)]
 
 
 def _count_words(sentences: Iterable[str]) -> int:
