@@ -40,6 +40,7 @@ TEMPLATE_EFFECTS = {
     "ReplicationController": KEEPS_PODS,
     "CronJob": "Its existing Jobs are not updated; only new Jobs use the new template.",
 }
+EDITS_WITHOUT_EFFECT = (TEMPLATE_UNCHANGED, *TEMPLATE_EFFECTS.values())  # The ends of their statements.
 RECENT_NS = 600 * 10**9
 ACTIONS_MAX = 3
 ACTING_KINDS = ("Deployment", "CronJob")  # Their actions change other objects, so their own changes do not show them.

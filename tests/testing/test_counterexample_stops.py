@@ -9,10 +9,12 @@ from hypothesis import strategies as st
 
 from kubesim.api.resources import JOBS, PODS
 from kubesim.history.recording import decode_lines, read_recording
+from kubesim.kubectl import KubectlError
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from kubesim.testing import checked_cluster, eventually
+from kubesim.web.run_data import heading_of
 
 pytestmark = pytest.mark.full("programs")
 
@@ -148,7 +150,7 @@ def test_a_loop_shows_one_cycle_its_repetitions_and_its_reason():
     assert [stop.words.title for stop in stops[2:-2]] == cycle
     assert "6 times until 0:40, about every 5 s" in stops[-3].words.say
     assert "tolerates the taint maintenance:NoExecute, so node-1 passes the filter" in stops[-2].words.say
-    assert "because of PodTopologySpread" in stops[-2].words.note
+    assert "because of PodTopologySpread" in stops[-2].words.say
 
 
 def test_a_surge_says_that_terminating_pods_are_not_counted():
@@ -298,3 +300,31 @@ def test_a_pod_with_a_node_name_ignores_a_cordon():
         assert not cluster.pods(), "A Pod runs on a cordoned node"
 
     assert "skips the scheduler" in stops_after(body)[-2].words.say
+
+
+def test_a_changed_template_of_a_replica_set_does_not_reach_its_pods():
+    async def body(cluster):
+        await cluster.apply(workload(1, "ReplicaSet"))
+        await cluster.run_for(10)
+        await cluster.kubectl("set image rs/web web=nginx:1.28")
+        await cluster.run_for(10)
+        assert cluster.pods()[0].object["spec"]["containers"][0]["image"] == "nginx:1.28"
+
+    assert "Its existing Pods are not updated" in stops_after(body)[-2].words.say
+
+
+def test_the_error_of_the_last_command_is_a_reason():
+    async def body(cluster):
+        await cluster.kubectl("run solo --image=nginx")
+        await cluster.run_for(10)
+        with pytest.raises(KubectlError):
+            await cluster.kubectl("drain node-1")
+        assert not cluster.pods(), "The drain has left a Pod"
+
+    assert "Pods that declare no controller" in text_of(stops_after(body, nodes=1)[-2])
+
+
+def test_the_page_names_a_broken_property_once():
+    meta = {"scenario": {"about": 'Counterexample to "Pods stay"'}}
+    heading = heading_of(meta, [{"style": "failed", "text": "✘ Pods stay"}])
+    assert heading == {"title": "Counterexample", "failures": ["✘ This is false: Pods stay"]}

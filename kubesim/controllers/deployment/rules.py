@@ -197,7 +197,8 @@ ROLLBACK = Rule(
     Effect.ACTS,
     brief="revision {previous} has the same template, and becomes revision {revision}",
     text="The Pod template of Deployment {name} matched its old ReplicaSet {replica_set}, so the controller reused "
-    "that ReplicaSet and renumbered it from revision {previous} to {revision}.",
+    "that ReplicaSet and renumbered it from revision {previous} to {revision}. A rollback is itself the latest "
+    "revision, so a second `kubectl rollout undo` does not go further back, but reverts the first.",
     controlled_by="spec.template",
 )
 ROLLBACK_REQUESTED = Rule(

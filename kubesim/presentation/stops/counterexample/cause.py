@@ -10,10 +10,12 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import chain, dropwhile
+from textwrap import shorten
 
 from kubesim.api.meta import field
 from kubesim.history.decision_text import describe_decision, short_name
 from kubesim.history.moment_order import Moment, Source, StepStart
+from kubesim.history.narration.events import REFUSED
 from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.presentation.figures.cluster_state import kind_of
@@ -25,16 +27,19 @@ from kubesim.presentation.stops.counterexample.limits import LIMITS
 from kubesim.presentation.stops.counterexample.placement import Placement, is_binding, pods_named, tolerated_taints
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance
 from kubesim.presentation.stops.news import ESSENTIAL_RULES, group_of
+from kubesim.presentation.stops.sentences import CODE_SPAN
 from kubesim.sim import DecisionRecord, Effect
 from kubesim.why import History, why
 from kubesim.why.applied import kept_by_apply
 from kubesim.why.ownership import bypassed_budget
+from kubesim.why.recent import EDITS_WITHOUT_EFFECT
 from kubesim.why.statement import Statement, age, statement_of
 
 REASONS_MAX = 3
 REASON_SHARE_MIN = 0.6  # Of the best score.
 CLAIM_WORDS_MIN = 2
 OBJECTS_MAX = 30  # `why` is asked about the most relevant ones.
+ERROR_CHARACTERS_MAX = 300
 RECENT_NS = 10**9
 BINDING = "binding"  # Instead of a rule.
 
@@ -105,7 +110,7 @@ class Causes:
     def best(self) -> list[Reason]:
         """The best reason with the chain that it is part of, and those of other topics that come close to it."""
         found = chain(
-            self._loops(), self._placements(), self._uncounted_pods(), self._kept_fields(), self._limits(),
+            self._loops(), self._placements(), self._uncounted_pods(), self._kept_fields(), self._errors(), self._limits(),
             self._answers(), self._history(),
         )  # fmt: skip
         ranked = sorted(found, key=lambda each: -each.score)
@@ -115,9 +120,10 @@ class Causes:
         if not best:
             return []
         first, *others = list(best.values())[:REASONS_MAX]
+        others = [each for each in others if not each.is_routine or (first.is_routine and each.rule)]
         links = self._chain_of(first) or [first]
         linked = [each.rule for each in links if each.rule]
-        return links + [each for each in others if not each.is_routine and each.rule not in linked]
+        return links + [each for each in others if each.rule not in linked]
 
     def _chain_of(self, reason: Reason) -> list[Reason]:
         """The root cause of a wait, the wait, and its last result. They still apply, so they have no age."""
@@ -196,7 +202,7 @@ class Causes:
         if usual == DISRUPTION and self._counts[record.rule.id] >= LOOP_TIMES_MIN:
             return score + 2.5
         last_change = self._relevance.last_change
-        return score + 1.5 if last_change and last_change.number == record.number else score
+        return score + 1.5 if last_change and last_change.number == record.number and usual > SETTLED else score
 
     def _is_recent(self, record: DecisionRecord) -> bool:
         return self._past.now_ns - record.time_ns <= RECENT_NS
@@ -260,8 +266,16 @@ class Causes:
             stored = self._past.get(kind, name)
             for each in kept_by_apply(self._past, stored) if stored and times else ():
                 if each.time_ns / 1e9 <= times[-1]:
-                    score = ACTION + 2 * self._relevance.claim_words(each.text)
+                    subject = " ".join(["manifest", *CODE_SPAN.findall(each.text)])
+                    score = ACTION + 2 * self._relevance.claim_words(subject)
                     yield Reason(score, each.text, [key], remedy=each.remedy)
+
+    def _errors(self) -> Iterator[Reason]:
+        """The last command has failed, which no component decides if kubectl's own check is the reason."""
+        lines = self._last_action.news.lines if self._last_action else ()
+        for line in [each for each in lines if each.text.startswith(REFUSED)][:1]:
+            error = shorten(line.text.removeprefix(REFUSED).replace("`", "'"), ERROR_CHARACTERS_MAX, placeholder=" …")
+            yield Reason(OBSTACLE + self._relevance.of_text(error) / 2, f"kubectl reports an error: `{error}`.", [])
 
     def _limits(self) -> Iterator[Reason]:
         """Also a PDB that a Pod has bypassed, and what the last manifest has changed."""
@@ -312,6 +326,6 @@ def _topic_of(reason: Reason) -> str:
 
 def _is_finding(statement: Statement) -> bool:
     """Whether a statement without a decision is more than a step of the history, or the state of another object."""
-    is_history = bool(statement.event or statement.time_ns)
+    is_history = bool(statement.event or statement.time_ns) and not statement.text.endswith(EDITS_WITHOUT_EFFECT)
     is_state = statement.depth > 0 and not statement.remedy
     return statement.is_cause or not (is_history or is_state or statement.concise == "")

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
+from kubesim.history.narration.events import REFUSED, Line
 from kubesim.history.recording.moments import Write, recorded
 from kubesim.history.recording.scope import APPENDIX
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE
@@ -142,7 +143,8 @@ def _until_failure(
 
     def is_seen(moment: Moment) -> bool:
         is_seen_write = isinstance(moment.source, Write) and moment.source.change.revision <= revision
-        return is_seen_write or moment.seconds < instant_seconds
+        is_error = isinstance(moment.source, Line) and moment.source.text.startswith(REFUSED)  # It can fail a test.
+        return is_seen_write or is_error or moment.seconds < instant_seconds
 
     def is_known(row: Object) -> bool:
         return bool(

@@ -65,8 +65,16 @@ def changes_of(writes: Sequence[Write], reads: Reads) -> Iterator[tuple[str, str
         if before and before != after:  # The other fields are defaults.
             paths = [path for path in paths if path in before or path in after]
         paths.sort(key=lambda path: not any(name in reads.fields for name in re.findall(r"\w+", path)))
-        if changes := [_change(short_path(path), old.get(path), new.get(path)) for path in paths]:
-            yield key_of(write), f"The test changes {short_name(key_of(write))}: {_listed(changes, CHANGES_MAX)}."
+        if not paths:
+            continue
+        changes = [_change(short_path(path), old.get(path), new.get(path)) for path in paths]
+        text = f"The test changes {short_name(key_of(write))}: {_listed(changes, CHANGES_MAX)}."
+        if defaulted := [short_path(path) for path in paths if path in before and path in new and path not in after]:
+            text += (
+                f" The manifest no longer has {_listed(defaulted, CHANGES_MAX)}, so `kubectl apply` removes the value, "
+                "and the API server sets the default."
+            )
+        yield key_of(write), text
 
 
 def _change(path: str, old: object, new: object) -> str:

@@ -32,7 +32,6 @@ SYNONYMS = {
     "PodDisruptionBudget": "PDB",
     "PersistentVolumeClaim": "PVC",
     "HorizontalPodAutoscaler": "HPA",
-    "Set": "set",  # The name of a kind is one word.
 }
 COMMON_TEXT = """the and that this with not for its are has have was were been after before never always every all any
     one two only than more most least when while from does get gets there should still once then pod pods node nodes
@@ -79,7 +78,7 @@ class Relevance:
         self._read_workloads = {self.workload_of(key) for key in self.resources if reads.has(key)}
         self.source = "\n".join([reads.claim, *settings])  # All that the test's author has written.
         self._claim = stems_of(" ".join([reads.claim, *reads.fields]))
-        self._kinds = stems_of(" ".join(map(kind_of, self.resources)))
+        self._names = stems_of(" ".join(self.resources))
         self._settings = stems_of(" ".join(settings)) - self._claim
 
     def _add(self, write: Write) -> None:
@@ -120,8 +119,8 @@ class Relevance:
         return RELATED if self.workload_of(key) in self._read_workloads else OTHER
 
     def claim_words(self, text: str) -> int:
-        """Counts the words that a text shares with the claim, without the names of kinds, which most texts have."""
-        return len(stems_of(text) & self._claim - self._kinds)
+        """Counts the words that a text shares with the claim, without the kinds and names of the run's objects."""
+        return len(stems_of(text) & self._claim - self._names)
 
     def of_text(self, text: str) -> float:
         """Counts the words that a text shares with the claim, and at half weight with the manifests and commands."""

@@ -87,8 +87,8 @@ def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
 
 
 def _essential(sentences: Iterable[str], relevance: Relevance) -> list[str]:
-    """Leaves out the general notes of a rule that have nothing to do with the test."""
-    return [each for each in sentences if relevance.of_text(each)]
+    """Leaves out the general notes of a rule that have nothing to do with the claim."""
+    return [each for each in sentences if relevance.claim_words(each)]
 
 
 def _count_words(sentences: Iterable[str]) -> int:
