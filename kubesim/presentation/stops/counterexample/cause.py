@@ -110,8 +110,8 @@ class Causes:
     def best(self) -> list[Reason]:
         """The best reason with the chain that it is part of, and those of other topics that come close to it."""
         found = chain(
-            self._loops(), self._placements(), self._uncounted_pods(), self._kept_fields(), self._errors(), self._limits(),
-            self._answers(), self._history(),
+            self._loops(), self._placements(), self._uncounted_pods(), self._kept_fields(), self._errors(),
+            self._limits(), self._answers(), self._history(),
         )  # fmt: skip
         ranked = sorted(found, key=lambda each: -each.score)
         best: dict[str, Reason] = {}

@@ -21,7 +21,6 @@ from kubesim.presentation.stops.sentences import CODE_SPAN, escape_markdown
 
 NOTE_WORDS_MAX = 90
 SAY_WORDS_MAX = 90
-NEW_WORDS_MIN = 3  # A reason with fewer only repeats the others.
 QUOTED_COMMANDS_MAX = 2  # The page also lists them, with their output.
 REGULAR_RATIO_MAX = 1.5  # Between the longest and the shortest period of a loop.
 
@@ -74,8 +73,8 @@ def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
         main, *rest = SENTENCE_END.split(reason.text)
         rest = rest[:1] if reason.is_result else _essential(rest, relevance) if reason.rule else rest
         more = [main, *rest]
-        if len(stems_of(" ".join(more)) - stems_of(" ".join(say + note))) < NEW_WORDS_MIN:
-            continue
+        if stems_of(" ".join(more)) <= stems_of(" ".join(say + note)):
+            continue  # It only repeats the others.
         if reason.is_result and not note and _count_words(say + more) <= SAY_WORDS_MAX:
             say += ["As a result:", *more]
         elif _count_words(note + more) <= NOTE_WORDS_MAX:
