@@ -104,7 +104,7 @@ def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run]) -> J
     wanted = most_common_failure([found] if found else simulated)
     alike = [run for run in (found, *simulated) if run and run.fails_as(wanted)]
     reference = [run.ending for run in alike or simulated]
-    exclusions = [_why_not_counted(run, wanted, reference) for run in real]
+    exclusions = [_why_not_counted(run, wanted, alike or simulated) for run in real]
     counted = [run for run, reason in zip(real, exclusions, strict=True) if not reason]
     failing = next((run for run in counted if run.failure is not None), None)
     ours = tally(simulated, wanted)
@@ -136,7 +136,7 @@ def default_runs(simulated: Tally) -> int:
     return min(max(runs_to_decide(simulated) or 0, DEFAULT_RUNS), DEFAULT_RUNS_MAX)
 
 
-def _why_not_counted(run: Run, wanted: Failure | None, reference: Sequence[Ending]) -> str:
+def _why_not_counted(run: Run, wanted: Failure | None, simulated: Sequence[Run]) -> str:
     if run.failure is None:
         return run.problem
     if wanted is not None and not run.fails_as(wanted):
@@ -145,8 +145,12 @@ def _why_not_counted(run: Run, wanted: Failure | None, reference: Sequence[Endin
         return ""
     if _is_reacting(run.ending):
         return f"it failed within {REACTION_SECONDS} s of a write, while the cluster was reacting; {ADVICE}"
-    if not any(each.is_changing for each in reference) and (lag := _lag(run.ending, reference)):
+    reference = [each.ending for each in simulated]
+    lag = _lag(run.ending, reference)
+    if lag and not any(each.is_changing for each in reference):
         return f"{lag}, unlike in kubesim, so its speed may be the cause; {ADVICE}"
+    if _is_busier(run.ending, reference) and all(each.failure != run.failure for each in simulated):
+        return f"{lag}, which is more than in kubesim, so its speed may be the cause; {ADVICE}"
     return ""
 
 
@@ -154,9 +158,13 @@ def _is_reacting(ending: Ending) -> bool:
     return ending.is_early and ending.is_changing
 
 
+def _is_busier(ending: Ending, reference: Sequence[Ending]) -> bool:
+    return ending.busy_pods > max(each.busy_pods for each in reference)
+
+
 def _lag(ending: Ending, reference: Sequence[Ending]) -> str:
     """A sign that the real cluster may be behind the simulated one."""
-    if ending.busy_pods > max(each.busy_pods for each in reference):
+    if _is_busier(ending, reference):
         return f"the cluster was still starting or stopping {pluralize(ending.busy_pods, 'Pod')}"
     return "the cluster was still changing" if ending.is_changing else ""
 

@@ -44,6 +44,7 @@ def test_one_failure_confirms_and_passes_need_a_small_chance(found, simulated, r
         (EARLY, EARLY, "within 2 s of a write"),
         (FAIL, STARTING, "still starting or stopping 1 Pod"),
         (FAIL, CHANGING, "still changing"),
+        (CHANGING, Run(FAILURE._replace(message="0 Pods"), STARTING.ending), "more than in kubesim"),
         (PASS, STARTING, "still starting or stopping 1 Pod"),
     ],
 )
@@ -60,6 +61,7 @@ def test_a_failure_that_can_be_due_to_speed_is_not_counted(simulated, real, reas
         (FAIL, Run(FAILURE, Ending(is_early=True)), False),
         (FAIL, Run(FAILURE._replace(is_at_change=True), EARLY.ending), False),
         (CHANGING, CHANGING, True),
+        (CHANGING, STARTING, True),
     ],
 )
 def test_a_confirmation_mentions_speed_only_if_it_can_be_the_cause(simulated, real, has_caveat):
