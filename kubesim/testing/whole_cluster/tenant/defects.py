@@ -61,7 +61,7 @@ def steps(draw: st.DrawFn, state: State) -> list[Action]:
 
 
 def symptoms(situation: Situation) -> Iterator[str]:
-    """A Pod with a defect shows its symptom. Any other is Ready, unless it fits on no node or lacks a volume."""
+    """An unfinished Pod shows its defect. Without one it is Ready, unless it fits on no node or lacks a volume."""
     state = situation.state
     for pod in tenant_objects(state, "Pod"):
         if pod.node in situation.lost_nodes or (pod.is_finished and not pod.is_terminating):
