@@ -9,9 +9,11 @@ from hypothesis.stateful import initialize
 
 from kubesim.cluster import ADMIN
 from kubesim.controllers.deployment.rollout import Rollout
+from kubesim.controllers.node_lifecycle.writer import NodeWriter
 from kubesim.controllers.replica_set import ReplicaSetController
 from kubesim.controllers.taint_eviction import TaintEvictionController
 from kubesim.kubectl import Kubectl
+from kubesim.kubelet.eviction.eviction_manager import EvictionManager
 from kubesim.scheduler.framework.status import SUCCESS
 from kubesim.scheduler.plugins.taint_toleration import TaintToleration
 from kubesim.testing import WholeClusterMachine
@@ -261,6 +263,25 @@ def test_pods_converge_after_the_remedies_if_their_nodes_register_again_with_oth
 
 
 @pytest.mark.full("searches")
+def test_a_daemon_set_counts_a_node_that_has_registered_again_after_the_remedy(monkeypatch):
+    monkeypatch.setattr(WholeClusterMachine, "finish", lambda self: recovery.Recovery(self, self._history).converge())
+    with started() as machine:
+        assert machine.apply(workload("DaemonSet", "agent", {"hostNetwork": True}))
+        machine.wait(10)
+        assert machine.kubectl("delete node node-2")
+        assert machine.kubectl("annotate daemonset agent sync=first")
+        recovery.restart(machine, "kubelet/node-2")
+        machine.wait(20)
+        assert machine._history.state.get("DaemonSet", "agent").status["desiredNumberScheduled"] == 1
+
+
+def run_daemon_set():
+    with started() as machine:
+        assert machine.apply(workload("DaemonSet", "agent"))
+        machine.wait(10)
+
+
+@pytest.mark.full("searches")
 def test_a_pod_may_stay_ready_on_a_lost_node_that_had_reported_not_ready(monkeypatch):
     def finish(self):
         self.fault("partition", "node-2", "apiserver")
@@ -273,6 +294,29 @@ def test_a_pod_may_stay_ready_on_a_lost_node_that_had_reported_not_ready(monkeyp
         machine.wait(10)
         machine.fault("crash", "runtime/node-2")
         machine.wait(60)
+
+
+@pytest.mark.full("searches")
+def test_a_pod_may_not_stay_ready_on_a_node_that_was_lost_while_it_was_ready(monkeypatch):
+    async def skip(*_):
+        return True
+
+    def finish(self):
+        self.fault("partition", "node-2", "apiserver")
+        recovery.Recovery(self, self._history).converge()
+
+    monkeypatch.setattr(NodeWriter, "mark_pods_not_ready", skip)
+    monkeypatch.setattr(WholeClusterMachine, "finish", finish)
+    with pytest.raises(AssertionError, match="is Ready on the lost node"):
+        run_daemon_set()
+
+
+@pytest.mark.full("searches")
+def test_a_rejection_for_pressure_breaks_a_property_in_a_run_without_a_tenant(monkeypatch):
+    monkeypatch.setattr(EvictionManager, "conditions", ("DiskPressure",))
+    monkeypatch.setattr(WholeClusterMachine, "finish", lambda _: None)
+    with pytest.raises(AssertionError, match="The node had condition"):
+        run_daemon_set()
 
 
 def test_a_daemon_set_that_misses_the_availability_of_a_surge_pod_converges_after_the_remedy():

@@ -10,6 +10,7 @@ from kubesim.sim.clock import parse_timestamp
 from kubesim.testing.whole_cluster.generators.pods import PRE_STOP_SECONDS, flaw_of, is_generated
 from kubesim.testing.whole_cluster.state import ApiObject
 from kubesim.testing.whole_cluster.store_history import Write
+from kubesim.testing.whole_cluster.tenant.objects import TENANT
 
 BACK_OFF_SECONDS = 10
 KILLED = 137
@@ -45,7 +46,7 @@ def admission(write: Write) -> Iterator[str]:
     pod = write.new
     if pod.kind != "Pod" or write.old is None or write.old.is_finished or not is_undisturbed(write):
         return
-    if pod.status.get("reason") == "Evicted":
+    if pod.status.get("reason") == "Evicted" and TENANT in write.history.namespaces:
         return  # As upstream, a node under pressure rejects Pods that fit. `tenant/pressure.py` checks that.
     is_rejected = is_generated(pod) and pod.status.get("message", "").startswith("Pod was rejected")
     bound = (view for view in write.views if (version := view.version_of(pod)) and version.node)
