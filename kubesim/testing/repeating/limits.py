@@ -21,11 +21,12 @@ from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES, WRITES, i
 from kubesim.interop.realcluster.stage import OF_THE_API_SERVICE
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.command import Command
-from kubesim.testing.repeating.visibility import API_SERVICE, watched_namespace
+from kubesim.testing.repeating.visibility import API_SERVICE, API_SERVICE_LISTS, watched_namespace
 
 NEEDS_PERMISSION = "affects the whole cluster, so it needs --kubesim-allow-disruption"
 OWN_NAMESPACE = "a real run has only the namespace default"
 OTHER_NAMESPACES = f"it reads other namespaces, and {OWN_NAMESPACE}"
+NO_API_SERVICE = "the Service kubernetes is not in the namespace of a real run"
 NAMESPACE_IN_PATH = re.compile(r"/apis?/(?:[^/]+/)?v[^/]+/namespaces(?:/([^/]+)|$)")
 REPLAY_OPTION = re.compile(r"--(?=(?:allow-context|allow-disruption|any-version|context|driver)\b)")
 
@@ -65,7 +66,7 @@ def why_no_request(request: Request, *, may_disrupt: bool) -> str:
     if resource == NAMESPACES and request.name != DEFAULT:
         return OTHER_NAMESPACES
     if resource in OF_THE_API_SERVICE and f"{request.namespace}/{request.name}" == API_SERVICE:
-        return "the Service kubernetes is not in the namespace of a real run"
+        return NO_API_SERVICE
     if is_cluster_wide(request) and not may_disrupt:
         return f"a change of {resource.qualified} {NEEDS_PERMISSION}"
     return ""
@@ -75,6 +76,8 @@ def why_no_path(http: HttpRequest) -> str:
     """kubectl reads tables and the documents of the API by their paths."""
     if http.method != "GET" or "watch" in dict(http.query):
         return "a real run cannot use kubectl to watch objects, or to write to a raw path"
+    if http.path.endswith(tuple(f"{path}/kubernetes" for path in API_SERVICE_LISTS)):
+        return NO_API_SERVICE
     found = NAMESPACE_IN_PATH.match(http.path)
     return OTHER_NAMESPACES if found and found[1] not in (DEFAULT, NODE_LEASES) else ""
 

@@ -23,7 +23,8 @@ class Rehearsal(PortableWorld):
         self, options: dict[str, Any], driver: Driver, *, may_disrupt: bool, loads: Mapping[str, NodeLoad] | None = None
     ) -> None:
         self.loads = loads or {}
-        self._has_other_nodes = bool(loads) and options.get("nodes", 3) != len(self.loads)
+        own = options.get("nodes", 3)
+        self._has_other_nodes = bool(loads) and (own if isinstance(own, int) else len(own)) != len(self.loads)
         nodes = {"nodes": [load.as_config(name) for name, load in self.loads.items()]} if loads else {}
         super().__init__(options | nodes, driver, may_disrupt=may_disrupt)
         self.kinds: dict[Resource, None] = {}  # Those that the test has read from the cache.

@@ -36,6 +36,7 @@ def rehearsal(*, may_disrupt=True, loads=None, **options):
         (lambda c: c.kubectl("--as=bob get secrets -n kube-system"), True, "other namespaces"),
         (lambda c: c.client.list(PODS, "kube-system"), True, "the namespace kube-system"),
         (lambda c: c.kubectl("get namespaces"), True, "other namespaces"),
+        (lambda c: c.kubectl("get service kubernetes"), True, "the Service kubernetes"),
         (lambda c: c.get(LEASES, "default/lock"), True, "only the Leases of nodes"),
         (lambda c: c.kubectl.run("create namespace shop"), True, "deletes a namespace"),
         (lambda c: c.kubectl("get --raw /api"), True, "--raw"),
