@@ -40,13 +40,18 @@ def pod_requests(spec: PodSpec, defaults: Mapping[str, int] | None = None) -> Am
 
 def dominant_init_container(spec: PodSpec, resource: str) -> str:
     """The name of the init container that raises a Pod's request above that of its running containers, or ""."""
-    sidecars = [each for each in spec.init_containers if each.restart_policy == "Always"]
-    others = [each for each in spec.init_containers if each.restart_policy != "Always"]
-    running = sum(_requests(each, None).get(resource, 0) for each in (*spec.containers, *sidecars))
-    peak = _worst_moment_of_init(spec.init_containers, {}, None).get(resource, 0)
-    if peak <= running or resource in pod_level_requests(spec):
+    if not spec.init_containers or resource in pod_level_requests(spec):
         return ""
-    return max(others, key=lambda each: _requests(each, None).get(resource, 0)).name
+    sidecars = 0
+    peaks = {}  # An init container runs beside the sidecars that precede it.
+    for container in spec.init_containers:
+        request = _requests(container, None).get(resource, 0)
+        if container.restart_policy == "Always":
+            sidecars += request
+        else:
+            peaks[container.name] = sidecars + request
+    running = sidecars + sum(_requests(each, None).get(resource, 0) for each in spec.containers)
+    return max((name for name in peaks if peaks[name] > running), key=peaks.__getitem__, default="")
 
 
 def pod_level_requests(spec: PodSpec) -> Amounts:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 from kubesim.api.quota.amounts import pod_limits, pod_requests, texts, with_status_resources
+from kubesim.api.scheduling import dominant_init_container
+from kubesim.api.views import PodSpec, read
 
 
 def cpu(request, limit):
@@ -36,3 +38,13 @@ def test_overhead_is_added_only_to_limits_that_are_not_zero():
     containers = [{"name": "web", "resources": {"limits": {"cpu": "0", "memory": "1Gi"}}}]
     pod = {"spec": {"containers": containers, "overhead": {"cpu": "1", "memory": "1Gi", "ephemeral-storage": "1Gi"}}}
     assert texts(pod_limits(pod)) == {"cpu": "0", "memory": "2Gi"}
+
+
+def test_the_dominant_init_container_is_counted_with_the_sidecars_before_it():
+    def container(name, request, **fields):
+        return {"name": name, "resources": {"requests": {"cpu": request}}, **fields}
+
+    init = [container("first", "700m"), container("proxy", "800m", restartPolicy="Always"), container("second", "500m")]
+    for request, expected in (("100m", "second"), ("500m", "")):
+        spec = read({"initContainers": init, "containers": [container("main", request)]}, PodSpec)
+        assert dominant_init_container(spec, "cpu") == expected

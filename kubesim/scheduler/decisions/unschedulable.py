@@ -92,7 +92,7 @@ def unschedulable_decision(attempt: FailedAttempt) -> Decision:
     if shortage := _shortage(attempt, main):
         rule = EXCEEDS_ALLOCATABLE if shortage["exceeds_allocatable"] else INSUFFICIENT_RESOURCES
         scope = f" (among {len(main.nodes)} of {nodes} nodes)" if len(main.nodes) < nodes else ""
-        values["others"] = _init_sentence(attempt, shortage["resource"], shortage["node"]) + values["others"]
+        values["others"] = _init_sentence(attempt, shortage) + values["others"]
         return rule(scope=scope, **shortage, **values)
     if detail := _examples(attempt, main, EXAMPLES_MAX):
         return _rule_of(main)(detail=detail, waits_for=_blockers(attempt, main), **values)
@@ -233,15 +233,15 @@ def _shortage(attempt: FailedAttempt, cause: Cause) -> dict[str, Any] | None:
     }
 
 
-def _init_sentence(attempt: FailedAttempt, resource: str, node: str) -> str:
-    """Names an init container that determines the request of the Pod, or of one on the node."""
-    neighbours = (pod for each in _node_infos(attempt, [node]) for pod in each.pods.values())
-    for pod in (attempt.pod, *neighbours):
-        if name := dominant_init_container(pod.pod.spec, resource):
+def _init_sentence(attempt: FailedAttempt, shortage: dict[str, Any]) -> str:
+    """Names an init container that determines the request of the Pod, or of a Pod that leaves too little for it."""
+    nodes = [] if shortage["exceeds_allocatable"] else _node_infos(attempt, [shortage["node"]])
+    for pod in (attempt.pod, *(each for node in nodes for each in node.pods.values())):
+        if name := dominant_init_container(pod.pod.spec, shortage["resource"]):
             whose = "this Pod" if pod is attempt.pod else f"Pod {pod.pod.metadata.name}"
             return (
-                f" Init container {name} determines the request of {whose}, because it needs more than the other "
-                "containers together. That amount stays reserved after an init container has finished."
+                f" Init container {name} determines the request of {whose}, because the Pod needs the most while "
+                "that container runs. That amount stays reserved after an init container has finished."
             )
     return ""
 
