@@ -7,9 +7,14 @@ from itertools import islice, takewhile
 from typing import Any
 
 from kubesim.api import json_codec
+from kubesim.api.meta import field
+from kubesim.api.schema import Schema
 from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object, Stored
+from kubesim.api.wire import MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.history.decision_text import format_list
+from kubesim.kubectl.errors import KubectlError
+from kubesim.kubectl.patches import patched, three_way
 from kubesim.sim import subject_name
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
@@ -32,20 +37,21 @@ def manifest_of(obj: Object) -> Object:
 
 def fields_of(obj: Object) -> Fields:
     """The values that a user can set, by their paths. An item of a list is identified by its name, if it has one."""
-    metadata = obj.get("metadata")
-    own = {key: metadata.get(key) for key in ("labels", "annotations", "finalizers")} if type(metadata) is dict else {}
+    own = {key: field(obj, f"metadata.{key}") or None for key in ("labels", "annotations", "finalizers")}
     settings = {key: value for key, value in obj.items() if key not in NOT_SETTINGS} | {"metadata": own}
     return {path[1:]: value for path, value in _leaves(settings, "") if not path.endswith(LAST_APPLIED)}
 
 
 def _leaves(value: Any, path: str) -> Iterator[tuple[str, Any]]:
-    if isinstance(value, dict):
+    if value == {}:  # It can be a setting, as in `emptyDir: {}` or `podSelector: {}`.
+        yield path, "{}"
+    elif isinstance(value, dict):
         for key, each in value.items():
             yield from _leaves(each, f"{path}.{key}")
     elif isinstance(value, list) and all(isinstance(each, dict) for each in value):
         for index, item in enumerate(value):
             inner = f"{path}[{item.get('name', index)}]"
-            yield from list(_leaves({key: item[key] for key in item if key != "name"}, inner)) or [(inner, "{}")]
+            yield from _leaves({key: item[key] for key in item if key != "name"}, inner)
     elif value is not None:
         yield path, " ".join(map(str, value)) if isinstance(value, list) else value
 
@@ -57,9 +63,9 @@ def short_path(path: str) -> str:
 
 
 def kept_by_apply(past: History, stored: Stored) -> Iterator[Statement]:
-    """Reports the fields that another command has last added to an applied object, and that its manifest lacks."""
+    """Reports the fields that another command has last set in an applied object, and that its manifest lacks."""
     manifest = manifest_of(stored.object)
-    if not manifest:
+    if not manifest or stored.object["kind"] == "Secret":  # The command can contain a Secret's values.
         return
     extra = fields_of(stored.object).keys() - fields_of(manifest).keys()
     life = takewhile(lambda each: each.change.new.uid == stored.uid, past.life(subject_name(stored)))
@@ -68,17 +74,30 @@ def kept_by_apply(past: History, stored: Stored) -> Iterator[Statement]:
         if old is None or write.origin.by != "kubectl":
             continue
         before = fields_of(old.object)
-        added = [path for path in fields_of(write.change.object) if path in extra and path not in before]
-        extra.difference_update(added)
-        if added and manifest_of(old.object) == manifest_of(write.change.object):  # Otherwise, they are defaults.
+        after = fields_of(write.change.object)
+        changed = [path for path in after if path in extra and after[path] != before.get(path)]
+        extra.difference_update(changed)
+        if not changed or manifest_of(old.object) != manifest_of(write.change.object):  # Apply has set defaults.
+            continue
+        remaining = fields_of(_reapplied(stored.object, manifest))
+        if kept := [path for path in changed if path in remaining]:
             commands = (f"`{each}`" for each in map(str, write.origin.causes) if each.startswith("kubectl "))
             yield Statement(
                 "`kubectl apply` removes only fields that are in the annotation last-applied-configuration, so it "
-                f"keeps {format_list([f'`{short_path(each)}`' for each in added])} of {stored.object['kind']} "
-                f"{stored.name}. The annotation was not updated when {next(commands, 'another command')} added "
-                f"{'that field' if len(added) == 1 else 'these fields'}.",
+                f"keeps {format_list([f'`{short_path(each)}`' for each in kept])} of {stored.object['kind']} "
+                f"{stored.name}. The annotation was not updated when {next(commands, 'another command')} set "
+                f"{'that field' if len(kept) == 1 else 'these fields'}.",
                 "Add the field to the manifest and apply it, and then remove it and apply again.",
                 time_ns=write.time_ns,
                 concise="",
             )
             return
+
+
+def _reapplied(obj: Object, manifest: Object) -> Object:
+    """The object after another `kubectl apply`, which replaces some lists as a whole, such as the tolerations."""
+    patch_type = STRATEGIC_MERGE_PATCH if Schema.load().kind(obj["apiVersion"], obj["kind"]) else MERGE_PATCH
+    try:
+        return patched(obj, three_way(manifest, manifest, obj), patch_type)
+    except KubectlError:  # A user can write anything into the annotation.
+        return {}

@@ -50,19 +50,27 @@ def ignored_cordon(past: History, pod: Stored) -> Iterator[Statement]:
     if node is None or not field(node.object, "spec.unschedulable"):
         return
     owner = (controller_of(pod.object) or {}).get("kind")
-    created = (each.change for each in past.life(subject_name(pod)) if each.change.old is None)
     if owner == "DaemonSet":
         yield Statement(
             f"Node {node.name} is cordoned, but that does not affect Pod {pod.name}: the Pods of a DaemonSet tolerate "
             "the taint node.kubernetes.io/unschedulable. `kubectl drain` does not evict them.",
             "To keep a DaemonSet off a node, give the node a custom taint, or give the DaemonSet a nodeSelector.",
         )
-    elif owner != "Node" and any(not each.initial and field(each.object, "spec.nodeName") for each in created):
+    elif owner != "Node" and _has_bypassed_cordon(past, pod, node):
         yield Statement(
             f"Pod {pod.name} was created with nodeName {node.name}, which skips the scheduler. Only the scheduler "
             "checks whether a node is cordoned.",
             "Use a nodeSelector or node affinity instead of nodeName.",
         )
+
+
+def _has_bypassed_cordon(past: History, pod: Stored, node: Stored) -> bool:
+    """Whether a Pod was created with a nodeName while that node was cordoned."""
+    created = next((each.change for each in past.life(subject_name(pod)) if each.change.old is None), None)
+    if created is None or created.initial or not field(created.object, "spec.nodeName"):
+        return False
+    then = next(past.life(subject_name(node), created.revision), None)
+    return then is not None and bool(field(then.change.object, "spec.unschedulable"))
 
 
 def _is_schedulable(node: Stored) -> bool:

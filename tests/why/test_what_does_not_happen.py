@@ -265,3 +265,22 @@ async def test_an_hpa_explains_a_target_whose_kind_it_has_in_lower_case(cluster:
     target = {"apiVersion": "apps/v1", "kind": "deployment", "name": "web"}
     steps = [{"Deployment/web": {}}, {"HorizontalPodAutoscaler/web": {"maxReplicas": 2, "scaleTargetRef": target}}]
     assert any(each.startswith("hpa.") for each in rules_of(await answer_after(cluster, steps, "deploy/web")))
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_apply_keeps_a_changed_default_but_not_an_item_of_a_list_that_it_replaces(cluster: SimCluster) -> None:
+    await cluster.apply(obj("Service", "web", spec={"ports": [{"port": 80}]}))
+    await cluster.kubectl("""patch service web -p '{"spec": {"type": "NodePort"}}'""")
+    assert "`spec.type`" in said(cluster, "service/web")
+    await cluster.apply(obj("Node", "extra", spec={"taints": [{"key": "gpu", "effect": "NoSchedule"}]}))
+    await cluster.kubectl("taint node extra disk:NoSchedule")
+    assert "last-applied-configuration" not in said(cluster, "node/extra")
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_only_a_pod_that_was_created_after_a_cordon_has_bypassed_it(cluster: SimCluster) -> None:
+    await cluster.apply(pod("early", nodeName="node-1"))
+    await cluster.kubectl("cordon node-1")
+    await cluster.apply(pod("late", nodeName="node-1"))
+    await cluster.run_for(5)
+    assert [name for name in ("early", "late") if "node is cordoned" in said(cluster, f"pod/{name}")] == ["late"]
