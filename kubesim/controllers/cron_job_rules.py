@@ -20,7 +20,7 @@ CREATE_JOB = Rule(
     brief="the run for {scheduled} is due, so Job {job} is created",
     text="CronJob {name} requested Job {job}{is_late:? late|}, because its run for {scheduled} was "
     "{is_late:?still due|due}. Its concurrencyPolicy was {policy}, with {active:#other Job} active.{was_blocked:? "
-    "Forbid does not skip a run: it delayed this one until the previous Job had ended.|}{is_late:? A missed run starts "
+    "Forbid did not skip this run, but delayed it until the previous Job had ended.|}{is_late:? A missed run starts "
     "as soon as possible, outside the schedule, unless startingDeadlineSeconds has passed. Of several missed runs, "
     "only the latest is started.|}",
     controlled_by="spec.schedule, spec.concurrencyPolicy",

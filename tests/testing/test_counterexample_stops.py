@@ -1,6 +1,7 @@
 """The stops of a saved counterexample say why a belief about Kubernetes is false."""
 
 import io
+import json
 from pathlib import Path
 
 import pytest
@@ -233,7 +234,30 @@ def test_each_command_says_what_it_changes_and_apply_why_it_keeps_a_field():
     assert "`containers[web].env[DEBUG]: (unset) → 1`" in restored
     assert "changes no field" in applied
     assert "last-applied-configuration, so it keeps `containers[web].env[DEBUG]`" in cause
-    assert "when `kubectl rollout undo deployment/web` added" in cause
+    assert "when `kubectl rollout undo deployment/web` set" in cause
+
+
+def test_a_command_is_not_said_to_change_nothing_or_to_set_a_default_when_it_does_not():
+    def objects(password, selector):
+        secret = {"apiVersion": "v1", "kind": "Secret", "stringData": {"password": password}}
+        spec = {"podSelector": {}, "ingress": [{"from": [{selector: {}}]}]}
+        policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "spec": spec}
+        return [each | {"metadata": {"name": "web"}} for each in (secret, policy)]
+
+    async def body(cluster):
+        await cluster.apply(workload(1), *objects("first-password", "podSelector"))
+        for manifest in objects("second-password", "namespaceSelector"):
+            await cluster.run_for(5)
+            await cluster.apply(manifest)
+        await cluster.run_for(5)
+        await cluster.kubectl("replace -f -", stdin=json.dumps(workload(2)))
+        await cluster.run_for(5)
+        assert len(cluster.pods()) == 1
+
+    text = " ".join(map(text_of, stops_after(body)))
+    assert "`spec.ingress[0].from[0].namespaceSelector: (unset) → {}`" in text
+    assert "`spec.replicas: 1 → 2`" in text
+    assert [each for each in ("changes no field", "sets the default", "-password") if each in text] == []
 
 
 def test_a_wait_is_explained_from_its_root_cause_without_the_retries():
@@ -289,7 +313,7 @@ def test_a_late_run_of_a_cron_job_names_the_policy_that_delayed_it():
         await cluster.run_for(160)
         assert cluster.count(JOBS) == 1, "A Job was created outside the schedule"
 
-    assert "Forbid does not skip a run" in stops_after(body)[-2].words.say
+    assert "Forbid did not skip this run" in stops_after(body)[-2].words.say
 
 
 def test_a_pod_with_a_node_name_ignores_a_cordon():

@@ -198,7 +198,7 @@ ROLLBACK = Rule(
     brief="revision {previous} has the same template, and becomes revision {revision}",
     text="The Pod template of Deployment {name} matched its old ReplicaSet {replica_set}, so the controller reused "
     "that ReplicaSet and renumbered it from revision {previous} to {revision}. A rollback is itself the latest "
-    "revision, so a second `kubectl rollout undo` does not go further back, but reverts the first.",
+    "revision, so another `kubectl rollout undo` reverts it instead of going further back.",
     controlled_by="spec.template",
 )
 ROLLBACK_REQUESTED = Rule(

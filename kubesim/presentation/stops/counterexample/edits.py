@@ -26,12 +26,11 @@ SPEC = re.compile(r"^spec\.((jobTemplate\.spec\.)?template\.spec\.)?")
 
 def describe_edits(action: Episode, reads: Reads) -> list[str]:
     """Returns plain sentences with `code`."""
+    if action.commands and not action.writes and all(map(EDITING_COMMAND.match, action.commands)):
+        return ["This changes no field of any object."]
     created = [each for each in action.writes if each.change.old is None and manifest_of(each.change.object)]
     sentences = [text for each in created[:OBJECTS_MAX] for text in _settings(key_of(each), each.change.object)]
     changes = [text for _, text in changes_of(action.writes, reads)]
-    is_edit = bool(action.commands) and all(map(EDITING_COMMAND.match, action.commands))
-    if is_edit and not changes and all(each.change.verb == MODIFIED for each in action.writes):
-        return ["This changes no field of any object."]
     return sentences + changes[:OBJECTS_MAX]
 
 
@@ -61,15 +60,18 @@ def changes_of(writes: Sequence[Write], reads: Reads) -> Iterator[tuple[str, str
             continue
         old, new = fields_of(write.change.old.object), fields_of(write.change.object)
         paths = [path for path in new | old if old.get(path) != new.get(path)]
+        paths = [path for path in paths if not any(each.startswith(f"{path}.") for each in paths)]  # It was or is `{}`.
         before, after = (fields_of(manifest_of(each)) for each in (write.change.old.object, write.change.object))
-        if before and before != after:  # The other fields are defaults.
+        is_applied = before and after and before != after  # `kubectl replace` removes the manifest.
+        if is_applied:  # The other fields are defaults.
             paths = [path for path in paths if path in before or path in after]
         paths.sort(key=lambda path: not any(name in reads.fields for name in re.findall(r"\w+", path)))
         if not paths:
             continue
         changes = [_change(short_path(path), old.get(path), new.get(path)) for path in paths]
         text = f"The test changes {short_name(key_of(write))}: {_listed(changes, CHANGES_MAX)}."
-        if defaulted := [short_path(path) for path in paths if path in before and path in new and path not in after]:
+        defaulted = [short_path(path) for path in paths if path in before and path in new and path not in after]
+        if is_applied and defaulted:
             text += (
                 f" The manifest no longer has {_listed(defaulted, CHANGES_MAX)}, so `kubectl apply` removes the value, "
                 "and the API server sets the default."
