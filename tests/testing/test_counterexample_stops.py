@@ -352,3 +352,17 @@ def test_the_page_names_a_broken_property_once():
     meta = {"scenario": {"about": 'Counterexample to "Pods stay"'}}
     heading = heading_of(meta, [{"style": "failed", "text": "✘ Pods stay"}])
     assert heading == {"title": "Counterexample", "failures": ["✘ This is false: Pods stay"]}
+
+
+def test_a_job_creates_its_parallel_pods_until_the_limit_is_exceeded():
+    template = {
+        "spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "busybox", "args": ["false"]}]}
+    }
+    spec = {"backoffLimit": 2, "completions": 4, "parallelism": 2, "template": template}
+
+    async def body(cluster):
+        await cluster.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "work"}, "spec": spec})
+        await cluster.run_for(120)
+        assert len(cluster.pods()) <= 3, "A Job creates at most backoffLimit + 1 Pods"
+
+    assert "as its parallelism allows" in text_of(stops_after(body)[-2])

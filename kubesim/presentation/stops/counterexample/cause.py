@@ -77,7 +77,8 @@ BOOKKEEPING_RULES = (
     "kubelet.pod.start", "node-ipam.allocate", "node-ttl.", "node.heartbeat.on-time", "node.no-execute.reset",
     "node.no-schedule.none", "replicaset.availability.available", "root-ca.", "serviceaccount.", "workqueue.",
 )  # fmt: skip
-EXCLUSIONS = ("daemonset.nodes.some-excluded",)  # They are settled, but say what a controller does not do.
+# These are settled, but say what a controller does not do.
+EXCLUSIONS = ("daemonset.nodes.some-excluded", "endpoints.no-selector")
 ROLLOUT_STEPS = ("deployment.scale", "pod-ranking.all", "replicaset.scale-")
 FILE_COMMANDS = ("kubectl apply", "kubectl replace")
 CREATIONS = ("replicaset.scale-up", "job.create-pods")

@@ -41,6 +41,12 @@ LIMITS = (
         "backoffLimit counts retries, so it is exceeded only when more Pods than that have failed.",
     ),
     Limit(
+        ("job.outcome.backoff-limit",),
+        r"parallelism: (?![01]\b)",
+        "backoffLimit limits failures, not Pods: until it is exceeded, a Job creates as many Pods at once as its "
+        "parallelism allows.",
+    ),
+    Limit(
         ("eviction.granted-by-budget", "eviction.refused", "pdb.requires-all-pods"),
         r"(?i)available.{1,4}\d%",
         "A PodDisruptionBudget rounds a percentage up to whole Pods, for both minAvailable and maxUnavailable.",
