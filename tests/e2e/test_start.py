@@ -154,6 +154,7 @@ def test_a_paused_cluster_serves_requests_but_does_not_reconcile(shell: Shell) -
     shell.kubesim("stop")  # A cluster whose time stands still can be ended, too.
 
 
+@pytest.mark.full("programs")
 def test_a_paused_cluster_is_stepped_write_by_write_from_a_deployment_to_a_bound_pod(shell: Shell) -> None:
     shell.kubesim("start")
     shell.kubesim("pause")
@@ -190,6 +191,7 @@ def test_ages_are_correct_when_the_cluster_clock_is_ahead(shell: Shell) -> None:
         assert re.search(r"\b(4m5\ds|5m|5m\ds)\b", told), told
 
 
+@pytest.mark.full("programs")
 def test_a_service_is_opened_through_the_simulated_network(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("kubectl", "--", "create", "deployment", "web", "--image=nginx")

@@ -356,7 +356,10 @@ def test_the_page_names_a_broken_property_once():
 
 def test_a_job_creates_its_parallel_pods_until_the_limit_is_exceeded():
     template = {
-        "spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "busybox", "args": ["false"]}]}
+        "spec": {
+            "restartPolicy": "Never",
+            "containers": [{"name": "a", "image": "busybox", "args": ["sh", "-c", "sleep 20; exit 1"]}],
+        }
     }
     spec = {"backoffLimit": 2, "completions": 4, "parallelism": 2, "template": template}
 
