@@ -289,6 +289,7 @@ def test_ctrl_c_ends_the_foreground_with_130(shell: Shell) -> None:
             process.kill()
 
 
+@pytest.mark.full("programs")
 def test_a_client_without_a_certificate_is_rejected(shell: Shell) -> None:
     import http.client
     import ssl
