@@ -112,12 +112,14 @@ class Recorded(NamedTuple):
 class Recorder:
     """Follows the runs of one test's search."""
 
-    def __init__(self, item: pytest.Function) -> None:
+    def __init__(self, item: pytest.Function, real_nodes: int) -> None:
+        self.machine: type | None = None
         self.busiest: Recorded | None = None  # Of the examples that pass.
         self.has_cluster = False
         self.has_uncopied_arguments = False
         self._item = item
-        self._rank = (False, -1)
+        self._real_nodes = real_nodes
+        self._rank = (False, False, -1)
         self._arguments: Mapping[str, Any] | None = None
         self._choices_before = 0
 
@@ -131,6 +133,7 @@ class Recorder:
     def open_world(self, options: dict[str, Any], machine: type | None) -> World:
         """A world that reports its example when it ends."""
         self.has_cluster = True
+        self.machine = machine
         return RecordedWorld(options, lambda: Recorded(self._example(machine), options["seed"]), self._note_pass)
 
     def _example(self, machine: type | None) -> Example:
@@ -139,19 +142,20 @@ class Recorder:
             return Example(machine=machine, choices=choices)
         return Example(self._arguments, choices=choices[self._choices_before :])
 
-    def _note_pass(self, recorded: Recorded, activity: Activity) -> None:
-        rank = (activity.seconds <= SHORT_SECONDS, activity.changes)
+    def _note_pass(self, recorded: Recorded, nodes: int, activity: Activity) -> None:
+        rank = (nodes == self._real_nodes, activity.seconds <= SHORT_SECONDS, activity.changes)
         if rank > self._rank:
             self._rank = rank
             self.busiest = recorded
 
 
+OnPass = Callable[[Recorded, int, Activity], None]  # With the number of nodes.
+
+
 class RecordedWorld(World):
     """Attaches its example to the error of a failure, because Hypothesis raises that of the shrunk example."""
 
-    def __init__(
-        self, options: dict[str, Any], recorded: Callable[[], Recorded], on_pass: Callable[[Recorded, Activity], None]
-    ) -> None:
+    def __init__(self, options: dict[str, Any], recorded: Callable[[], Recorded], on_pass: OnPass) -> None:
         super().__init__(options)
         self._recorded = recorded
         self._on_pass = on_pass
@@ -168,7 +172,7 @@ class RecordedWorld(World):
         """Also reports a run that passes."""
         super().check(allows_faults=allows_faults)
         if self._activity is not None:
-            self._on_pass(self._recorded(), self._activity)
+            self._on_pass(self._recorded(), len(self.cluster.nodes), self._activity)
 
     def explain(self, error: BaseException, **named: Any) -> None:
         """Also attaches the example."""

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import inspect
 import os
 import sys
 from collections.abc import Iterable
+from contextlib import suppress
 from types import FrameType
+from typing import Any
 
 LIBRARIES = ("kubesim", "hypothesis", "pytest", "pluggy", "__main__")
 
@@ -18,6 +21,13 @@ def own_lines(frames: Iterable[tuple[FrameType, int]]) -> tuple[str, ...]:
 def place(file: str, line: int) -> str:
     """`test_web.py:16`."""
     return f"{file.removeprefix(os.getcwd() + os.sep)}:{line}"
+
+
+def place_of(definition: Any) -> str:
+    """Where a function or a class begins, or its name if there is no source."""
+    with suppress(OSError, TypeError):
+        return place(inspect.getfile(inspect.unwrap(definition)), inspect.getsourcelines(definition)[1])
+    return str(definition.__name__)
 
 
 def _is_own(frame: FrameType) -> bool:

@@ -20,6 +20,7 @@ from kubesim.testing.errors import BROKEN_INVARIANTS, is_finding
 from kubesim.testing.items import cluster_options, is_given
 from kubesim.testing.repeating.examples import Example, Recorded, Recorder
 from kubesim.testing.repeating.limits import only_simulated, with_pytest_options
+from kubesim.testing.repeating.places import place_of
 from kubesim.testing.repeating.real_nodes import read_loads
 from kubesim.testing.repeating.repetition import NotRunError, Repetition, Target
 from kubesim.testing.repeating.reruns import Reruns
@@ -81,7 +82,7 @@ class Repeating:
         if not isinstance(item, pytest.Function):
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-        recorder = Recorder(item)
+        recorder = Recorder(item, len(self._target.loads))
         (*reports, teardown), error = self._reruns.run(item, recorder.open_world, around=recorder.run_example)
         try:
             if len(reports) == 2 and (not reports[1].skipped or hasattr(reports[1], "wasxfail")):
@@ -127,7 +128,7 @@ class Repeating:
                     report.outcome = "failed"
                     report.longrepr = "\n".join(["It fails when it is repeated.", *repetition.lines, *result])
             except (NotRunError, UnsupportedVersionError) as reason:
-                place = getattr(reason, "place", "") or f"{item.location[0]}:{(item.location[1] or 0) + 1}"
+                place = getattr(reason, "place", "") or place_of(recorder.machine or item.function)
                 result = [f"NOT RUN on {self._context}: {place}: {reason}."]
             finally:
                 self._tell(result[-1].partition(":")[0].removesuffix("."))

@@ -83,7 +83,7 @@ class Repetition:
         self._tell(f"repeating it in kubesim with {pluralize(self._target.seeds, 'other seed')}")
         chosen = self._rehearse(recorded, failure)
         self._show("example" if failure or recorded.example == Example() else "busiest example", chosen)
-        if chosen.first.failure is not None and chosen.share < STEADY_SHARE and chosen.example != Example():
+        if chosen.first.failure is not None and chosen.example != Example():
             chosen = self._prefer_steady(chosen, chosen.first.failure)
         seeded = {recorded.seed: chosen.first} if failure else dict(enumerate(chosen.runs, FIRST_SEED))
         if shown := most_common_failure(list(seeded.values())):
@@ -118,19 +118,25 @@ class Repetition:
         return Rehearsed(recorded.example, printed, first, runs, needs, loads)
 
     def _prefer_steady(self, shrunk: Rehearsed, failure: Failure) -> Rehearsed:
-        rate = f"fails in only {tally(shrunk.runs, failure)}"
-        self._tell(f"it {rate}; searching up to {SECONDS_MAX} s for an example that fails more often")
+        """Replaces an example that depends on chance, or in which a state machine has drawn another number of nodes."""
+        nodes = len(shrunk.needs.nodes)
+        fits = shrunk.example.machine is None or nodes == len(self._target.loads)
+        if fits and shrunk.share >= STEADY_SHARE:
+            return shrunk
+        flaw = f"fails in only {tally(shrunk.runs, failure)} in kubesim" if fits else f"has {pluralize(nodes, 'node')}"
+        self._tell(f"it {flaw}; searching up to {SECONDS_MAX} s for a better example")
+        loads = shrunk.loads if fits else by_test_name(self._target.loads, ())
         search = SteadySearch(self._item, shrunk.example.machine, failure)
-        self._reruns.run(self._item, lambda each, _: self._simulate(each, search.seed, shrunk.loads), call=search.run)
+        self._reruns.run(self._item, lambda each, _: self._simulate(each, search.seed, loads), call=search.run)
         if search.found is None or search.found == shrunk.example:
             return shrunk
         try:
             other = self._rehearse(Recorded(search.found, search.seed), failure, is_steady=True)
         except NotRunError:
             return shrunk
-        if other.share <= shrunk.share:
+        if fits and other.share <= shrunk.share:
             return shrunk
-        self._show(f"It {rate} in kubesim, so this one is used", other)
+        self._show(f"It {flaw}, so this one is used", other)
         return other
 
     def _run_on_cluster(self, chosen: Rehearsed) -> Judgement:

@@ -82,4 +82,4 @@ def test_a_command_with_options_in_the_manual_names_a_profile_and_its_context() 
     for options, text in commands:
         profile = re.match(r" -p (\S+)", options)
         assert profile, options
-        assert profile[1] == "PROFILE" or f"--context {profile[1]}" in text, options
+        assert profile[1] == "PROFILE" or re.search(f"--(kubesim-)?context {re.escape(profile[1])}", text), options

@@ -1,6 +1,7 @@
 """`pytest --kubesim-context` against a served kubesim, which stands for the real cluster."""
 
 import json
+import re
 import shutil
 import signal
 import subprocess
@@ -91,6 +92,9 @@ def test_an_example_that_fails_with_most_seeds_is_preferred(served):
         assert f"so this one is used: {call}(replicas=2)" in parts[name]
         assert "It fails in 20 of 20 runs in kubesim" in parts[name]
         assert "CONFIRMED" in parts[name]
+    assert "It has 1 node, so this one is used: create(nodes=2)" in parts["TestSizes::runTest"]
+    assert "CONFIRMED" in parts["TestSizes::runTest"]
+    assert re.search(r"tie.py:\d+: it needs 3 schedulable nodes", parts["TestTooLarge::runTest"])
 
 
 @pytest.mark.full("real-time")

@@ -1,9 +1,9 @@
-"""Tests whose smallest failing example depends on chance, unlike a larger one."""
+"""Tests whose smallest failing example depends on chance, or has too few nodes, unlike a larger one."""
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import rule
+from hypothesis.stateful import initialize, rule
 
 from kubesim.testing import ClusterMachine
 
@@ -30,3 +30,29 @@ class Machine(ClusterMachine):
 
 
 TestMachine = Machine.TestCase
+
+
+@settings(stateful_step_count=1)
+class Sizes(ClusterMachine):
+    @initialize(nodes=st.integers(1, 3))
+    def create(self, nodes):
+        self.start(nodes=nodes)
+
+    @rule()
+    def idle(self): ...
+
+    def finish(self):
+        assert not self.cluster.nodes
+
+
+TestSizes = Sizes.TestCase
+
+
+@settings(max_examples=1, stateful_step_count=1)
+class TooLarge(ClusterMachine):
+    @rule()
+    def idle(self):
+        self.wait(1)
+
+
+TestTooLarge = TooLarge.TestCase
