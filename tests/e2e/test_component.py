@@ -136,4 +136,4 @@ def test_kubectl_is_refused_while_the_apiserver_is_stopped(served: Served) -> No
     assert done.code == 1
     assert "was refused - did you specify the right host or port?" in done.output
     served.kubesim("component", "start", "apiserver")
-    assert "kube-apiserver-node-1" in served.kubectl("get", "pods", "-n", "kube-system")
+    served.kubectl("wait", "--for=create", "pod/kube-apiserver-node-1", "-n", "kube-system", "--timeout=50s")
