@@ -43,7 +43,7 @@ EFFECTS = {
     "missing-configuration optional=true": "1 of 1 replica.*kubectl create configmap",
     "registry-rate-limit runtime=docker": "daemon: toomanyrequests",
     "job-retries restartPolicy=OnFailure": "its containers restarted 3 times",
-    "cronjob-catch-up restartAt=16m": "09:15:00Z was due.*09:20:00Z was due",
+    "cronjob-catch-up restartAt=16m": "09:15:00Z was still due.*09:20:00Z was due",
     "cronjob-catch-up duration=7m restartAt=6m": r"11:5\S+ Scheduled run.* 18:5\S+ Scheduled run",
     "autoscaler-load-wave dropAt=3m": r"7:45\S+ Autoscaling",
     "autoscaler-load-wave window=1m": r"5:45\S+ Autoscaling",
