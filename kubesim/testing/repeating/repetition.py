@@ -112,7 +112,7 @@ class Repetition:
             first, printed = rehearse(recorded.seed, loads, [])
         is_same = failure.is_like(first.failure) if failure and first.failure else failure is first.failure
         if first.problem or not is_same:
-            result = first.problem or (first.failure.message if first.failure else "it passes")
+            result = first.problem or first.result
             raise NotRunError(f"its result changes when kubesim repeats it with the limits of a real run ({result})")
         runs = [rehearse(FIRST_SEED + number, loads, printed)[0] for number in range(self._target.seeds)]
         return Rehearsed(recorded.example, printed, first, runs, needs, loads)
@@ -158,8 +158,7 @@ class Repetition:
             seconds = wall_seconds() - began
             real.append(run)
             judgement = judge(found, chosen.runs, real)
-            result = run.failure.message if run.failure else "no result" if run.problem else "it passes"
-            self.lines.append(f"run {number} on {context} ({duration(seconds)}): {result}")
+            self.lines.append(f"run {number} on {context} ({duration(seconds)}): {run.result}")
             self._tell(self.lines[-1])
             if judgement.exclusions[-1]:
                 self.lines.append(f"  not counted: {judgement.exclusions[-1]}")

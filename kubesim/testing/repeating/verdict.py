@@ -56,6 +56,13 @@ class Run(NamedTuple):
     ending: Ending = Ending()
     problem: str = ""
 
+    @property
+    def result(self) -> str:
+        """The result in a few words."""
+        if self.failure is not None:
+            return self.failure.message
+        return "no result" if self.problem else "it passes"
+
     def fails_as(self, wanted: Failure | None) -> bool:
         """Whether the run has that failure."""
         return self.failure is not None and wanted is not None and self.failure.identity == wanted.identity
@@ -110,12 +117,14 @@ def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run]) -> J
     ours = tally(simulated, wanted)
     theirs = tally(counted, failing and failing.failure)
     if not counted:
-        verdict, sentence = Verdict.UNDECIDED, "no real run counts."
+        verdict = Verdict.UNDECIDED
+        sentence = "no real run counts."
     elif failing is not None:
         verdict, sentence = _after_failure(failing, reference, is_known=wanted is not None)
     elif wanted is None:
         missed = f"a failure that occurs in {1 - 0.05 ** (1 / theirs.runs):.0%} of all runs"
-        verdict, sentence = Verdict.NO_FAILURE, f"{pluralize(theirs.runs, 'real run')} can miss {missed}."
+        verdict = Verdict.NO_FAILURE
+        sentence = f"{pluralize(theirs.runs, 'real run')} can miss {missed}."
     else:
         verdict, sentence = _after_passes(ours, counted, reference)
     return Judgement(verdict, sentence, ours, theirs, exclusions)

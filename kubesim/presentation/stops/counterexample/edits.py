@@ -44,10 +44,12 @@ def _settings(key: str, obj: Object) -> Iterator[str]:
         fields = {path: value for path, value in fields.items() if not path.startswith(usual)}
     settings = []
     for path, value in fields.items():
-        subject, name = short_name(key), SPEC.sub("", path)
+        subject = short_name(key)
+        name = SPEC.sub("", path)
         if found := CONTAINER_FIELD.fullmatch(short_path(path)):
             role = "Container" if found[1] == "containers" else "Init container"
-            subject, name = f"{role} {found[2]} of {subject}", found[3]
+            subject = f"{role} {found[2]} of {subject}"
+            name = found[3]
         settings.append((bool(found), subject, f"{name}: {format_value(value)}"))
     for subject, group in groupby(sorted(settings, key=lambda each: each[0]), key=lambda each: each[1]):
         yield f"{subject} has {_listed([text for _, _, text in group], SETTINGS_MAX)}."
@@ -58,7 +60,8 @@ def changes_of(writes: Sequence[Write], reads: Reads) -> Iterator[tuple[str, str
     for write in writes:
         if write.change.old is None or write.change.verb != MODIFIED:
             continue
-        old, new = fields_of(write.change.old.object), fields_of(write.change.object)
+        old = fields_of(write.change.old.object)
+        new = fields_of(write.change.object)
         paths = [path for path in new | old if old.get(path) != new.get(path)]
         paths = [path for path in paths if not any(each.startswith(f"{path}.") for each in paths)]  # It was or is `{}`.
         before, after = (fields_of(manifest_of(each)) for each in (write.change.old.object, write.change.object))

@@ -71,7 +71,10 @@ def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
     note = _essential(sentences[said:], relevance)
     for reason in others:
         main, *rest = SENTENCE_END.split(reason.text)
-        rest = rest[:1] if reason.is_result else _essential(rest, relevance) if reason.rule else rest
+        if reason.is_result:
+            rest = rest[:1]
+        elif reason.rule:
+            rest = _essential(rest, relevance)
         more = [main, *rest]
         if stems_of(" ".join(more)) <= stems_of(" ".join(say + note)):
             continue  # It only repeats the others.
