@@ -1,31 +1,24 @@
 """The cluster in a tab, in headless Chromium from a server on loopback: bytes, seconds and memory of two visits.
 
-Needs Linux, Node.js and chromium.
+Needs Linux, Node.js, Chromium and Firefox.
 """
 
 from __future__ import annotations
 
-import os
-import re
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import closing, suppress
+from contextlib import closing
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
+from benchmarks.browser_processes import megabytes, processor_seconds, processor_seconds_when_idle
+from benchmarks.browser_steps import FIRST_STOP, LIVE_FIGURE, WHEN, course_steps
 from benchmarks.measure import Figure
 
 SETTLE_SECONDS = 10
-IDLE_SECONDS = 5
-IDLE_CPU_SECONDS_MAX = 0.1
-FIRST_STOP = "querySelector('#figure text')"
-LIVE_FIGURE = "querySelector('#figure [data-letter]')"
-# The page's own milliseconds at which something is first true.
-WHEN = """new Promise((end) => { const look = () => {
-  try { if (%s) return end(performance.now()); } catch {} setTimeout(look, 20); }; look(); })"""
 KEY_TO_TEXT = """void (window.took = new Promise((end) => addEventListener("keydown", () => {
   const began = performance.now();
   const seen = () => /NAME.*Running/s.test(document.querySelector(".xterm-rows").textContent);
@@ -41,7 +34,11 @@ def build_site(folder: Path) -> None:
 def browser() -> list[Figure]:
     with TemporaryDirectory(ignore_cleanup_errors=True) as name:
         build_site(site := Path(name, "site"))
-        return [*visits(site, Path(name, "visits")), take_over_after_watching(site, Path(name, "watching"))]
+        return [
+            *visits(site, Path(name, "visits")),
+            take_over_after_watching(site, Path(name, "watching")),
+            *course_steps(site, Path(name)),
+        ]
 
 
 def visits(site: Path, profile: Path) -> Iterator[Figure]:
@@ -96,39 +93,3 @@ def take_over_after_watching(site: Path, profile: Path) -> Figure:
         return Figure(
             "tab: Take over to a live cluster, after watching", processor_seconds(chromium.pid) - before, "CPU s"
         )
-
-
-def processor_seconds_when_idle(pid: int) -> float:
-    """Waits until the browser's pages use almost no CPU time, and returns what they have used so far."""
-    used = processor_seconds(pid)
-    while True:
-        time.sleep(IDLE_SECONDS)
-        before = used
-        used = processor_seconds(pid)
-        if used - before < IDLE_CPU_SECONDS_MAX:
-            return used
-
-
-def family(pid: int) -> list[int]:
-    """A process and all that it has started."""
-    listed = subprocess.run(["ps", "-eo", "pid=,ppid="], capture_output=True, text=True, check=True).stdout
-    pairs, found = [[int(word) for word in line.split()] for line in listed.splitlines()], [pid]
-    for known in found:
-        found.extend(child for child, parent in pairs if parent == known)
-    return found
-
-
-def of_renderers(pid: int, name: str) -> Iterator[str]:
-    for each in family(pid):
-        with suppress(OSError):
-            if "--type=renderer" in Path(f"/proc/{each}/cmdline").read_text():
-                yield Path(f"/proc/{each}/{name}").read_text()
-
-
-def megabytes(pid: int) -> float:
-    return max(int(re.findall(r"Pss: +(\d+)", text)[0]) for text in of_renderers(pid, "smaps_rollup")) * 1024 / 1e6
-
-
-def processor_seconds(pid: int) -> float:
-    ticks = [int(field) for text in of_renderers(pid, "stat") for field in text.rpartition(")")[2].split()[11:13]]
-    return sum(ticks) / os.sysconf("SC_CLK_TCK")

@@ -75,6 +75,7 @@ class Firefox:
         (profile / "user.js").write_text("".join(f"user_pref({json.dumps(each)[1:-1]});\n" for each in preferences))
         command = ("firefox-esr", "--headless", "--marionette", "--no-remote", "--profile", str(profile), "about:blank")
         self._process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.pid = self._process.pid
         port = int(patiently((profile / "MarionetteActivePort").read_text))
         with socket.create_connection(("127.0.0.1", port)) as connection:
             self._wire = connection.makefile("rwb")

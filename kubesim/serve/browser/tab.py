@@ -55,7 +55,7 @@ UPDATED = (
 class Tab:
     """Resumes from the result of `kept` in an earlier visit, or starts at `start`. `folder` is a scratch directory."""
 
-    def __init__(self, command_line: CommandLine, start: Start, folder: Path, kept: bytes = b"") -> None:
+    def __init__(self, command_line: CommandLine | None, start: Start, folder: Path, kept: bytes = b"") -> None:
         self._folder = folder
         self._messages: list[Object] = []
         self._journal = Journal(1, start, [Segment()])

@@ -1,7 +1,8 @@
-"""The parts of a site that are slow to build: the Python bundle and the recordings. Each is cached separately.
+"""The parts of a site that are slow to build: the Python bundle, recordings and previews. Each is cached separately.
 
 made-BUILD          the compressed bundle and Pyodide, which contain nothing of a teacher's course
 recorded-HASH       one lesson; HASH covers the build of kubesim and the published files of a teacher's lesson
+preview-HASH        the preview of one live page, likewise
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ import json
 import lzma
 import os
 import zlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from hashlib import sha256
@@ -28,8 +29,9 @@ from kubesim.presentation.stops.storyboard import storyboard_of
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.site.bundle import bundle
 from kubesim.serve.browser.site.pages import STOP_FIELDS, pack_for_link, run_lesson
+from kubesim.serve.browser.site.previews import make_preview, preview_file
 from kubesim.serve.browser.site.steps import PublishedStep, Warn
-from kubesim.serve.pinned_packages import Progress, cache_folder, npm_package
+from kubesim.serve.pinned_packages import Files, Progress, cache_folder, npm_package
 from kubesim.serve.profiles.profile import write_atomically
 from kubesim.sim import SimulationError
 from kubesim.sim.blocking_work import process_pool
@@ -37,7 +39,7 @@ from kubesim.web import data_of
 
 Cached = TypeVar("Cached")
 LargeFiles = dict[str, tuple[bytes, int]]  # By name: the compressed content, and its unpacked size.
-ENTRIES_KEPT = {"made": 3, "recorded": 300}
+ENTRIES_KEPT = {"made": 3, "recorded": 300, "preview": 300}
 WORKERS_MAX = 8
 
 
@@ -84,17 +86,37 @@ def compressed(content: bytes) -> bytes:
 
 def record_lessons(lessons: Sequence[PublishedStep], progress: Progress, warn: Warn) -> dict[str, Recording]:
     """The recording of each lesson, by name. Raises SiteError if one cannot run."""
-    found = {each.name: cached for each in lessons if (cached := _load("recorded", _key_of(each), Recording))}
-    if missing := [each for each in lessons if each.name not in found]:
-        progress(f"recording the lessons: {len(found)} of {len(lessons)}")
-        with process_pool(min(os.cpu_count() or 1, WORKERS_MAX, len(missing))) as pool:
-            for lesson, recording in zip(missing, pool.map(_record, missing), strict=True):
-                found[lesson.name] = recording
-                _store("recorded", _key_of(lesson), recording)
-                progress(f"recording the lessons: {len(found)} of {len(lessons)}")
+    recordings = _build_each("recorded", lessons, _record, Recording, "recording the lessons", progress)
+    found = {lesson.name: recording for lesson, recording in recordings.items()}
     for lesson in (each for each in lessons if each.packed):
         for warning in found[lesson.name].warnings(lesson.load()):
             warn(lesson.locate(warning))
+    return found
+
+
+def preview_files(steps: Sequence[PublishedStep], progress: Progress) -> Files:
+    """The previews of practices, exercises and the sandbox."""
+    previews = _build_each("preview", steps, make_preview, bytes, "drawing the first figures", progress)
+    return {preview_file(step): preview for step, preview in previews.items()}
+
+
+def _build_each(
+    kind: str,
+    steps: Sequence[PublishedStep],
+    build: Callable[[PublishedStep], Cached],
+    schema: type[Cached],
+    activity: str,
+    progress: Progress,
+) -> dict[PublishedStep, Cached]:
+    """Loads the entry of each step from the cache, and builds the missing ones in parallel."""
+    found = {step: cached for step in steps if (cached := _load(kind, _key_of(step), schema))}
+    if missing := [step for step in steps if step not in found]:
+        progress(f"{activity}: {len(found)} of {len(steps)}")
+        with process_pool(min(os.cpu_count() or 1, WORKERS_MAX, len(missing))) as pool:
+            for step, entry in zip(missing, pool.map(build, missing), strict=True):
+                found[step] = entry
+                _store(kind, _key_of(step), entry)
+                progress(f"{activity}: {len(found)} of {len(steps)}")
     return found
 
 
@@ -129,8 +151,8 @@ def shared_stops(path: Path, warn: Warn) -> str:
     return pack_for_link({field: data[field] for field in STOP_FIELDS})
 
 
-def _key_of(lesson: PublishedStep) -> str:
-    return sha256(f"{build_id()} {lesson.id} {lesson.packed}".encode()).hexdigest()[:32]
+def _key_of(step: PublishedStep) -> str:
+    return sha256(f"{build_id()} {step.id} {step.packed}".encode()).hexdigest()[:32]
 
 
 def _load(kind: str, key: str, schema: type[Cached]) -> Cached | None:

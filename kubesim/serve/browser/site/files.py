@@ -11,6 +11,7 @@
         details-NAME.json       the rest of its recording, loaded when the reader selects Details or an object
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
         experiment-NAME.json    an experiment, with the outcomes of all its combinations
+        previews/KIND/NAME.json the text and first figure of a practice or an exercise; also previews/sandbox.json
         steps/KIND/NAME.json    the files of a teacher's step, encoded as in a shared link
         home*.json              the data of the home page
         others/                 Pyodide, xterm.js, CodeMirror, and the decoder of xz
@@ -38,7 +39,7 @@ import msgspec
 from kubesim.api.consent import is_inside
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.serve.browser.build import build_id
-from kubesim.serve.browser.site.artifacts import LargeFiles, large_files, record_lessons
+from kubesim.serve.browser.site.artifacts import LargeFiles, large_files, preview_files, record_lessons
 from kubesim.serve.browser.site.bundle import empty_zip, write
 from kubesim.serve.browser.site.experiments import all_outcomes, page_data, review_outcomes
 from kubesim.serve.browser.site.manual import build_manual, check_replaceable
@@ -50,6 +51,7 @@ from kubesim.serve.browser.site.pages import (
     lesson_files,
     page_files,
 )
+from kubesim.serve.browser.site.previews import PREVIEWED, SANDBOX
 from kubesim.serve.browser.site.steps import PublishedStep, Warn, published_steps
 from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
 from kubesim.serve.pinned_packages import (
@@ -95,7 +97,7 @@ def build_site(
     """Writes a site, replacing an earlier one, and returns its size in bytes. An invalid step changes nothing.
 
     `visit` is the program that selects the modules to compile; see `bundle`. `cdn` is the URL of an external Pyodide.
-    With `lessons`, only these and that of the home page are recorded, and no experiment is computed.
+    With `lessons`, only these and that of the home page are recorded. Other steps are prepared only if it has their IDs.
     """
     try:
         check_destination(folder, catalog)
@@ -147,13 +149,15 @@ def check_destination(folder: Path, catalog: Catalog) -> None:
 
 
 def step_files(catalog: Catalog, steps: Sequence[PublishedStep], progress: Progress, warn: Warn) -> StepFiles:
-    """Records the lessons, and computes the experiments."""
+    """Records the lessons, computes the experiments, and draws the previews of the other steps."""
     files = StepFiles({}, {})
     lessons = [step for step in steps if step.id.startswith("lesson/")]
     for name, recording in record_lessons(lessons, progress, warn).items():
         files.on_demand.update(lesson_files(name, recording.player_data, catalog))
         if name == HOME_LESSON and catalog.directory is None:
             files.offline["home-figure.json"] = home_figure(recording.player_data)
+    live_steps = [step for step in steps if step.id.startswith(PREVIEWED)]
+    files.on_demand.update(preview_files([SANDBOX, *live_steps], progress))
     for step in steps:
         if step.id.startswith("experiment/"):
             files.offline[f"experiment-{step.name}.json"] = experiment_file(step, progress, warn)

@@ -17,7 +17,7 @@ import { ClockControls } from "./live_clock.js";
 import { LiveFeed } from "./live_feed.js";
 import { LiveFigure } from "./live_figure.js";
 import { Rewind } from "./live_rewind.js";
-import { ask } from "./server.js";
+import { ask, preview } from "./server.js";
 
 const TICK_MILLISECONDS = 250;
 
@@ -44,12 +44,14 @@ function show() {
 function showTimeButtons() {
   const { isPresent } = rewind;
   $("live").classList.toggle("is-rewound", !isPresent);
+  $("time").inert = feed.isStarting;
   setText($("now"), timeStatus());
   $("now").ariaDisabled = String(isPresent && !figure.isBehind(feed.seconds));
   $("next").ariaDisabled = String(isPresent && !feed.clock.isPaused);
 }
 
 function timeStatus() {
+  if (feed.isStarting) return "Starting";
   if (!rewind.isPresent) return "Back to live";
   if (figure.isBehind(feed.seconds)) return "Skip to now";
   return feed.clock.isPaused ? "Paused" : "Live";
@@ -104,9 +106,15 @@ function select(key) {
 }
 
 /** @param {PanelChoice} choice */
-function openPanel({ key, tab }) {
+async function openPanel({ key, tab }) {
+  await connected;
   panel.open(key, tab);
   panel.focus();
+}
+
+async function openDetails() {
+  await connected;
+  openPanel(panelOfComponent(rewind.current().moment.picture.views.get("layout")?.get("open")));
 }
 
 /** @param {string} name @param {string} [subject] */
@@ -158,14 +166,15 @@ $("now").before($("time"));
 $("figure-title").after($("figure-legend"), $("details-button"));
 $("details-button").className = "act-on";
 
-await feed.connect();
-$("title").textContent = `Cluster ${feed.title}`;
-$("details-button").onclick = () =>
-  openPanel(panelOfComponent(rewind.current().moment.picture.views.get("layout")?.get("open")));
+if (preview) feed.showPreview(preview);
+const connected = feed.connect();
+$("details-button").onclick = openDetails;
 $("now").onclick = () => rewind.returnToPresent();
 $("save").onclick = () => saveScenario().catch((error) => showError(error.message));
 $("wall").onclick = () => enlarge($("wall"));
 $("theme").onclick = theme;
+await connected;
+$("title").textContent = `Cluster ${feed.title}`;
 const TIME_KEYS = { ...slider.keys, " ": () => clockControls.toggle() };
 listenToKeys(() => ({
   ...($("live").matches(".is-disconnected") ? {} : TIME_KEYS),

@@ -29,6 +29,7 @@ export class LiveFeed {
   /** @type {Run | undefined} */ #run;
   /** @type {(() => void) | undefined} */ #unsubscribe;
   #isConnected = false;
+  #hasAnswered = false;
   #outdatedFrom = Infinity; // The second of the earliest row that `#run` lacks.
   #changesMax = 0;
   #clockReadAt = 0;
@@ -43,7 +44,8 @@ export class LiveFeed {
   /** The cluster's present time. */
   get seconds() {
     const { isPaused, speed, seconds } = this.clock;
-    return isPaused ? seconds : seconds + ((performance.now() - this.#clockReadAt) / 1000) * speed;
+    if (isPaused || this.isStarting) return seconds;
+    return seconds + ((performance.now() - this.#clockReadAt) / 1000) * speed;
   }
 
   /** The narration. @returns {{seconds: number}[]} */
@@ -67,6 +69,17 @@ export class LiveFeed {
     }
     this.#run.heartbeats = this.clock.heartbeats;
     return this.#run;
+  }
+
+  get isStarting() {
+    return Boolean(this.#data) && !this.#hasAnswered;
+  }
+
+  /** Shows the first state of a cluster that is still starting. @param {{cluster: any, figure: Update}} preview */
+  showPreview({ cluster, figure }) {
+    this.#take(cluster);
+    this.#handlers.onConnection("");
+    this.#handlers.onUpdate(figure, []);
   }
 
   /** Loads the cluster, and tries again until it answers. */
@@ -101,15 +114,21 @@ export class LiveFeed {
 
   /** @param {any} data */
   #begin(data) {
+    this.#take(data);
+    this.#isConnected = true;
+    this.#hasAnswered = true;
+    this.subscribe();
+    this.#handlers.onConnection("");
+  }
+
+  /** @param {any} data */
+  #take(data) {
     this.#data = { ...data, lines: [...firstLines(data), ...data.lines] };
     this.#run = undefined;
     this.#changesMax = ROWS_MAX + [...data.changes].filter((change) => change.initial).length;
     this.title = data.title;
     this.setClock(data.clock);
     beginDay(data.unixSeconds);
-    this.#isConnected = true;
-    this.subscribe();
-    this.#handlers.onConnection("");
   }
 
   /** @param {any} update */

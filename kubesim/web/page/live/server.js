@@ -1,5 +1,8 @@
 // The live page's only way to its cluster: here over HTTP. A cluster in a browser tab brings its own server.js, with
-// the same two functions, which reach its worker.
+// the same exports, which reach its worker.
+
+// What to show until a starting cluster answers: { cluster, figure }. A served cluster is already running.
+export const preview = undefined;
 
 // The cluster's answer: an object, or a Blob for a file. TypeError: no cluster answers; any other error: it refuses.
 export async function ask(path, body) {

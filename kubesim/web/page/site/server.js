@@ -2,6 +2,8 @@
 
 const { ask: askWorker, hearers } = parent.kubesim;
 
+export const { preview } = parent.kubesim;
+
 export async function ask(path, body) {
   const answer = await askWorker(path, body);
   return path.endsWith(".zip") ? new Blob([Uint8Array.from(atob(answer), (letter) => letter.charCodeAt(0))]) : answer;

@@ -20,6 +20,7 @@ export function storage(name) {
   return {
     get: (key) => inTransaction("readonly", (store) => store.get(key)),
     put: (key, value) => inTransaction("readwrite", (store) => store.put(value, key)),
+    putAll: (values) => inTransaction("readwrite", (store) => Object.entries(values).map(([key, value]) => store.put(value, key)).at(-1)),
     remove: (key) => inTransaction("readwrite", (store) => store.delete(key)),
   };
 }

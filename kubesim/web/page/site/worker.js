@@ -6,13 +6,12 @@ import { storage } from "./storage.js";
 const KEEP_SECONDS = 5, KEEP_AFTER_INPUT_SECONDS = 0.15;
 const REST_SECONDS_MIN = 0.02; // Timers that are nearer to each other share a turn.
 const UNREADABLE = 'This browser cannot read its storage, so this is a new cluster, and it is not saved. Reload to try again, or use "Download" to save your work.';
-const INPUT = /^(keys|run|write|edited|do\/(?!(actions|events|exercise|last-attempt|lesson|past|why|yaml)$).*)$/;
 
 const say = (...messages) => postMessage(messages);
 const clusters = storage(self.name);
 const pythons = storage(`kubesim ${new URL("../..", import.meta.url).pathname} python`); // Courses at one URL share it.
 const waiting = [], timers = {};
-let loading, tab, key, before;
+let loading, tab, key, before, serial; // `serial` is that of the latest input that the tab has got; see inputs.js.
 
 const loadOnce = () => (loading ??= loadKubesim(pythons, (text, share) => say({ progress: { text, share } })));
 
@@ -30,7 +29,9 @@ async function download() {
 async function open(wanted) {
   const { openTab, remember } = await loadOnce();
   let isReadable = true; // A cluster that could not be read must not be overwritten.
-  const kept = wanted.key && !wanted.isReset ? await clusters.get(wanted.key).catch(() => { isReadable = false; }) : undefined;
+  const read = (name) => clusters.get(name).catch(() => { isReadable = false; });
+  const kept = wanted.key && !wanted.isReset ? await read(wanted.key) : undefined;
+  serial = kept && await read(`${wanted.key} serial`);
   say({ progress: { text: kept ? "Restoring your cluster …" : "Booting the cluster …" } });
   const opened = openTab(JSON.stringify(await withCourse(wanted.start)), kept ?? new Uint8Array());
   remember().then(() => say({ remembered: true }), () => {}); // Without room it is loaded again next time.
@@ -38,7 +39,7 @@ async function open(wanted) {
   [tab, key, before] = [opened, isReadable && wanted.keeps && wanted.key, performance.now()];
   turn();
   keepIn(KEEP_AFTER_INPUT_SECONDS);
-  return isReadable ? opened.notice : UNREADABLE;
+  return { notice: isReadable ? opened.notice : UNREADABLE, isSaved: Boolean(key), serial };
 }
 
 // Records a run of an experiment. The latest recording is stored, for a reload and for the return from its cluster.
@@ -76,11 +77,11 @@ function keepIn(seconds) {
 async function keep() {
   if (!tab || !key) return;
   keepIn(KEEP_SECONDS);
-  const kept = tab.kept(), bytes = kept.toJs();
+  const kept = tab.kept(), bytes = kept.toJs(), saved = { serial };
   kept.destroy();
   try {
-    await clusters.put(key, bytes);
-    say({ kept: true });
+    await clusters.putAll({ [key]: bytes, [`${key} serial`]: saved.serial });
+    say({ kept: saved });
   } catch (error) {
     if (!keep.hasFailed) say({ trouble: `This browser cannot store your cluster (${error?.name}), so a reload would lose it. Use "Download" to save your work.` });
     keep.hasFailed = true;
@@ -96,6 +97,9 @@ onmessage = ({ data: request }) => {
   const { number, path, body } = request, own = { load, download, open, keep, record }[path];
   if (own) return own(body).then((answer) => say({ number, answer }), (error) => say({ number, error: lastWords(error) }));
   waiting.push(request);
-  if (INPUT.test(path)) keepIn(KEEP_AFTER_INPUT_SECONDS);
+  if (request.serial) {
+    serial = request.serial;
+    keepIn(KEEP_AFTER_INPUT_SECONDS);
+  }
   return tab && turn();
 };

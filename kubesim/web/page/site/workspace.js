@@ -3,33 +3,45 @@
 import { $, make } from "../shared/dom.js";
 import { tell } from "../workspace/panels.js";
 import { Workspace } from "../workspace/workspace.js";
-import { ask as askCluster, hearers } from "./cluster.js";
+import { ask as askCluster, hearers, isKeeping, keep } from "./cluster.js";
 import { go, look, unlinkAbsentLessons } from "./library.js";
 import { CACHE, FIRST_PANEL, OWN_COURSE, fetched, fileOf, link, note } from "./link.js";
+import { PREVIEW_FILE, loadPreview, rememberTask } from "./preview.js";
 
 // The page answers the requests about courses, and the worker all others.
 async function ask(path, body) {
   if (path === "do/course") return look();
-  if (path === "do/course/go") return askCluster("keep").then(() => go(body));
+  if (path === "do/course/go") return keep().then(() => go(body));
+  if (isKeeping() && path === "do/exercise/position") rememberTask({ position: body });
   const answer = await askCluster(path, body);
   if (link.step && path === "do/exercise" && answer.solved) note("done", link.step);
+  if (isKeeping() && path === "do/exercise") rememberTask(answer);
   return answer;
 }
 
-// `opening` ends when the cluster runs; until then the recording stays in sight.
+// `opening` ends when the cluster runs. Until then the step's preview is shown, or else the recording stays in sight.
 export async function furnish(opening) {
-  const workspace = new Workspace({ ask, hearers, addressOf: fileOf, hasPackages: async () => true });
+  const answers = new Map();
+  const askOrPreview = async (path, body) => {
+    const answer = answers.get(path);
+    return answers.delete(path) ? answer : ask(path, body);
+  };
+  const workspace = new Workspace({ ask: askOrPreview, hearers, addressOf: fileOf, hasPackages: async () => true });
   hearers.remembered = () => keepOffline().catch(() => {}); // The next visit tries again.
-  const [figure] = await Promise.all([opening, workspace.terminal.load()]);
+  const started = Promise.all([opening, workspace.terminal.load()]);
+  const preview = await Promise.race([loadPreview(), started.then(() => undefined)]);
+  const [figure] = preview ? [{}] : await started;
+  for (const [path, answer] of Object.entries(preview?.answers ?? {})) answers.set(path, answer);
   $("onward").hidden = true;
-  const { about } = await workspace.show(`${new URLSearchParams(figure)}`, FIRST_PANEL);
+  Object.assign($("download"), { hidden: false, onclick: download });
+  const { about } = await workspace.show(`${new URLSearchParams(figure)}`, FIRST_PANEL, { started, preview: preview?.live });
   unlinkAbsentLessons();
-  const name = OWN_COURSE && link.step ? link.name : about.name; // Copies of a step may have the same metadata.name.
-  Object.assign($("download"), { hidden: false, onclick: () => download(name ?? "cluster") });
   if (about.needs?.length) tell(`This needs ${about.needs.join(" and ")}, which the browser version does not have. With kubesim installed, run: kubesim exercise start ${about.name}`);
 }
 
-async function download(name) {
+async function download() {
+  // Copies of a step may have the same metadata.name.
+  const name = OWN_COURSE && link.step ? link.name : (await ask("about")).name ?? "cluster";
   const file = `${name}.tab.json`, address = URL.createObjectURL(new Blob([await ask("journal")]));
   make("a", { href: address, download: file }).click();
   URL.revokeObjectURL(address);
@@ -40,7 +52,7 @@ async function download(name) {
 async function keepOffline() {
   const cache = await caches.open(CACHE), have = (await cache.keys()).map((request) => request.url);
   const home = new URL(".", location).href, lessonFiles = link.kind === "lesson" ? [`film-${link.name}.html`, `lesson-${link.name}.json`, `details-${link.name}.json`] : [];
-  const missing = [...(await fetched("site.json")).offline, ...lessonFiles].map(fileOf).filter((address) => !have.includes(address));
+  const missing = [...(await fetched("site.json")).offline, ...lessonFiles, PREVIEW_FILE].filter(Boolean).map(fileOf).filter((address) => !have.includes(address));
   const old = have.filter((address) => address !== home && !address.startsWith(fileOf("")));
   if (missing.length || old.length) {
     const page = await fetch(home, { cache: "no-cache" });

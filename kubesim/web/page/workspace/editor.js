@@ -55,6 +55,7 @@ export class Editor {
     place.append(this.tools, this.waiting, this.code.element, this.list);
     new ResizeObserver(() => place.hidden || Promise.all([this.code.load(), this.refresh()])).observe(place);
     connection.hearers.edit = this.serve.bind(this);
+    addEventListener("pagehide", () => this.save());
     addEventListener("beforeunload", (event) => {
       const losesText = (this.awaited || this.hasSaveFailed) && this.code.text !== this.saved;
       if (losesText) event.preventDefault(); // The browser then asks.

@@ -32,7 +32,7 @@ export async function showExercise(place, ask) {
       if (action) await request(action, body);
       const now = await request(path);
       if (!now) return;
-      const isOtherCluster = now.began !== first.began || now.title !== first.title;
+      const isOtherCluster = !first.isPreview && (now.began !== first.began || now.title !== first.title);
       if (isOtherCluster) location.reload();
       else show(now);
     };

@@ -32,14 +32,16 @@ export class Workspace {
   }
 
   /**
-   * Shows the running cluster.
+   * Shows the cluster, and returns once it runs.
    * @param {string} fragment For the URL of the figure.
    * @param {string} firstPanel The panel that a narrow window shows first.
+   * @param {{started?: Promise<unknown>, preview?: object}} start For a cluster that is still starting: when it runs,
+   *   and what the figure shows until then.
    */
-  async show(fragment, firstPanel) {
+  async show(fragment, firstPanel, { started, preview } = {}) {
     const { ask, hearers, addressOf } = this.#connection;
     const run = (/** @type {string} */ command) => this.terminal.run(command);
-    Object.assign(window, { kubesim: { ask, hearers, run } }); // For the page in the frame.
+    Object.assign(window, { kubesim: { ask, hearers, run, preview } }); // For the page in the frame.
     onRunButton(run);
     const [about, task] = await Promise.all([ask("about"), showExercise($("sheet"), this.#askForTask.bind(this))]);
     if (about.title) entitle(about.title);
@@ -58,6 +60,7 @@ export class Workspace {
     );
     shareQuestions(figure);
     this.terminal.begin();
+    if (started) await whileStarting(started);
     this.#editor.begin();
     document.documentElement.classList.add("is-ready");
     return { about, figure };
@@ -78,6 +81,17 @@ export class Workspace {
     this.#announced = event;
     if (!$("editor-panel").contains(document.activeElement)) reveal("text");
   }
+}
+
+/**
+ * The notice shows its progress over the terminal, so that nothing moves when it ends. The editor has no files yet.
+ * @param {Promise<unknown>} started
+ */
+async function whileStarting(started) {
+  document.documentElement.classList.add("is-starting");
+  $("editor-panel").inert = true;
+  await started.finally(() => document.documentElement.classList.remove("is-starting"));
+  $("editor-panel").inert = false;
 }
 
 /** panels.css divides the height between figure and terminal by it. @param {{goals?: object[], guided?: boolean}} [task] */
