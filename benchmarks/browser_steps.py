@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Iterator
 from contextlib import closing
@@ -46,7 +45,7 @@ def first_practice(root: str, profile: Path) -> Iterator[Figure]:
         yield Figure("practice: until its cluster runs", chromium.run(WHEN % READY) / 1e3, "s")
         time.sleep(READING_SECONDS)
         began = time.monotonic()
-        Student(chromium).type("kubesim why deployment/frontend", "is available")
+        Student(chromium).type("kubesim why deployment/frontend", "Deployment frontend has")
         yield Figure("practice: the first why", time.monotonic() - began, "s")
 
 

@@ -18,6 +18,8 @@ from tests.e2e.browser import Browser
 from tests.e2e.conftest import locked, require
 from tests.e2e.visitor import Student, serving
 
+SMALL_SITE = ["node-failure", "exercise/pending-for-lack-of-memory"]
+
 
 @cache
 def recordings() -> dict[str, Recording]:
@@ -38,9 +40,9 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     """The server's root. The site is in its directory `class`, as on GitHub Pages.
 
     Unless the test is marked `full`, the site has only two lessons: that of the home page, and node-failure. It
-    then has no outcomes of experiments either.
+    then has no outcomes of experiments either, and the preview of only one exercise.
     """
-    name, lessons = ("site", []) if request.node.get_closest_marker("full") else ("small-site", ["node-failure"])
+    name, lessons = ("site", []) if request.node.get_closest_marker("full") else ("small-site", SMALL_SITE)
     require("node", "npm")
     own = tmp_path_factory.getbasetemp()
     root = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / name

@@ -23,6 +23,8 @@ STUBS = {
     "lesson-quota.json": b'{"title": "No stops", "stops": []}',
     "film-quota.html": b'<html data-seconds="30">',
     "dashboard.html": b"",
+    "previews/sandbox.json": b"null",
+    "previews/practice/quorum.json": b"null",
     "empty.html": b"""<link rel="stylesheet" href="style.css">
         <p id="bar"><p id="name"><p id="notice"><i id="notice-text"></i></p><main id="panels"></main>""",
     "site/loading.js": b"""export const isRemembered = () => true, withCourse = (start) => start;
@@ -175,7 +177,7 @@ def test_a_stored_cluster_that_cannot_be_read_is_not_overwritten(root: str, brow
     browser.run("import('./site/worker.js')")
     for path in ("open", "keep"):
         browser.run(f"onmessage({{ data: {{ path: '{path}', body: {{ start: {{}}, key: 'plain', keeps: true }} }} }})")
-    assert {"kept": True} not in browser.run("said")
+    assert [message for message in browser.run("said") if "kept" in message] == []
     assert "not saved" in str(browser.run("said"))
 
 
@@ -228,11 +230,11 @@ def test_a_local_page_says_that_its_server_has_stopped(root: str, student: Stude
     student.sees("Check that kubesim course open is still running.")
 
 
-def test_reading_the_cluster_does_not_store_it(root: str, browser: Browser) -> None:
+def test_only_an_input_stores_the_cluster(root: str, browser: Browser) -> None:
     browser.open(f"{root}empty.html")
     browser.run("window.saves = 0; setTimeout = () => saves++; import('./site/worker.js')")
-    paths = ("do/why", "do/past", "do/events", "do/fault")
-    assert [browser.run(f"onmessage({{ data: {{ path: '{path}' }} }}); saves") for path in paths] == [0, 0, 0, 1]
+    requests = ("{ path: 'do/why' }", "{ path: 'do/fault', serial: 1 }")
+    assert [browser.run(f"onmessage({{ data: {request} }}); saves") for request in requests] == [0, 1]
 
 
 def test_vi_opens_each_file_in_normal_mode(workspace: Browser) -> None:

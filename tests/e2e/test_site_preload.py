@@ -2,24 +2,20 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from http.server import SimpleHTTPRequestHandler
 from pathlib import Path
-from threading import Event
-from typing import Any
 
 import pytest
 
 from tests.e2e.browser import Browser
 from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student
-from tests.e2e.visitor import FRAME, PATIENCE_SECONDS, READY, Student, patiently, serving
+from tests.e2e.site_requests import Requests
+from tests.e2e.visitor import FRAME, READY, Student, patiently, serving
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
 
 EXERCISE = "pending-for-lack-of-memory"
 LESSON = "?lesson=node-failure"
-LARGE_FILES = ("kubesim.xz", "pyodide.wasm.xz")
 # Notes for each worker of the page whether the recording had a picture when it was started, and whether it has ended.
 WATCH_WORKERS = """window.workers = [];
 window.Worker = class extends Worker {
@@ -31,32 +27,6 @@ window.Worker = class extends Worker {
   terminate() { this.notes.hasEnded = true; super.terminate(); }
 };"""
 SAVE_DATA = "Object.defineProperty(navigator, 'connection', { value: { saveData: true } })"
-
-
-class Requests:
-    """Counts a server's requests by file name. It can refuse a file once, or hold back the large files."""
-
-    def __init__(self, refused: str | None = None) -> None:
-        self.counts: Counter[str] = Counter()
-        self.may_send_large_files = Event()
-        self.may_send_large_files.set()
-        requests = self
-
-        class Handler(SimpleHTTPRequestHandler):
-            def send_head(self) -> Any:
-                name = self.path.rpartition("/")[2]
-                requests.counts[name] += 1
-                if name in LARGE_FILES:
-                    requests.may_send_large_files.wait(PATIENCE_SECONDS)
-                if name == refused and requests.counts[name] == 1:
-                    return self.send_error(503)
-                return super().send_head()
-
-        self.handler = Handler
-
-    @property
-    def of_large_files(self) -> list[int]:
-        return [self.counts[name] for name in LARGE_FILES]
 
 
 def test_python_is_preloaded_after_the_first_picture_and_a_click_meanwhile_does_not_load_it_again(
@@ -91,7 +61,7 @@ def test_a_failed_preload_shows_no_error_and_is_retried_on_the_click(site: Path,
             assert requests.counts[refused] == 2
 
 
-def test_leaving_a_page_ends_its_preload_but_not_its_cluster(site: Path, student: Student, browser: Browser) -> None:
+def test_leaving_a_page_ends_its_preload_and_its_cluster(site: Path, student: Student, browser: Browser) -> None:
     """A worker that is frozen in the back/forward cache while it opens IndexedDB blocks the next page's worker."""
     leave = "(dispatchEvent(new PageTransitionEvent('pagehide', {persisted: true})), workers.map((w) => w.hasEnded))"
     browser.before_every_page(WATCH_WORKERS)
@@ -101,7 +71,7 @@ def test_leaving_a_page_ends_its_preload_but_not_its_cluster(site: Path, student
         assert browser.run(leave) == [True]
         student.click("Try it yourself")
         student.until(READY)
-        assert browser.run(leave) == [True, False]
+        assert browser.run(leave) == [True, True]
 
 
 def test_a_course_page_stores_python_for_its_steps_once(site: Path, student: Student, browser: Browser) -> None:

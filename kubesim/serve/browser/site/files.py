@@ -97,7 +97,7 @@ def build_site(
     """Writes a site, replacing an earlier one, and returns its size in bytes. An invalid step changes nothing.
 
     `visit` is the program that selects the modules to compile; see `bundle`. `cdn` is the URL of an external Pyodide.
-    With `lessons`, only these and that of the home page are recorded. Other steps are prepared only if it has their IDs.
+    With `lessons`, only these and that of the home page are recorded. Other steps need their IDs in it.
     """
     try:
         check_destination(folder, catalog)

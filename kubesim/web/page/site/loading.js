@@ -3,6 +3,7 @@
 
 import { startPython } from "./python.js";
 
+export const SITE_CACHE = `kubesim ${new URL("../..", import.meta.url).pathname}`;
 const fileOf = (name) => new URL(`../${name}`, import.meta.url).href;
 
 async function fetched(name) {
@@ -23,13 +24,13 @@ export async function withCourse(start) {
 }
 
 // `progress(text, share)` hears what is being done. `remember` of the result stores all for the next visit.
-export async function loadKubesim(store, progress) {
+export async function loadKubesim(store, progress, hasServiceWorker) {
   const { cdn, large, python: build } = await describeSite();
   const scripts = Promise.all(["pyodide", "pyodide.asm"].map((name) => import(cdn ? `${cdn}${name}.mjs` : fileOf(`others/${name}.js`))));
   const { bundle, wasm, memory } = await remembered(store, build).catch(() => undefined) ?? await downloaded(large, progress);
   const [{ loadPyodide }, { default: createModule }] = await scripts;
   const indexURL = cdn || fileOf("others/");
-  if (wasm) answerOnce(`${indexURL}pyodide.asm.wasm`, new Response(wasm, { headers: { "Content-Type": "application/wasm" } }));
+  if (wasm) await provideWasm(`${indexURL}pyodide.asm.wasm`, wasm, hasServiceWorker);
   progress("Starting Python …");
   const python = await startPython({ loadPyodide, createModule, bundle, memory, indexURL, stdLibURL: fileOf("others/empty.zip") });
   progress("Importing kubesim …");
@@ -76,7 +77,19 @@ async function downloaded(files, progress) {
   return unpacked;
 }
 
-// Pyodide takes its WebAssembly only from an address.
+// Pyodide takes its WebAssembly only from an address. If the service worker answers it from its cache, Chromium stores
+// the machine code there too, and later pages compile less.
+async function provideWasm(address, wasm, hasServiceWorker) {
+  const respond = () => new Response(wasm, { headers: { "Content-Type": "application/wasm" } });
+  if (!hasServiceWorker) return answerOnce(address, respond());
+  try {
+    const cache = await caches.open(SITE_CACHE);
+    if (!await cache.match(address)) await cache.put(address, respond());
+  } catch {
+    answerOnce(address, respond()); // There is no room.
+  }
+}
+
 function answerOnce(address, response) {
   const fetchOthers = fetch;
   self.fetch = async (asked, options) => {

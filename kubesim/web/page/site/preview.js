@@ -38,7 +38,9 @@ export function rememberTask(fields) {
   if (JSON.stringify(task) === storedText) return;
   storedText = JSON.stringify(task);
   shownTask = task;
-  tasks().put(KEY, { build: BUILD, task }).catch(() => undefined); // The next visit then waits for the cluster.
+  tasks()
+    .put(KEY, { build: BUILD, task })
+    .catch(() => undefined); // The next visit then waits for the cluster.
 }
 
 function tasks() {
@@ -47,6 +49,8 @@ function tasks() {
 }
 
 async function rememberedTask() {
-  const stored = await tasks().get(KEY).catch(() => undefined);
+  const stored = await tasks()
+    .get(KEY)
+    .catch(() => undefined);
   return stored?.build === BUILD ? stored.task : undefined;
 }

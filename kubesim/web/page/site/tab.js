@@ -22,7 +22,7 @@ const describeFailure = (error) => (error instanceof TypeError ? `${error.messag
 // Starts the cluster's worker with a request: "load" starts Python, and "download" only stores it for the next page.
 function startWorker(path) {
   const started = new Worker(fileOf("site/worker.js"), { type: "module", name: SITE });
-  started.postMessage({ path });
+  started.postMessage({ path, body: { hasServiceWorker: Boolean(navigator.serviceWorker?.controller) } });
   return started;
 }
 

@@ -1,6 +1,6 @@
 // The cluster's thread: gives Python (browser/tab.py) a turn when the page asks or a timer is due, and keeps its state.
 
-import { isRemembered, loadKubesim, withCourse } from "./loading.js";
+import { SITE_CACHE, isRemembered, loadKubesim, withCourse } from "./loading.js";
 import { storage } from "./storage.js";
 
 const KEEP_SECONDS = 5, KEEP_AFTER_INPUT_SECONDS = 0.15;
@@ -9,15 +9,16 @@ const UNREADABLE = 'This browser cannot read its storage, so this is a new clust
 
 const say = (...messages) => postMessage(messages);
 const clusters = storage(self.name);
-const pythons = storage(`kubesim ${new URL("../..", import.meta.url).pathname} python`); // Courses at one URL share it.
+const pythons = storage(`${SITE_CACHE} python`); // Courses at one URL share it.
 const waiting = [], timers = {};
 let loading, tab, key, before, serial; // `serial` is that of the latest input that the tab has got; see inputs.js.
 
-const loadOnce = () => (loading ??= loadKubesim(pythons, (text, share) => say({ progress: { text, share } })));
+const sayProgress = (text, share) => say({ progress: { text, share } });
+const loadOnce = (hasServiceWorker = false) => (loading ??= loadKubesim(pythons, sayProgress, hasServiceWorker));
 
 // Starts Python and stores it, so that the next page need not download it even if this one opens no cluster.
-async function load() {
-  const { remember } = await loadOnce();
+async function load({ hasServiceWorker } = {}) {
+  const { remember } = await loadOnce(hasServiceWorker);
   await remember().catch(() => {}); // Without room it still runs on this page.
 }
 
