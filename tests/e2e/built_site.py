@@ -41,6 +41,7 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
     Unless the test is marked `full`, the site has only two lessons: that of the home page, and node-failure. It
     then has no outcomes of experiments either, and the preview of only one exercise.
+    The full site publishes only the initial and the solving runs of experiments.
     """
     name, lessons = ("site", []) if request.node.get_closest_marker("full") else ("small-site", SMALL_SITE)
     require("node", "npm")
@@ -48,7 +49,7 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     root = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / name
     with locked(VISIT):
         if not (root / "class" / "index.html").exists():
-            build_site(root / "class", VISIT, lessons=lessons)
+            build_site(root / "class", VISIT, lessons=lessons, runs_max=0)
     return root
 
 

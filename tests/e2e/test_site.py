@@ -239,7 +239,7 @@ def test_the_site_runs_with_pyodide_from_a_cdn(site: Path, student: Student, tmp
 
     write(tmp_path / "public", npm_package("pyodide"))
     with serving(tmp_path / "public", Public) as (cdn, _), serving(tmp_path / "light") as (root, _):
-        build_site(tmp_path / "light", VISIT, cdn=cdn)
+        build_site(tmp_path / "light", VISIT, cdn=cdn, runs_max=0)
         assert list((tmp_path / "light").rglob("pyodide*")) == []
         student.open(f"{root}?sandbox")
         student.type("kubesim speed 10; kubectl run web --image=nginx --port=80 --expose", "pod/web created")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 import msgspec
 
@@ -23,6 +24,13 @@ from kubesim.web.manifests import manifests_of
 
 Progress = Callable[[float], object]  # Receives the share of the run that has been simulated.
 PROGRESS_STEP = 0.02
+
+
+class RecordedRun(NamedTuple):
+    """All data of the lesson player as JSON, and what the meter has read in the same run."""
+
+    player_data: bytes
+    readings: Readings
 
 
 def load_run(path: Path, settings: Sequence[str], consent: Consent = TRUSTED) -> Loaded:
@@ -64,18 +72,22 @@ def record_run(
 ) -> bytes:
     """Returns all data of the lesson player as JSON. The last stop has the results. Raises ScenarioError."""
     try:
-        loaded = load_run(path, settings, consent)
-        recording = Rows(loaded.scenario.spec.until, progress)
-        result = run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
+        return record_case(load_run(path, settings, consent), progress).player_data
     except RejectedError as error:
         raise ScenarioError(f"Kubernetes rejects these settings: {error.reason}") from None
     except (NotReachedError, SimulationError) as error:
         raise ScenarioError(str(error)) from None
+
+
+def record_case(loaded: Loaded, progress: Progress = lambda _: None) -> RecordedRun:
+    """Runs the case that an experiment is loaded with."""
+    recording = Rows(loaded.scenario.spec.until, progress)
+    result = run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording))
     progress(1)
     assert result.readings is not None, "the run of an experiment has a meter"
     *rows, end = recording.rows
     data = data_of([*rows, end | {"stop": results_stop(loaded, result.readings)}])
-    return msgspec.json.encode(data | {"manifests": manifests_of(data["changes"])})
+    return RecordedRun(msgspec.json.encode(data | {"manifests": manifests_of(data["changes"])}), result.readings)
 
 
 def results_stop(loaded: Loaded, readings: Readings) -> Object:

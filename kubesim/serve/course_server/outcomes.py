@@ -8,7 +8,7 @@ from threading import Condition, Thread
 
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.experiment.outcomes import Outcome
-from kubesim.serve.browser.site.experiments import Combination, cached_outcomes, outcome_in, outcome_pool
+from kubesim.serve.browser.site.experiments import Combination, cached_outcomes, outcome_pool, result_in
 from kubesim.system.processes import usable_cpus
 from kubesim.system.worker_pool import WorkerPool
 
@@ -155,7 +155,7 @@ class OutcomeWorkers:
             worker.submit(combination, combination)
         reply = pool.receive()
         assert reply is not None, "a task is open"
-        return outcome_in(reply)
+        return result_in(reply)
 
     def _finish(self, combination: Combination) -> Future[Outcome]:
         with self._changed:

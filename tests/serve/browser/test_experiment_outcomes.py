@@ -9,29 +9,30 @@ import shutil
 from base64 import urlsafe_b64decode
 from pathlib import Path
 
+import msgspec
 import pytest
 from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.experiment.outcomes import Outcome
-from kubesim.serve.browser.site import files, outcome_cache
+from kubesim.serve.browser.site import outcome_cache
 from kubesim.serve.browser.site.experiments import (
     all_outcomes,
     cached_outcomes,
     combinations_of,
     compute_outcome,
+    page_data,
     warning_about,
 )
 from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
-from kubesim.serve.browser.site.steps import PublishedStep
 from tests.serve.tiny_experiment import SCENARIO
 from tests.serve.tiny_experiment import tiny as tiny
 
 REJECTED = Outcome(rejection="invalid")
 
 
-def test_a_link_has_all_outcomes_and_a_site_gets_the_same_bytes_from_the_cache(
+def test_a_link_has_all_outcomes_and_the_cache_gives_the_same_bytes(
     tiny: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("kubesim.serve.browser.site.experiments.WORKERS_MAX", 1)
@@ -41,7 +42,7 @@ def test_a_link_has_all_outcomes_and_a_site_gets_the_same_bytes_from_the_cache(
     data = json.loads(content)
     assert {key: each["results"][0]["value"] for key, each in data["outcomes"].items()} == {"0": 1, "1": 2, "2": 3}
     assert "strong" in str(data["experiment"]["conclusion"])
-    assert files.experiment_file(PublishedStep("experiment/tiny", tiny, tiny), pytest.fail, pytest.fail) == content
+    assert msgspec.json.encode(page_data(load_scenario(tiny), all_outcomes(tiny, pytest.fail))) == content
 
 
 def test_share_prints_the_error_if_every_combination_is_rejected(tiny: Path) -> None:

@@ -58,6 +58,11 @@ def settings_in(parameters: Mapping[str, Parameter]) -> dict[str, Setting]:
     return {name: each for name, each in parameters.items() if isinstance(each, Setting)}
 
 
+def initial_settings(parameters: Mapping[str, Parameter]) -> tuple[str, ...]:
+    """The values of `--set` for the combination with which the page opens."""
+    return tuple(f"{name}={each.initial}" for name, each in settings_in(parameters).items())
+
+
 def combinations(parameters: Mapping[str, Parameter]) -> dict[str, tuple[str, ...]]:
     """The values of `--set` for each combination. Its key, such as `0-2`, has the index of each setting's value."""
     columns = [

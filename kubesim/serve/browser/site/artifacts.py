@@ -3,6 +3,7 @@
 made-BUILD          the compressed bundle and Pyodide, which contain nothing of a teacher's course
 recorded-HASH       one lesson; HASH covers the build of kubesim and the published files of a teacher's lesson
 preview-HASH        the preview of one live page, likewise
+watched-HASH        the runs of one combination of an experiment (published_runs.py)
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ from kubesim.web import data_of
 
 Cached = TypeVar("Cached")
 LargeFiles = dict[str, tuple[bytes, int]]  # By name: the compressed content, and its unpacked size.
-ENTRIES_KEPT = {"made": 3, "recorded": 300, "preview": 300}
+ENTRIES_KEPT = {"made": 3, "recorded": 300, "preview": 300, "watched": 400}
 WORKERS_MAX = 8
 
 
@@ -59,7 +60,7 @@ class Recording(msgspec.Struct, frozen=True):
 
 def large_files(visit: Path, progress: Progress = lambda _: None) -> LargeFiles:
     """The bundle and Pyodide. `visit` is the program that selects the modules to compile."""
-    if cached := _load("made", build_id(), LargeFiles):
+    if cached := load_cached("made", build_id(), LargeFiles):
         return cached
     wasm = npm_package("pyodide", progress)["pyodide.asm.wasm"]
     with ThreadPoolExecutor(1) as pool:
@@ -70,7 +71,7 @@ def large_files(visit: Path, progress: Progress = lambda _: None) -> LargeFiles:
             "kubesim.xz": (compressed(python), len(python)),
             "others/pyodide.wasm.xz": (packing.result(), len(wasm)),
         }
-    _store("made", build_id(), files)
+    store_cached("made", build_id(), files)
     return files
 
 
@@ -109,13 +110,13 @@ def _build_each(
     progress: Progress,
 ) -> dict[PublishedStep, Cached]:
     """Loads the entry of each step from the cache, and builds the missing ones in parallel."""
-    found = {step: cached for step in steps if (cached := _load(kind, _key_of(step), schema))}
+    found = {step: cached for step in steps if (cached := load_cached(kind, _key_of(step), schema))}
     if missing := [step for step in steps if step not in found]:
         progress(f"{activity}: {len(found)} of {len(steps)}")
         with process_pool(min(os.cpu_count() or 1, WORKERS_MAX, len(missing))) as pool:
             for step, entry in zip(missing, pool.map(build, missing), strict=True):
                 found[step] = entry
-                _store(kind, _key_of(step), entry)
+                store_cached(kind, _key_of(step), entry)
                 progress(f"{activity}: {len(found)} of {len(steps)}")
     return found
 
@@ -155,7 +156,7 @@ def _key_of(step: PublishedStep) -> str:
     return sha256(f"{build_id()} {step.id} {step.packed}".encode()).hexdigest()[:32]
 
 
-def _load(kind: str, key: str, schema: type[Cached]) -> Cached | None:
+def load_cached(kind: str, key: str, schema: type[Cached]) -> Cached | None:
     """None if the entry is missing, or if zlib's checksum shows that it is damaged."""
     path = cache_folder() / f"{kind}-{key}"
     with suppress(OSError):
@@ -166,7 +167,7 @@ def _load(kind: str, key: str, schema: type[Cached]) -> Cached | None:
         return None
 
 
-def _store(kind: str, key: str, entry: object) -> None:
+def store_cached(kind: str, key: str, entry: object) -> None:
     """Stores an entry, and deletes those of its kind that were least recently used."""
     with suppress(OSError):  # The next build is only slower.
         write_atomically(cache_folder() / f"{kind}-{key}", zlib.compress(msgspec.msgpack.encode(entry), 1))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -15,7 +16,8 @@ from kubesim.cluster import NotReachedError
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.experiment.description import describe_experiment
 from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
-from kubesim.lessons.scenario.experiment.settings import combinations, settings_in
+from kubesim.lessons.scenario.experiment.readings import Readings
+from kubesim.lessons.scenario.experiment.settings import combinations, initial_settings
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import refuse
 from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
@@ -59,8 +61,8 @@ def all_outcomes(path: Path, progress: Progress = lambda _: None) -> dict[str, O
     if missing:
         report()
     with outcome_pool() as pool:
-        for reply in _replies(pool, missing):
-            outcomes[reply.task.key] = outcome_in(reply)
+        for reply in replies_to(pool, missing):
+            outcomes[reply.task.key] = result_in(reply)
             report()
     return {each.key: outcomes[each.key] for each in wanted}
 
@@ -82,7 +84,8 @@ def outcome_pool() -> WorkerPool:
     return WorkerPool(pickled(compute_outcome))
 
 
-def _replies(pool: WorkerPool, tasks: Sequence[Combination]) -> Iterator[Reply]:
+def replies_to(pool: WorkerPool, tasks: Sequence[Combination]) -> Iterator[Reply]:
+    """Starts workers for the tasks, and yields each reply as it arrives."""
     waiting = deque(tasks)
 
     def submit_next(worker: Worker) -> None:
@@ -97,29 +100,33 @@ def _replies(pool: WorkerPool, tasks: Sequence[Combination]) -> Iterator[Reply]:
             submit_next(reply.worker)
 
 
-def compute_outcome(combination: Combination) -> Outcome:
-    """Runs a combination in a worker, and stores its outcome.
+@contextmanager
+def loaded_for_run(combination: Combination) -> Iterator[Loaded]:
+    """Loads the experiment in a worker, and converts the errors of its runs into ScenarioError.
 
     As in a link, the experiment may use only the files in its directory, which are those that the cache knows about.
     """
-    path = combination.path
     try:
-        loaded = load_scenario(path, consent=Consent(path.parent, refuse))
-        outcome = run_experiment(loaded, combination.settings)
+        yield load_scenario(combination.path, consent=Consent(combination.path.parent, refuse))
     except (OpeningError, NotReachedError, SimulationError) as error:
         raise ScenarioError(str(error)) from None
-    if version_of(path) == combination.version:  # A file may have changed since the request.
+
+
+def compute_outcome(combination: Combination, known: Mapping[str, Readings] | None = None) -> Outcome:
+    """Runs the cases of a combination whose readings are not `known`, and stores its outcome."""
+    with loaded_for_run(combination) as loaded:
+        outcome = run_experiment(loaded, combination.settings, known=known)
+    if version_of(combination.path) == combination.version:  # A file may have changed since the request.
         store_outcome(combination.version, combination.key, outcome)
     return msgspec.json.decode(msgspec.json.encode(outcome), type=Outcome)  # As from the cache, in which 3 is 3.0.
 
 
-def outcome_in(reply: Reply) -> Outcome:
+def result_in(reply: Reply) -> Any:
     """The result of a worker. Raises ScenarioError if it has failed."""
     combination: Combination = reply.task
     match reply.error:
         case None:
-            outcome: Outcome = reply.result
-            return outcome
+            return reply.result
         case ScenarioError():
             raise combination.error(reply.error)
         case WorkerDiedError():
@@ -148,11 +155,9 @@ def review_outcomes(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> list[str
 
 def warning_about(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> str:
     """Why the reader of this experiment has nothing to find; "" if there is something."""
-    settings = settings_in(loaded.parameters).items()
-    initial = tuple(f"{name}={each.initial}" for name, each in settings)
     solutions = [each for key, each in combinations(loaded.parameters).items() if outcomes[key].is_solution]
     if not solutions:
         return "no combination meets all goals; relax a goal or offer other values (`kubesim sweep` lists the results)"
-    if initial in solutions:
+    if initial_settings(loaded.parameters) in solutions:
         return "the initial settings already meet all goals; change a default or tighten a goal"
     return ""

@@ -12,6 +12,7 @@
         manifests-NAME.json     the YAML of its objects, loaded when one is opened
         experiment-NAME.json    an experiment, with the outcomes of all its combinations
         previews/KIND/NAME.json the text and first figure of a practice or an exercise; also previews/sandbox.json
+        runs/NAME/              its recordings for "Watch this run" (published_runs.py)
         steps/KIND/NAME.json    the files of a teacher's step, encoded as in a shared link
         home*.json              the data of the home page
         others/                 Pyodide, xterm.js, CodeMirror, and the decoder of xz
@@ -41,7 +42,7 @@ from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.site.artifacts import LargeFiles, large_files, preview_files, record_lessons
 from kubesim.serve.browser.site.bundle import empty_zip, write
-from kubesim.serve.browser.site.experiments import all_outcomes, page_data, review_outcomes
+from kubesim.serve.browser.site.experiments import page_data, review_outcomes
 from kubesim.serve.browser.site.manual import build_manual, check_replaceable
 from kubesim.serve.browser.site.notices import license_notices
 from kubesim.serve.browser.site.pages import (
@@ -52,6 +53,7 @@ from kubesim.serve.browser.site.pages import (
     page_files,
 )
 from kubesim.serve.browser.site.previews import PREVIEWED, SANDBOX
+from kubesim.serve.browser.site.published_runs import RUNS_MAX, publish_runs
 from kubesim.serve.browser.site.steps import PublishedStep, Warn, published_steps
 from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
 from kubesim.serve.pinned_packages import (
@@ -68,6 +70,7 @@ from kubesim.web import live_page
 
 CDN = f"https://cdn.jsdelivr.net/pyodide/v{PYODIDE}/full/"
 FOLDER = re.compile(r"kubesim-[0-9a-f]{12}")
+PACKED = (".xz", ".gzip")  # The page unpacks these files itself.
 COURSE_IN_INDEX = re.compile(r'data-course="([a-z0-9-]+)"')
 # Keyed by file name in others/. Some servers do not serve .mjs as JavaScript.
 OTHERS = {
@@ -93,11 +96,13 @@ def build_site(
     *,
     catalog: Catalog = LIBRARY,
     warn: Warn = lambda _: None,
+    runs_max: int = RUNS_MAX,
 ) -> int:
     """Writes a site, replacing an earlier one, and returns its size in bytes. An invalid step changes nothing.
 
     `visit` is the program that selects the modules to compile; see `bundle`. `cdn` is the URL of an external Pyodide.
     With `lessons`, only these and that of the home page are recorded. Other steps need their IDs in it.
+    An experiment with more than `runs_max` runs publishes only the initial and the solving ones.
     """
     try:
         check_destination(folder, catalog)
@@ -108,7 +113,7 @@ def build_site(
             folder.mkdir(parents=True, exist_ok=True)
             for name in NPM:  # Reports a missing npm before the slow part.
                 npm_package(name, progress)
-            of_steps = step_files(catalog, steps, progress, warn)
+            of_steps = step_files(catalog, steps, progress, warn, runs_max)
         site = site_files(catalog, large_files(visit, progress), of_steps, cdn)
         manual_size = build_manual(folder, catalog.listed(), progress)
         write(folder, site)
@@ -148,7 +153,9 @@ def check_destination(folder: Path, catalog: Catalog) -> None:
             raise SiteError(f"{folder} is in the directory of {step}; choose another directory")
 
 
-def step_files(catalog: Catalog, steps: Sequence[PublishedStep], progress: Progress, warn: Warn) -> StepFiles:
+def step_files(
+    catalog: Catalog, steps: Sequence[PublishedStep], progress: Progress, warn: Warn, runs_max: int = RUNS_MAX
+) -> StepFiles:
     """Records the lessons, computes the experiments, and draws the previews of the other steps."""
     files = StepFiles({}, {})
     lessons = [step for step in steps if step.id.startswith("lesson/")]
@@ -160,20 +167,23 @@ def step_files(catalog: Catalog, steps: Sequence[PublishedStep], progress: Progr
     files.on_demand.update(preview_files([SANDBOX, *live_steps], progress))
     for step in steps:
         if step.id.startswith("experiment/"):
-            files.offline[f"experiment-{step.name}.json"] = experiment_file(step, progress, warn)
+            of_experiment = experiment_files(step, progress, warn, runs_max)
+            files.offline.update(of_experiment.offline)
+            files.on_demand.update(of_experiment.on_demand)
         if step.packed:
             files.offline[f"steps/{step.id}.json"] = msgspec.json.encode(step.packed)
     return files
 
 
-def experiment_file(step: PublishedStep, progress: Progress, warn: Warn) -> bytes:
-    """The complete data of an experiment's page."""
+def experiment_files(step: PublishedStep, progress: Progress, warn: Warn, runs_max: int = RUNS_MAX) -> StepFiles:
+    """The complete data of an experiment's page, and its published runs."""
     with step.reporting_errors():
         loaded = step.load()
-        outcomes = all_outcomes(step.file, progress)
-        for warning in review_outcomes(loaded, outcomes) if step.packed else ():
+        runs = publish_runs(step.name, loaded, progress, runs_max)
+        for warning in review_outcomes(loaded, runs.outcomes) if step.packed else ():
             warn(step.locate(warning))
-    return msgspec.json.encode(page_data(loaded, outcomes))
+    data = page_data(loaded, runs.outcomes) | {"runs": runs.paths}
+    return StepFiles({f"experiment-{step.name}.json": msgspec.json.encode(data)}, runs.files)
 
 
 def site_files(catalog: Catalog, large: LargeFiles, steps: StepFiles, cdn: str) -> Files:
@@ -223,7 +233,7 @@ class SiteHandler(SimpleHTTPRequestHandler):
         path = Path(self.translate_path(self.path))
         takes_gzip = "gzip" in self.headers.get("Accept-Encoding", "")
         with suppress(ConnectionError):  # The browser has navigated to another page.
-            if not (takes_gzip and FOLDER.search(str(path)) and path.suffix != ".xz" and path.is_file()):
+            if not (takes_gzip and FOLDER.search(str(path)) and path.suffix not in PACKED and path.is_file()):
                 super().do_GET()
                 return
             content = gzip.compress(path.read_bytes(), 6)

@@ -12,6 +12,7 @@ import { tell } from "../workspace/panels.js";
  * @property {[string, string][]} values The name and value of each setting, and of the case.
  * @property {string[]} settings The same, as `--set` takes them.
  * @property {string[]} labels The same, for the reader.
+ * @property {string} [file] Its recording, if the site publishes one.
  */
 
 /** The URL of the experiment's page, with the same settings. */
@@ -26,7 +27,7 @@ async function loadExperiment() {
     ? unpackedText(link.sharedResults)
     : fetched(`experiment-${encodeURIComponent(link.name)}.json`);
   const data = await loading.catch(() => undefined);
-  if (data) return data.experiment;
+  if (data) return data;
   if (link.shared) throw new Error("the link is truncated or corrupted. Ask for it again, and copy all of it.");
   throw new Error(`the experiment "${link.name}" is not on this site, or there is no network.`);
 }
@@ -40,7 +41,8 @@ function choose(what, wanted, choices) {
 
 /** A setting that the link leaves out has its initial value. @returns {Promise<Run>} */
 export async function linkedRun() {
-  const { title, from, settings, cases } = await loadExperiment();
+  const { experiment, runs } = await loadExperiment();
+  const { title, from, settings, cases } = experiment;
   /** @type {[string, string][]} */
   const values = [];
   const labels = [];
@@ -55,15 +57,32 @@ export async function linkedRun() {
     values.push(["case", value]);
     labels.push(label);
   }
-  return { title, from, values, labels, settings: values.map((pair) => pair.join("=")) };
+  const chosen = values.map((pair) => pair.join("="));
+  const file = link.shared ? undefined : runs?.[chosen.join("&")];
+  return { title, from, values, labels, settings: chosen, file };
 }
 
 /** Returns the data of the lesson player, as JSON. @param {Run} run @returns {Promise<string>} */
 export async function recordRun(run) {
+  const published = run.file && (await loadPublished(run.file));
+  if (published) return published;
   tell("Recording this run …", Number.NaN);
   const recording = await (LOCAL ? recordOnServer(run) : recordInWorker(run));
   tell("");
   return recording;
+}
+
+/** Undefined without a network: the worker can still record the run. @param {string} file */
+async function loadPublished(file) {
+  tell("Loading this run …", Number.NaN);
+  try {
+    const { ok, body } = await fetch(fileOf(file));
+    return ok ? await new Response(body?.pipeThrough(new DecompressionStream("gzip"))).text() : undefined;
+  } catch {
+    return undefined;
+  } finally {
+    tell("");
+  }
 }
 
 /** @param {Run} run */
