@@ -13,9 +13,9 @@ from kubesim.cli.in_tab import attempt
 from kubesim.serve.browser.journal import Start
 from kubesim.serve.browser.tab import Tab
 
-# `kubesim why` is left out: its bytecode would lengthen every first download, and a tab starts without it.
 TYPED = """kubectl create deployment tried --image=nginx -o yaml | kubectl apply -f -; kubectl get all -o wide
 kubectl describe deployment tried; kubesim clock
+kubesim why; kubesim why tried --verbose; kubesim why http://tried
 """
 
 
@@ -27,6 +27,12 @@ def try_tabs() -> None:
             for path, body in (("cluster", {}), ("do/exercise", {}), ("keys", {"text": TYPED.replace("\n", "\r")})):
                 tab.turn(json.dumps([{"number": 1, "path": path, "body": body}]), 1)
             tab.close()
+
+
+def visit() -> None:
+    """Imports all that should have bytecode. Any other module is compiled again by each page that needs it."""
+    try_tabs()
+    import_module("kubesim.etcd.cluster")  # For the lessons about Raft.
 
 
 def compile_imported(out: Path) -> None:
@@ -43,6 +49,5 @@ def compile_imported(out: Path) -> None:
 
 
 if __name__ == "__main__":
-    try_tabs()
-    import_module("kubesim.etcd.cluster")  # For the lessons about Raft.
+    visit()
     compile_imported(Path("/out"))

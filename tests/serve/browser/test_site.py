@@ -18,25 +18,40 @@ from click.testing import CliRunner
 from kubesim.cli.in_tab import HERE
 from kubesim.cli.main import ALIASES, COMMANDS, kubesim
 from kubesim.lessons.scenario import find_scenario
+from kubesim.lessons.scenario.location import PACKAGE
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import unpack
 from kubesim.serve.browser.site.bundle import is_shipped
 from kubesim.serve.pinned_packages import WHEELS, SiteError, fetched
 
+WHY_FORMS = (
+    "", "web --verbose", "deploy/web", "pod/broken", "node/node-2", "svc/web", "http://web --from node/node-1"
+)  # fmt: skip
 IMPORTS = """
-import importlib, pkgutil, sys
+import importlib, pathlib, pkgutil, sys
 sys.modules["yaml._yaml"] = None
 before = set(sys.modules)
-from kubesim.cli.teach.site_compiling import try_tabs
+from kubesim.cli.teach.site_compiling import visit
+visit()
+from tests.serve.browser.page import Page, Start
+page = Page(pathlib.Path(sys.argv[1]), Start())
+page.type("kubectl create deployment web --image=nginx; kubectl expose deployment web --port=80")
+page.type("kubectl run broken --image=nginx:missing")
+page.wait(5)
+compiled = set(sys.modules)
+for form in sys.argv[2:]:
+    assert "Error:" not in page.type(f"kubesim why {form}"), form
+assert "summary" in page.ask("do/why", object="node/node-2", namespace="default")
+print(*set(sys.modules) - compiled)
+page.tab.close()
 from kubesim.cli import in_tab, main
 import kubesim.kubectl as verbs, kubesim.interop.compose, kubesim.serve.control.saved_scenario
 import kubesim.serve.browser.experiment_runs, kubesim.web.lesson_data
-try_tabs()
 for command in set(in_tab.HERE) - main.ALIASES.keys():
     importlib.import_module(main.COMMANDS[command.split()[0]].partition(":")[0])
 for module in pkgutil.walk_packages(verbs.__path__, "kubesim.kubectl."):
     importlib.import_module(module.name)
-ignored = ("kubesim.serve.browser.site", "_sysconfig")
+ignored = ("kubesim.serve.browser.site", "_sysconfig", "tests")
 print(*(name for name in set(sys.modules) - before if not name.startswith(ignored)))
 """
 
@@ -45,13 +60,24 @@ def link_of(files: object) -> str:
     return urlsafe_b64encode(zlib.compress(json.dumps(files).encode())).decode()
 
 
-def test_the_browser_version_imports_nothing_that_a_browser_lacks() -> None:
-    """A browser has no aiohttp, cryptography or libyaml. Import such a package in the function that needs it."""
-    done = subprocess.run([sys.executable, "-c", IMPORTS], capture_output=True, text=True, check=False)
+@pytest.fixture(scope="module")
+def imports(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
+    """Two lines of modules: those that `why` imports after the build's visit, and all that a page can import."""
+    command = [sys.executable, "-c", IMPORTS, str(tmp_path_factory.mktemp("tab")), *WHY_FORMS]
+    done = subprocess.run(command, cwd=PACKAGE.parent, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stderr) == (0, "")
+    return done.stdout.splitlines()
+
+
+def test_why_imports_only_modules_that_the_bundle_has_as_bytecode(imports: list[str]) -> None:
+    assert imports[0].split() == [], "import them in `visit` of cli/teach/site_compiling.py"
+
+
+def test_the_browser_version_imports_nothing_that_a_browser_lacks(imports: list[str]) -> None:
+    """A browser has no aiohttp, cryptography or libyaml. Import such a package in the function that needs it."""
     there = {*sys.stdlib_module_names, *(name.replace("-", "_") for name in WHEELS), "yaml", "kubesim"}
     there |= {"markdown_it", "attr", "linkify_it"}  # The last two are optional for rich and markdown-it-py.
-    imported = done.stdout.split()
+    imported = imports[1].split()
     assert "kubesim.serve.browser.tab" in imported
     assert {name.partition(".")[0] for name in imported} - there == set()
     assert [name for name in imported if not is_shipped(f"{name.replace('.', '/')}.py")] == []
