@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 
-import { axisTop, placeMarks, rowNames } from "../../kubesim/web/page/experiment/chart_layout.js";
+import { axisTop, hasSameRows, placeMarks, rowNames } from "../../kubesim/web/page/experiment/chart_layout.js";
 import { blend, pathOf, stack } from "../../kubesim/web/page/experiment/chart_steps.js";
 import { chartText } from "../../kubesim/web/page/experiment/chart_text.js";
 import { readQuery, withSettings } from "../../kubesim/web/page/experiment/combinations.js";
@@ -143,6 +143,12 @@ test("rows keep their place, unless all runs together have too many", () => {
   const runs = Array.from({ length: 20 }, (_, index) => ({ [`node-${index}`]: [] }));
   assert.deepEqual(rowNames([runs[10], runs[2]], [runs[10]]), ["node-2", "node-10"]);
   assert.deepEqual(rowNames(runs, [runs[10]]), ["node-10"]);
+});
+
+test("two runs are compared only if they have the same rows", () => {
+  const others = [{ b: [], a: [] }, { a: [] }, { a: [], c: [] }, { a: [], b: [], c: [] }];
+  const verdicts = others.map((each) => hasSameRows({ a: [], b: [] }, /** @type {any} */ (each)));
+  assert.deepEqual(verdicts, [true, false, false, false]);
 });
 
 test("a step slides if only its time changes, and otherwise grows", () => {

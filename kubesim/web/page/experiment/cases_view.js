@@ -6,7 +6,7 @@
 /** @typedef {(action: string, caseName: string) => string | undefined} RunAddress Undefined if it is not offered. */
 
 import { make } from "../shared/dom.js";
-import { axisTop, rowNames } from "./chart_layout.js";
+import { axisTop, hasSameRows, rowNames } from "./chart_layout.js";
 import { ChartMarks } from "./chart_marks.js";
 import { ChartView } from "./chart_view.js";
 import { measurementCards } from "./measurement_cards.js";
@@ -36,9 +36,8 @@ export class CasesView {
   }
 
   update() {
-    const { outcome, outcomes, latest, previous } = this.trials;
+    const { outcome, outcomes, latest } = this.trials;
     this.#message.replaceChildren(...messageOf(this.trials));
-    this.element.classList.toggle("has-previous", Boolean(previous));
     for (const { name, cards, figure, footer, links } of this.columns) {
       cards.replaceChildren(...measurementCards(this.trials, name));
       for (const part of [figure, footer]) part.inert = !outcome?.results;
@@ -47,6 +46,7 @@ export class CasesView {
         Object.assign(links[index], { href: href ?? "", hidden: !href });
       }
     }
+    this.#showLegends();
     if (latest === this.#drawn) return;
     this.#drawn = latest;
     if (this.#fittedCount === outcomes.size) {
@@ -68,11 +68,26 @@ export class CasesView {
     const figure = make("div", { class: "case-charts" }, firstHeading, marked);
     const links = ACTIONS.map((each) => make("a", { class: "plain-button", title: each.title }, each.label));
     const compared = new Set(experiment.charts.map(({ layers }) => `“${layers[0].label}”`));
-    const legend = `${[...compared].join(", ")} in the previous run`;
-    const footer = make("div", { class: "case-actions" }, make("p", {}, legend), make("div", {}, ...links));
+    const legend = make("p", {}, `${[...compared].join(", ")} in the previous run`);
+    const footer = make("div", { class: "case-actions" }, legend, make("div", {}, ...links));
     const heading = title ? make("h2", {}, title) : make("div");
     const element = make("section", { "aria-label": title || "Results" }, heading, cards, figure, footer);
-    return { name, cards, marks, charts, figure, links, footer, element };
+    return { name, cards, marks, charts, figure, links, legend, footer, element };
+  }
+
+  #showLegends() {
+    for (const [caseIndex, { charts, legend }] of this.columns.entries()) {
+      const isCompared = charts.some((_, chartIndex) => this.#comparedRows(caseIndex, chartIndex));
+      legend.classList.toggle("is-shown", isCompared);
+    }
+  }
+
+  /** The rows of the previous run, if they can be compared. @param {number} caseIndex @param {number} chartIndex */
+  #comparedRows(caseIndex, chartIndex) {
+    const { latest, previous } = this.trials;
+    const rows = latest?.cases?.[caseIndex].charts[chartIndex];
+    const before = previous?.cases?.[caseIndex].charts[chartIndex];
+    return rows && before && hasSameRows(rows, before) ? before : undefined;
   }
 
   /** The cases of every known run. They decide the axes, which therefore stay the same. */
@@ -95,15 +110,15 @@ export class CasesView {
   }
 
   #drawCharts() {
-    const { latest, previous } = this.trials;
+    const { latest } = this.trials;
     let letters = LETTERS_MIN;
     for (const [chartIndex, top] of this.#tops.entries()) {
       const runs = this.#knownRows(chartIndex);
       const names = rowNames(runs, latest?.cases?.map(({ charts }) => charts[chartIndex]) ?? []);
       letters = Math.max(letters, ...[...names, `${top}`, `${top / 2}`].map(({ length }) => length));
       for (const [caseIndex, { charts }] of this.columns.entries()) {
-        const [rows, before] = [latest, previous].map((run) => run?.cases?.[caseIndex].charts[chartIndex] ?? {});
-        charts[chartIndex].show(rows, before, { top, names });
+        const rows = latest?.cases?.[caseIndex].charts[chartIndex] ?? {};
+        charts[chartIndex].show(rows, this.#comparedRows(caseIndex, chartIndex) ?? {}, { top, names });
       }
     }
     this.element.style.setProperty("--letters", String(letters));

@@ -29,6 +29,12 @@ export function rowNames(runs, current) {
   return (all.length > LABELLED_ROWS_MAX ? own : all).sort(NATURAL_ORDER.compare);
 }
 
+/** Whether two runs have the same rows. Otherwise a row of one says nothing about the other. @param {Rows} rows @param {Rows} others */
+export function hasSameRows(rows, others) {
+  const names = Object.keys(rows);
+  return names.length === Object.keys(others).length && names.every((name) => name in others);
+}
+
 /**
  * Gives each label a lane, counted upwards, above the labels that it would overlap. Positions are percentages.
  * @param {Mark[]} marks @param {Period} period @param {(text: string) => number} widthOf

@@ -21,9 +21,18 @@ export function verdictMark(result) {
   return make("span", { role: "img", "aria-label": label }, mark(state));
 }
 
-/** @param {Trials} trials @param {string} [caseName] Default: all cases. */
+/** The cards of all cases, each group after the title of its case. @param {Trials} trials */
+export function summaryCards(trials) {
+  return trials.experiment.cases.flatMap(({ name, title }) => {
+    const cards = measurementCards(trials, name);
+    if (!title || !cards.length) return cards;
+    return [make("li", { class: "measured-case", style: `--cards: ${cards.length}` }, title), ...cards];
+  });
+}
+
+/** @param {Trials} trials @param {string} caseName */
 export function measurementCards({ experiment, outcome, previous }, caseName) {
-  const shown = measurementsOf(experiment).filter((each) => each.case === (caseName ?? each.case));
+  const shown = measurementsOf(experiment).filter((each) => each.case === caseName);
   return shown.map(({ title, goal, index }) => {
     const result = outcome?.results?.[index];
     const text = result?.text ?? "–";

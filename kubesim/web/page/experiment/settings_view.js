@@ -6,7 +6,7 @@
 
 import { make } from "../shared/dom.js";
 import { indexesOf } from "./combinations.js";
-import { measurementCards } from "./measurement_cards.js";
+import { summaryCards } from "./measurement_cards.js";
 
 const LARGE_LETTERS_MAX = 24;
 
@@ -26,7 +26,7 @@ export class SettingsView {
     for (const [index, choice] of indexesOf(this.trials.key).entries()) {
       this.groups[index].querySelectorAll("input")[choice].checked = true;
     }
-    this.summary.replaceChildren(...measurementCards(this.trials));
+    this.summary.replaceChildren(...summaryCards(this.trials));
   }
 }
 
