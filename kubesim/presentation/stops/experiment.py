@@ -8,18 +8,25 @@ import msgspec
 
 from kubesim.history.narration.events import What
 from kubesim.presentation.stops.automatic import CREATION, INSTANT_SECONDS, AutomaticStops
+from kubesim.presentation.stops.experiment_text import direction_of, plain_spec
 from kubesim.presentation.stops.news import News, Rank, group_of
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, StopSpec
 from kubesim.sim import DecisionRecord, Rule
 
-# They repeat another stop, or change back and forth under load.
-MINOR_TYPES = (What.POD_BOUND, "endpoints.some-ready", "runtime.load.recovered", "text output traffic/")
-AUTOSCALING = "hpa.scale"
-AUTOSCALING_STOPS_MAX = 2  # In a step.
-SCALING_EFFECTS = (CREATION, "pod-ranking", "deployment.complete")  # The autoscaler's own stop has announced them.
 OUTAGE = "text warning traffic/"
-RECOVERY = "text change traffic/"
-OUTAGES_MAX = 2  # Of one client in a step. Each has a stop at its beginning and at its end.
+# They repeat another stop, are steps on the way to one, or change back and forth under load.
+MINOR_TYPES = (
+    What.POD_BOUND, What.POD_READY, What.HEARTBEAT_MISSED, What.HEARTBEAT_RESUMED, What.ETCD_WITHOUT_LEADER,
+    "deployment.rolling-update-waits", "deployment.scale-up-new", "endpoints.none-ready", "endpoints.some-ready",
+    "hpa.max-replicas", "hpa.stabilized", "hpa.uncertain", "kubelet.container.not-ready",
+    "kubelet.container.startup-failing", "node.no-execute.add", "node.pod-readiness.", "pod-gc.kubelet-unreachable",
+    "raft.lost-quorum", "raft.pre-vote", "raft.vote.", "runtime.load.", "text change traffic/", "text output traffic/",
+)  # fmt: skip
+# After the first stop of a type (the key), these are minor too: that stop has announced them.
+ANNOUNCED_TYPES = {
+    "hpa.scale": (CREATION, "pod-ranking", "deployment.complete"),
+    "kubelet.probe.kill": ("kubelet.restart.",),
+}
 SHORT_SENTENCE = re.compile(r"((?:[\w'-]+ ){1,5}[\w-]+)\.(?: |$)")  # Two to six words without Markdown.
 
 
@@ -48,12 +55,13 @@ class ExperimentOutline(msgspec.Struct, frozen=True):
 
 
 class ExperimentStops(AutomaticStops):
-    """Leaves out the set-up and minor news, adds the selected decisions, and gives a `say` a title."""
+    """Leaves out the set-up, minor news and repetitions, adds the selected decisions, and gives a `say` a title."""
 
     def __init__(self, outline: ExperimentOutline) -> None:
         super().__init__()
         self._outline = outline
         self._minor_types: tuple[str, ...] = MINOR_TYPES
+        self._told: set[str] = set()  # The topics of the stops since the last action.
 
     def _news_of_decision(self, record: DecisionRecord, replaced: Rule | None) -> News | None:
         news = super()._news_of_decision(record, replaced)
@@ -62,23 +70,35 @@ class ExperimentStops(AutomaticStops):
         return news
 
     def _offer(self, news: News, now: float) -> News | None:
-        if news.type.startswith(AUTOSCALING):
-            news.limit = AUTOSCALING_STOPS_MAX
-            self._minor_types = (*MINOR_TYPES, *SCALING_EFFECTS)
         is_minor = news.type.startswith(self._minor_types) and news.type not in self._outline.selected
         if is_minor or now < self._outline.begin - SAME_INSTANT_SECONDS:
             return None
+        for start, announced in ANNOUNCED_TYPES.items():
+            if news.type.startswith(start):
+                self._minor_types = tuple(dict.fromkeys((*self._minor_types, *announced)))
         return super()._offer(news, now)
 
     def _is_wanted(self, news: News) -> bool:
-        if news.type.startswith((OUTAGE, RECOVERY)):
-            return self._in_step[news.type.replace(OUTAGE, RECOVERY)] < OUTAGES_MAX
-        is_first_selected = news.type in self._outline.selected and not self._in_step[news.type]
-        return is_first_selected or super()._is_wanted(news)
+        if news.rank is Rank.SCRIPT or news.rank is Rank.ESSENTIAL:
+            return super()._is_wanted(news)
+        if news.type.startswith(OUTAGE) or news.type in self._outline.selected:
+            return not self._in_step[news.type]
+        return _topic_of(news) not in self._told and super()._is_wanted(news)
 
     def _cue_of(self, news: News) -> Cue:
         cue = super()._cue_of(news)
-        if news.type != "say":
+        if news.type == "say":
+            title = self._outline.title_of(cue.spec, news.began)
+            return msgspec.structs.replace(cue, spec=msgspec.structs.replace(cue.spec, title=title))
+        if news.rank is Rank.SCRIPT:
+            self._told.clear()
             return cue
-        title = self._outline.title_of(cue.spec, news.began)
-        return msgspec.structs.replace(cue, spec=msgspec.structs.replace(cue.spec, title=title))
+        if news.succeeded:
+            self._told.add(_topic_of(news))
+        return msgspec.structs.replace(cue, spec=plain_spec(news) or cue.spec)
+
+
+def _topic_of(news: News) -> str:
+    """The direction of autoscaling, or else the type."""
+    directions = (direction_of(each) for each in news.sources if isinstance(each, DecisionRecord))
+    return next(directions, "") or news.type

@@ -36,9 +36,7 @@ spec:
   steps:
     - {at: 0s, kubectl: apply -f web.yaml, figure: chart, stops: []}
     - {at: 2m, say: The load begins to rise from 2 to 16 requests a second. A Pod answers 4 of them.}
-    - {at: 5m40s, say: The first wave is over. The load is back at 2 requests a second.}
-    - {at: 8m, say: The second wave begins. The load rises to 16 requests a second within 10 s.}
-    - {at: 10m, say: The second wave is over. Idle Pods now only add to the cost.}
+    - {at: 8m, say: "After a quiet period, the second wave begins. The load rises to 16 requests a second within 10 s."}
   traffic:
     - name: users
       from: node-1
@@ -65,7 +63,7 @@ spec:
       - {label: first scale-down, first: deleted pod}
       - {label: second wave, at: 8m}
     charts:
-      - {requests: users, capacity: {count: {get: pods, ready: true}, each: 4}, max: 24}
+      - {requests: users, capacity: {count: {get: pods, ready: true}, each: 4}, max: 48}
       - {title: Response time in seconds, latency: users, max: 1.5}
       - title: Pods
         max: 12

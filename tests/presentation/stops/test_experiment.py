@@ -6,7 +6,7 @@ from kubesim.history.narration.events import Line
 from kubesim.presentation.stops.storyboard import stops_of
 
 
-def test_a_step_shows_both_ends_of_its_first_two_outages_and_none_of_the_set_up() -> None:
+def test_a_step_shows_the_beginning_of_its_first_outage_and_none_of_the_set_up() -> None:
     lines = []
     for seconds in (0, 20, 40, 60):
         lines.append(Line(seconds + 1, "traffic/users", "requests fail: timed out", style="warning"))
@@ -15,7 +15,8 @@ def test_a_step_shows_both_ends_of_its_first_two_outages_and_none_of_the_set_up(
         )
     meta = {"t": 0, "meta": {"experiment": {"begin": 20}}}
     stops, _ = stops_of([meta, *({"t": line.seconds, "line": line.as_row()} for line in lines)], draws=False)
-    assert [stop.seconds for stop in stops] == [21, 32, 41, 52]
+    assert [stop.seconds for stop in stops] == [21]
+    assert stops[0].words.say == "Requests begin to fail, because they get no response in time."
 
 
 def test_a_remark_is_titled_after_its_mark_or_a_short_first_sentence() -> None:

@@ -1,14 +1,21 @@
 """Runs every combination of a built-in experiment once per process, and checks what all experiments must satisfy."""
 
+import re
 from functools import cache
 
+from kubesim.history.recording import decode_lines
 from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.outcomes import run_experiment
-from kubesim.lessons.scenario.experiment.settings import combinations, settings_in
+from kubesim.lessons.scenario.experiment.charts import layout_of
+from kubesim.lessons.scenario.experiment.outcomes import load_case, run_experiment
+from kubesim.lessons.scenario.experiment.settings import combinations, initial_settings, settings_in
 from kubesim.lessons.scenario.library import experiments
+from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.serve.browser.site.pages import run_lesson
 
 SOLUTIONS_MAX = 3
 OTHER_SEEDS = (2, 3, 4)
+STOPS = range(3, 10)  # Before the one with the results.
+JARGON = re.compile(r"\dm CPU|dial tcp|context deadline|formula|pre-vote|term \d|NoExecute")
 
 
 class Runs:
@@ -91,6 +98,24 @@ class ExperimentTests:
             for seed in OTHER_SEEDS:
                 outcome = run_experiment(self.runs.loaded, settings, seed=seed)
                 assert outcome.is_solution, (settings, seed, outcome.results)
+
+    def test_the_initial_and_the_solving_runs_have_few_stops_in_plain_words(self):
+        loaded = self.runs.loaded
+        for settings in (initial_settings(loaded.parameters), *self.runs.solutions):
+            for case in loaded.experiment.cases or [""]:
+                recording = run_lesson(load_case(loaded, case, settings))
+                stops, _ = stops_of(decode_lines(recording.splitlines()), draws=False)
+                texts = [f"{stop.words.say} {stop.words.note}" for stop in stops]
+                assert len(texts) in STOPS, (settings, case, texts)
+                assert list(filter(JARGON.search, texts)) == []
+
+    def test_no_line_leaves_its_chart(self):
+        layouts = [layout_of(each) for each in self.runs.loaded.experiment.charts]
+        for case in (case for outcome in self.runs.select().values() for case in outcome.cases):
+            for layout, rows in zip(layouts, case.charts, strict=True):
+                lines = [index for index, layer in enumerate(layout.layers) if layer.shape == "line"]
+                values = [value for row in rows.values() for index in lines for _, value in row[index]]
+                assert layout.max is None or max(values, default=0) <= layout.max, layout.title
 
     def test_every_mark_occurs_in_some_run(self):
         seen = {mark.label for outcome in self.runs.select().values() for case in outcome.cases for mark in case.marks}
