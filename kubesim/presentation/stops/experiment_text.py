@@ -66,6 +66,8 @@ OUTAGE_LINE = "requests fail: "
 OUTAGE_CAUSES = {
     "refused (queue full)": "a Pod receives more than it can answer",
     "refused": "their connections are refused",
+    "reset": "their connections are reset",
+    "unreachable": "their destination is unreachable",
     "timed out": "they get no response in time",
 }
 
