@@ -219,6 +219,9 @@ def test_a_run_of_a_shared_experiment_is_watched_and_each_combination_keeps_its_
     student.click("Try it yourself")
     student.until(READY)
     assert json.loads(student.browser.run("kubesim.ask('journal')"))["start"]["settings"] == ["replicas=2", "case=down"]
+    student.open(
+        f"{address}?set.replicas=2&watch=down&stop=21&cluster=1#{fragment}"
+    )  # An earlier release had more stops.
     student.open(f"{address}?set.replicas=2&try=down#{fragment}")
     student.type("kubectl create configmap mine", "mine created")
     student.browser.run("kubesim.ask('keep')")

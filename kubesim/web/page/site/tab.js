@@ -239,11 +239,12 @@ async function showRun() {
   linkKey = `${KEY} ${encodeURIComponent(settings)}`;
   chooseCluster(clusterKey(link.stop, link.cluster));
   if (link.watch === null || link.cluster === "0") return showCluster(title, { seconds: timeOr(run.from), settings });
-  if (isEmbedded) await askBeforeLoading("Watch this run");
+  if (isEmbedded && !run.file) await askBeforeLoading("Watch this run");
   const recording = await recordRun(run);
   const stops = JSON.parse(recording).stops.map(({ seconds, figure, subject }) => ({ seconds, figure, subject }));
   const stop = stops[link.stop - 1];
-  if (link.cluster !== null && stop) return showCluster(title, { ...stop, seconds: timeOr(stop.seconds), settings });
+  // A stored cluster may be from a stop that only an earlier release had.
+  if (link.cluster !== null) return showCluster(title, { ...stop, seconds: timeOr(stop?.seconds ?? run.from), settings });
   const player = await showRecording({ title, stops }, { ...run, recording });
   setOnward(player, { label: "Settings", action: () => location.assign(experimentAddress()) });
 }
