@@ -52,6 +52,11 @@ DECISIONS = {
         "Toleration",
         "{names:?Pod|Pods} {names} will be evicted after the toleration of {seconds:duration}, unless {node} recovers.",
     ),
+    "taint-eviction.not-tolerated": StopSpec(
+        "Eviction",
+        "The taint eviction controller evicts {names:?Pod|Pods} {names} at once, because {names:?it does|they do} not "
+        "tolerate the taint of {node} for any time.",
+    ),
     "taint-eviction.taint-removed": StopSpec(
         "Eviction cancelled", "{node} has recovered in time, so {names:?Pod|Pods} {names} {names:?is|are} not evicted."
     ),

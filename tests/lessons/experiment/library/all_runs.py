@@ -65,6 +65,12 @@ def falls(values):
     return rises(values[::-1])
 
 
+def stop_texts(loaded, case, settings):
+    recording = run_lesson(load_case(loaded, case, settings))
+    stops, _ = stops_of(decode_lines(recording.splitlines()), draws=False)
+    return [f"{stop.words.say} {stop.words.note}" for stop in stops]
+
+
 class ExperimentTests:
     """A subclass sets `name`, and adds a test for each claim of the conclusion."""
 
@@ -103,9 +109,7 @@ class ExperimentTests:
         loaded = self.runs.loaded
         for settings in (initial_settings(loaded.parameters), *self.runs.solutions):
             for case in loaded.experiment.cases or [""]:
-                recording = run_lesson(load_case(loaded, case, settings))
-                stops, _ = stops_of(decode_lines(recording.splitlines()), draws=False)
-                texts = [f"{stop.words.say} {stop.words.note}" for stop in stops]
+                texts = stop_texts(loaded, case, settings)
                 assert len(texts) in STOPS, (settings, case, texts)
                 assert list(filter(JARGON.search, texts)) == []
 

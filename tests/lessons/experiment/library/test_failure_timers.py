@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lessons.experiment.library.all_runs import ExperimentTests, rises, time_of
+from tests.lessons.experiment.library.all_runs import ExperimentTests, rises, stop_texts, time_of
 
 pytestmark = pytest.mark.full("searches")
 FAILED = "Failed requests"
@@ -31,3 +31,7 @@ class TestFailureTimers(ExperimentTests):
             for toleration in (0, 30, 90, 300):
                 evicted = self.runs.values("Healthy Pods evicted", grace=f"{grace}s", toleration=toleration)
                 assert evicted == ([0] if grace + toleration > 75 + 10 else [2])
+
+    def test_an_immediate_eviction_names_all_its_pods_in_plain_words(self):
+        texts = stop_texts(self.runs.loaded, "network", ("grace=20s", "toleration=0"))
+        assert any("evicts Pods C and D at once, because they do not tolerate the taint" in each for each in texts)
