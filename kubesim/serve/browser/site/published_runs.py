@@ -31,7 +31,7 @@ from kubesim.serve.browser.site.experiments import (
 from kubesim.serve.pinned_packages import Files, Progress
 from kubesim.system.worker_pool import WorkerPool, pickled
 
-RUNS_MAX = 40  # Of one experiment. A run adds about 50 kB to a site, and a second to its first build.
+RUNS_MAX = 40  # Of one experiment. A run adds about 50 kB to a site, and a second or two to its first build.
 
 Recordings = dict[str, bytes]  # Of one combination, by case, compressed with gzip. Empty if Kubernetes rejects it.
 
