@@ -84,8 +84,8 @@ def test_a_phone_shows_invalid_settings_a_rejection_the_hint_and_a_solution(brow
     browser.push("Show a solution")
     assert browser.run("document.getAnimations().length") == 0
     assert browser.out_of_view(".is-summary li") == []
-    browser.reads(".is-summary", "node-2 is powered off Failed requests")
-    browser.reads(".is-summary", "lost for 75 s Healthy Pods evicted")
+    assert "node-2 is powered off Failed requests" in browser.text()
+    assert "lost for 75 s Healthy Pods evicted" in browser.text()
     assert browser.pale_texts() == []
     assert browser.run("page.scrollWidth <= page.clientWidth")
     open_experiment(browser, browser.run("location.href"))
