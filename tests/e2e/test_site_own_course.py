@@ -72,6 +72,7 @@ def test_every_kind_of_step_works_also_offline(course: Path, student: Student, b
     browser.open(f"{home}?experiment=small-experiment")
     student.click("Watch this run")
     student.sees("Replicas: 1", FRAME)
+    assert "runs/small-experiment/" in browser.complaints.pop(), "the download fails, so the worker records the run"
     student.open(f"{home}?experiment=small-experiment&set.replicas=2&try=calm")
     student.type("kubectl get deployment web", "/2")
     student.open(f"{home}?practice=pod")

@@ -155,7 +155,8 @@ class OutcomeWorkers:
             worker.submit(combination, combination)
         reply = pool.receive()
         assert reply is not None, "a task is open"
-        return result_in(reply)
+        outcome: Outcome = result_in(reply)
+        return outcome
 
     def _finish(self, combination: Combination) -> Future[Outcome]:
         with self._changed:
