@@ -164,7 +164,7 @@ def step_files(
         if name == HOME_LESSON and catalog.directory is None:
             files.offline["home-figure.json"] = home_figure(recording.player_data)
     live_steps = [step for step in steps if step.id.startswith(PREVIEWED)]
-    files.on_demand.update(preview_files([SANDBOX, *live_steps], progress))
+    files.offline.update(preview_files([SANDBOX, *live_steps], progress))
     for step in steps:
         if step.id.startswith("experiment/"):
             of_experiment = experiment_files(step, progress, warn, runs_max)

@@ -9,7 +9,7 @@ const TASK = "do/exercise";
 const BUILD = fileOf("");
 const IS_SANDBOX = !link.step && !link.shared;
 const HAS_PREVIEW = IS_SANDBOX || link.kind === "practice" || link.kind === "exercise";
-export const PREVIEW_FILE = HAS_PREVIEW ? `previews/${link.step || "sandbox"}.json` : "";
+const PREVIEW_FILE = `previews/${link.step || "sandbox"}.json`;
 
 /** @typedef {{answers: Record<string, any>, live?: object}} Preview `answers` has the first response to each request. */
 
@@ -21,7 +21,7 @@ let storedText = "";
 
 /** @returns {Promise<Preview | undefined>} Undefined if the page has none, or if it would be outdated. */
 export async function loadPreview() {
-  if (!PREVIEW_FILE) return undefined;
+  if (!HAS_PREVIEW) return undefined;
   const isReturning = link.embed === null && listed("kept").includes(KEY);
   /** @type {Preview | undefined} */
   const published = await fetched(PREVIEW_FILE).catch(() => undefined);

@@ -6,7 +6,7 @@ import { Workspace } from "../workspace/workspace.js";
 import { ask as askCluster, hearers, isKeeping, keep } from "./cluster.js";
 import { go, look, unlinkAbsentLessons } from "./library.js";
 import { CACHE, FIRST_PANEL, OWN_COURSE, fetched, fileOf, link, note } from "./link.js";
-import { PREVIEW_FILE, loadPreview, rememberTask } from "./preview.js";
+import { loadPreview, rememberTask } from "./preview.js";
 
 // The page answers the requests about courses, and the worker all others.
 async function ask(path, body) {
@@ -52,7 +52,7 @@ async function download() {
 async function keepOffline() {
   const cache = await caches.open(CACHE), have = (await cache.keys()).map((request) => request.url);
   const home = new URL(".", location).href, lessonFiles = link.kind === "lesson" ? [`film-${link.name}.html`, `lesson-${link.name}.json`, `details-${link.name}.json`] : [];
-  const missing = [...(await fetched("site.json")).offline, ...lessonFiles, PREVIEW_FILE].filter(Boolean).map(fileOf).filter((address) => !have.includes(address));
+  const missing = [...(await fetched("site.json")).offline, ...lessonFiles].map(fileOf).filter((address) => !have.includes(address));
   const old = have.filter((address) => address !== home && !address.startsWith(fileOf("")));
   if (missing.length || old.length) {
     const page = await fetch(home, { cache: "no-cache" });
