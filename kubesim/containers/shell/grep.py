@@ -20,6 +20,7 @@ from kubesim.containers.shell.tools import (
     ToolError,
     ignore_options,
     input_of,
+    is_gnu,
     number_of,
     options_of,
 )
@@ -72,6 +73,7 @@ class Grep:
         self._patterns = patterns
         self._regexes: list[Regex] = []
         self._out = bytearray()
+        self._has_printed = False  # In any file.
         self.names = "H" in self.options or ((len(self.paths) > 1 or "r" in self.options) and "h" not in self.options)
 
     def run(self) -> Program:
@@ -83,6 +85,8 @@ class Grep:
             if size > INSTRUCTIONS_MAX:
                 raise ToolError("the patterns are too large", 2)
             yield from self._shell.work.spend(len(pattern))
+        if number_of(self.options.get("m", "-1")) == 0 and "L" not in self.options:
+            return 1
         any_hit = False
         code = 0
         for root in self.paths or (["."] if "r" in self.options else ["-"]):
@@ -160,19 +164,20 @@ class Grep:
         after = number_of(options.get("A", options.get("C", "0")))
         is_silent = any(name in options for name in ("q", "c", "l", "L"))
         is_inverted = "v" in options
-        while hits != most and (lines := (yield from source.lines())):
+        # GNU grep also separates groups with -A0.
+        has_context = after or earlier.maxlen or (is_gnu(self._shell) and any(name in options for name in "ABC"))
+        while (hits != most or number < until) and (lines := (yield from source.lines())):
             for line in lines:
                 number += 1
                 text = line.decode(errors="surrogateescape").removesuffix("\n")
-                is_match = False
-                for regex in self._regexes:
-                    if is_match := (yield from regex.contains(text)):
-                        break
-                hits += is_match is not is_inverted
-                if is_match is not is_inverted and not is_silent:
+                # After the last match that -m allows, every line is only context.
+                is_selected = hits != most and (yield from self._matches(text)) is not is_inverted
+                hits += is_selected
+                if is_selected and not is_silent:
                     begin = number - len(earlier)
-                    if (after or earlier.maxlen) and printed and begin > printed + 1:
+                    if has_context and self._has_printed and (not printed or begin > printed + 1):
                         self._out += b"--\n"
+                    self._has_printed = True
                     for at, each in enumerate(earlier, begin):
                         yield from self._print(each, path, at, "-")
                     yield from self._print(text, path, number, ":")
@@ -184,10 +189,16 @@ class Grep:
                     printed = number
                 else:
                     earlier.append(text)
-                if hits == most:
+                if hits == most and number >= until:
                     break
             yield from self._flush()
         return hits
+
+    def _matches(self, text: str) -> Working[bool]:
+        for regex in self._regexes:
+            if (yield from regex.contains(text)):
+                return True
+        return False
 
     def _print(self, text: str, path: str, number: int, sign: str) -> Working[None]:
         head = (f"{path}{sign}" if self.names else "") + (f"{number}{sign}" if "n" in self.options else "")
@@ -195,7 +206,8 @@ class Grep:
             yield from self._add(f"{head}{text}\n")
             return
         place = 0
-        while sign == ":" and place < len(text) and (span := (yield from self._first_match(text, place))):
+        has_matches = sign == ("-" if "v" in self.options else ":")
+        while has_matches and place < len(text) and (span := (yield from self._first_match(text, place))):
             start, end = span
             if end > start:
                 yield from self._add(f"{head}{text[start:end]}\n")
