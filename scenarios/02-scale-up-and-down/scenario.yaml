@@ -60,7 +60,7 @@ spec:
           say: >-
             The API server reports the change to the controller, which finds {desired} desired and {actual} actual Pods.
           note: >-
-            Components never call each other. Each keeps a **watch** open: a request on which the API server sends every
+            Controllers do not call each other. Each keeps a **watch** open: a request on which the API server sends every
             change.
         - see: created pod
           all: true

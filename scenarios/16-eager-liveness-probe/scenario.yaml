@@ -63,7 +63,7 @@ spec:
           title: Back to the start
           say: >-
             The kubelet restarts the container in the same Pod, and the loading begins again. The application needs
-            {start_time:duration}, but each run is killed sooner.
+            {start_time:duration}, but each run is killed after about 15 s.
           note: The kubelet decides this alone. No controller is involved.
         - see: pod_waits pod
           after: 6s
@@ -73,9 +73,15 @@ spec:
             After {restarts:#restart}, the kubelet waits {timer:duration} before the next one. It reports this
             **back-off** as **CrashLoopBackOff**, although the application has never crashed.
           ask:
-            question: Which kind of probe delays the liveness probe until the application has started?
-            accept: [startup, startupProbe]
-            answer: A startup probe. Liveness and readiness probes only begin after it has succeeded.
+            question: What would let the application finish loading?
+            choices:
+              - text: Waiting for a longer back-off
+                say: The container does not run during the back-off. Each run still gets the same time.
+              - text: Starting the liveness probe later
+                right: true
+                say: The probe must wait until the application has loaded. The next step shows how.
+              - text: Deleting the Pod
+                say: The new Pod has the same probe, so it fails in the same way.
     - at: 3m
       kubectl: apply -f manifests/startup-probe.yaml
       stops:

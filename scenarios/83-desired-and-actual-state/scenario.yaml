@@ -45,12 +45,12 @@ spec:
             has nothing to do.
     - at: 20s
       kubectl: delete pods --field-selector spec.nodeName=node-2 --wait=false
+      byName: true
       stops:
         - see: deleted pod
           mark: pods
           title: A Pod is deleted
           say: You delete Pod {pod}. It is **terminating**, which means that it is shutting down.
-          note: The command selects it by the machine that it runs on.
           ask:
             question: What runs a few seconds later?
             choices:
@@ -100,13 +100,13 @@ spec:
           note: It is one of many controllers in a process called the controller manager.
     - at: 50s
       kubectl: delete pods --field-selector spec.nodeName=node-1 --wait=false
+      byName: true
       stops:
         - see: gone pod
           after: 15s
           mark: api
           title: The difference remains
           say: You delete Pod {pod}. No controller receives the watch event, so the Pod is not replaced.
-          note: The command selects the Pod by its node.
           ask:
             question: The controller starts again. Does it replace the Pod?
             choices:

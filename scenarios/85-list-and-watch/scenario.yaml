@@ -6,8 +6,9 @@ spec:
   title: List and watch
   tags: [watch, informer, cache, resourceVersion, API server]
   about: |
-    Components never call each other. Each one lists the objects that it needs, and then keeps a watch open, on which the
-    API server sends every later change. A component that was stopped catches up by listing again.
+    The scheduler, the controllers and the kubelets do not call each other. Each one lists the objects that it needs, and
+    then keeps a watch open, on which the API server sends every later change. A component that was stopped catches up
+    by listing again.
   replayable: true
   seed: 1
   cluster:

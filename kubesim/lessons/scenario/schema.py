@@ -254,6 +254,9 @@ class Step(Model):
     say: str = Field("", description="Introduces a step that has no `stops`.")
     ask: Questions = Field(default=[], description="Questions for a step that has no `stops`.")
     kubectl: Lines = Field(default=[], description="One kubectl command or a list, without the word kubectl. No pipes.")
+    by_name: bool = Field(
+        False, description="A `delete` with a selector is shown and run with the names that it matches instead."
+    )
     fault: Fault | None = Field(None, description="A fault to inject or repair, or a list of them.")
     registry: RegistryActions = Field(default=[], description="Changes to the image registries.")
     etcd: Literal["save", "restore", "restore --bump-revision"] | None = Field(

@@ -31,6 +31,7 @@ from kubesim.history.narration.narrator import Narrator
 from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
 from kubesim.history.recording.moments import FAULT, follow
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError, parse_command
+from kubesim.lessons.scenario.by_name import with_names
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.load import Loaded, RejectedError, ScenarioError
@@ -314,7 +315,7 @@ class StagedRun:
         """Runs one step. Returns an error if one of its commands never finished, else ""."""
         if self._writer is not None:
             shown = step.model_dump(
-                exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide", "stops", "figure"}
+                exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide", "stops", "figure", "by_name"}
             )
             row = {"step": shown, "n": number, "after": self.stage.sim.trace.decisions.revision}
             if step.stops is not None and not self._is_real:  # A real cluster records no decisions to select.
@@ -335,9 +336,10 @@ class StagedRun:
             else:
                 await self._ask(question)
         for line in step.kubectl:
-            self.narrator.say("you", f"kubectl {line}", "step")
-            with because(f"kubectl {line}"), lenient_syntax(self.loaded.consent.warn):
-                if unfinished := await self._command_within_run(number, step, line):
+            typed = await with_names(self._kubectl, line) if step.by_name else line
+            self.narrator.say("you", f"kubectl {typed}", "step")
+            with because(f"kubectl {typed}"), lenient_syntax(self.loaded.consent.warn):
+                if unfinished := await self._command_within_run(number, step, line, typed):
                     return unfinished
         for action in step.registry:
             self.narrator.say("registry", self._act_on_registry(action), "fault")
@@ -361,7 +363,7 @@ class StagedRun:
         """Skips the step: the proxy rules and routes of a real cluster cannot be read."""
         return f"{packet.from_} → {packet.to}: skipped on a real cluster"
 
-    async def _command_within_run(self, number: int, step: Step, line: str) -> str:
+    async def _command_within_run(self, number: int, step: Step, line: str, typed: str) -> str:
         """Interrupts a command such as `drain` that waits forever. Returns an error if that fails the run, else ""."""
         limit = self._interruption_of(number, step)
         may_be_interrupted = limit is not None or step.may_fail
@@ -370,7 +372,7 @@ class StagedRun:
             limit = max(remaining, timeout_of(line)) + OVERRUN_SECONDS_MAX
         try:
             async with asyncio.timeout(limit) as timeout:
-                await self._command(number, step, line)
+                await self._command(number, step, line, typed)
         except TimeoutError:
             if not timeout.expired():
                 raise
@@ -396,7 +398,7 @@ class StagedRun:
         end = next(later, spec.until) if variation.may_differ else spec.until
         return max(end - self.now, COMMAND_SECONDS_MIN)
 
-    async def _command(self, number: int, step: Step, line: str) -> None:
+    async def _command(self, number: int, step: Step, line: str, typed: str) -> None:
         where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
         printed: list[str] = []
 
@@ -409,7 +411,7 @@ class StagedRun:
             self.loaded.consent.warn(f"{where}: {text}")  # The narration may be hidden.
 
         try:
-            await self._kubectl.run(line, show, warn=warn)
+            await self._kubectl.run(typed, show, warn=warn)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
             is_expected = step.refused and any(step.refused in text for text in (with_reason(error), *printed))

@@ -312,3 +312,19 @@ def test_traffic_for_the_host_of_an_ingress_is_sent_from_outside(tmp_path):
   traffic: [{name: a, to: shop.example.com, at: 58s, rate: 1}]
 """
     assert times(played(tmp_path, spec)[1], "warning") == [(58, "requests fail: refused")]  # No controller listens.
+
+
+def test_by_name_deletes_the_objects_of_a_selector_by_their_names(tmp_path: Path) -> None:
+    steps = """\
+  steps:
+    - kubectl: [run a --image=nginx -l n=1, run b --image=nginx -l n=2, run c --image=nginx -l n=2]
+    - byName: true
+      kubectl: [delete pods -l n=1 --wait=false, delete pods -l n=2 --force, delete pods -l n=3, get pods -l n=1]
+"""
+    _, lines = played(tmp_path, steps)
+    assert [text for _, text in times(lines, "step")][3:] == [
+        "kubectl delete pod a",
+        "kubectl delete pod/b pod/c --force=true",
+        "kubectl delete pods -l n=3",
+        "kubectl get pods -l n=1",
+    ]
