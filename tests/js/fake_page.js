@@ -18,7 +18,7 @@ class FakeElement extends EventTarget {
   setAttribute = (name = "", value = "") => this.attributes.set(name, value);
   hasAttribute = (name = "") => this.attributes.has(name);
   removeAttribute = (name = "") => this.attributes.delete(name);
-  toggleAttribute = () => {};
+  toggleAttribute = (name = "", isSet = false) => (isSet ? this.setAttribute(name) : this.removeAttribute(name));
   replaceChildren = (/** @type {FakeElement[]} */ ...children) => this.childNodes.splice(0, Infinity, ...children);
   contains = () => false;
   querySelectorAll = () => [];

@@ -14,10 +14,12 @@ import { EventsTab } from "../../kubesim/web/page/panel/events_tab.js";
 import { headerOf } from "../../kubesim/web/page/panel/header.js";
 import { HistoryTab } from "../../kubesim/web/page/panel/history_tab.js";
 import { partsOf } from "../../kubesim/web/page/panel/links.js";
+import { Loader } from "../../kubesim/web/page/panel/loader.js";
 import { LogsTab } from "../../kubesim/web/page/panel/logs_tab.js";
 import { ObjectsTab } from "../../kubesim/web/page/panel/objects_tab.js";
 import { relatedObjects } from "../../kubesim/web/page/panel/related.js";
 import { Scheduling } from "../../kubesim/web/page/panel/scheduling.js";
+import { subjectState } from "../../kubesim/web/page/panel/subject_state.js";
 import { make } from "../../kubesim/web/page/shared/dom.js";
 import { questionCard } from "../../kubesim/web/page/shared/question.js";
 import { span } from "../../kubesim/web/page/shared/words.js";
@@ -294,4 +296,49 @@ test("the kubelet's list says that it leaves out system Pods", async () => {
 test("a long duration has hours or days", () => {
   const texts = [0, 59.6, 252, 3605, 7500, 462829].map((seconds) => span(seconds).replaceAll("\u00a0", " "));
   assert.deepEqual(texts, ["0 s", "1 min", "4 min 12 s", "1 h", "2 h 5 min", "5 d 8 h"]);
+});
+
+/** A Pod on node a, after a write of the node with the revision `rev`. */
+function podAndNodes({ hasPower = true, rev = 1, off = [""] } = {}) {
+  const node = { type: "Node", ready: "True", hasPower: true };
+  const changes = [created(POD), created("Node b"), created("Node a", {}, rev)];
+  const shown = { [POD]: { type: "Pod", node: "Node a" }, "Node a": { ...node, hasPower }, "Node b": node };
+  const { picture } = contextOf(POD, { changes, shown, off: off.filter(Boolean) });
+  return [POD, "Node a", "Node b"].map((key) => subjectState(key, picture));
+}
+
+test("a fault outdates the answers about its node and that node's Pods, and a heartbeat outdates none", () => {
+  const changed = (after = {}) => podAndNodes(after).map((state, index) => state !== podAndNodes()[index]);
+  assert.deepEqual(changed({ hasPower: false, off: ["Node a"] }), [true, true, false]);
+  assert.deepEqual(changed({ off: ["scheduler"] }), [true, true, true]);
+  assert.deepEqual(changed({ rev: 2 }), [false, false, false]);
+});
+
+test("an answer is dimmed until one arrives that was requested after its subject changed", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const loader = new Loader();
+  let respond = () => {};
+  const request = (state = "", version = "") =>
+    loader.request({ subject: "present", state, version }, () => new Promise((done) => (respond = () => done([]))));
+  const pass = async (milliseconds = 0) => {
+    t.mock.timers.tick(150);
+    now += milliseconds;
+    respond();
+    await new Promise(setImmediate);
+  };
+  const isDimmed = () => loader.element.hasAttribute("data-outdated");
+  request("Ready");
+  await pass(5000); // A slow first answer does not delay the next one.
+  request("Ready", "later");
+  assert.equal(isDimmed(), false);
+  request("powered off");
+  assert.equal(isDimmed(), true);
+  t.mock.timers.tick(150);
+  request("Unknown");
+  await pass();
+  assert.equal(isDimmed(), true);
+  await pass();
+  assert.equal(isDimmed(), false);
 });

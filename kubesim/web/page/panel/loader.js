@@ -1,5 +1,6 @@
 // @ts-check
 // Fills an element with an answer that must be requested. It sends one request at a time, and pauses between them.
+// An answer is dimmed from the moment when its subject changes until the new one arrives.
 
 /** @import { Child } from "../details/widgets.js" */
 /** @import { Context } from "./panel_types.js" */
@@ -21,43 +22,55 @@ function describeError(error) {
   return error.message.charAt(0).toUpperCase() + error.message.slice(1);
 }
 
-/** @typedef {{subject: string, version: string, load: () => Promise<Child[]>}} Request */
+/** @typedef {{subject: string, state?: string, version?: string}} Topic */
+/** @typedef {Topic & {load: () => Promise<Child[]>}} Request */
 
 export class Loader {
   element = make("div", { class: "panel-answer" });
   /** @type {Request | undefined} */ #wanted;
   /** @type {Request | undefined} */ #sent;
+  /** @type {Request | undefined} */ #shown;
   #isLoading = false;
   #loadedAt = -Infinity;
-  #duration = 0;
+  #lastDuration = 0;
+  #usualDuration = 0; // The shorter of the last two, because the first request also loads code.
   /** @type {ReturnType<typeof setTimeout> | undefined} */ #timer;
   #seconds = 0;
 
   /** Keeps an answer about the context's moment up to date. @param {Context} context @param {Request["load"]} load */
-  follow({ moment, picture, isPresent }, load) {
+  follow({ moment, picture, isPresent, state }, load) {
     this.#seconds = moment.t;
-    if (isPresent) this.request("present", `${picture.turn} ${Math.floor(moment.t / REFRESH_SECONDS)}`, load);
-    else this.request(`${picture.turn} ${moment.t}`, "", load);
+    const version = `${picture.turn} ${Math.floor(moment.t / REFRESH_SECONDS)}`;
+    this.request(isPresent ? { subject: "present", state, version } : { subject: `${picture.turn} ${moment.t}` }, load);
   }
 
   /**
-   * Another `subject` hides the old answer at once. Another `version` keeps it until the new one arrives.
-   * @param {string} subject @param {string} version @param {Request["load"]} load
+   * Another `subject` hides the old answer at once, and another `state` dims it. Another `version` only refreshes it.
+   * @param {Topic} topic @param {Request["load"]} load
    */
-  request(subject, version, load) {
+  request({ subject, state, version }, load) {
     const isNew = subject !== this.#wanted?.subject;
-    if (!isNew && version === this.#wanted?.version) return;
+    if (!isNew && state === this.#wanted?.state && version === this.#wanted?.version) return;
     if (isNew) this.element.setAttribute("aria-busy", "true");
-    this.#wanted = { subject, version, load };
+    this.#wanted = { subject, state, version, load };
     this.#schedule();
+  }
+
+  get #isOutdated() {
+    return this.#shown?.state !== this.#wanted?.state;
+  }
+
+  #pause() {
+    if (this.element.hasAttribute("aria-busy")) return PAUSE_MILLISECONDS;
+    if (this.#isOutdated) return Math.max(PAUSE_MILLISECONDS, this.#usualDuration);
+    return Math.max(REFRESH_PAUSE_MILLISECONDS, this.#usualDuration * PAUSE_FACTOR);
   }
 
   #schedule() {
     clearTimeout(this.#timer);
+    this.element.toggleAttribute("data-outdated", this.#isOutdated);
     if (this.#isLoading || this.#wanted === this.#sent) return;
-    const refreshPause = Math.max(REFRESH_PAUSE_MILLISECONDS, this.#duration * PAUSE_FACTOR);
-    const pause = this.element.hasAttribute("aria-busy") ? PAUSE_MILLISECONDS : refreshPause;
-    this.#timer = setTimeout(() => this.#load(), Math.max(0, this.#loadedAt + pause - performance.now()));
+    this.#timer = setTimeout(() => this.#load(), Math.max(0, this.#loadedAt + this.#pause() - performance.now()));
   }
 
   async #load() {
@@ -69,8 +82,11 @@ export class Loader {
     const children = await request.load().catch((error) => [note(describeError(error))]);
     this.#isLoading = false;
     this.#loadedAt = performance.now();
-    this.#duration = this.#loadedAt - began;
+    const duration = this.#loadedAt - began;
+    this.#usualDuration = Math.min(duration, this.#lastDuration);
+    this.#lastDuration = duration;
     if (request.subject === this.#wanted?.subject) {
+      this.#shown = request;
       redraw(this.element, children);
       updateTimes(this.element, this.#seconds);
       this.element.removeAttribute("aria-busy");

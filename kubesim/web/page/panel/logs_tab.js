@@ -42,10 +42,10 @@ export class LogsTab extends Loader {
   show(context) {
     const { key, picture } = context;
     const obstacle = obstacleOf(context);
-    const version = `${picture.allPods.get(key)?.state} ${this.#refreshes}`;
+    const state = `${picture.objects.get(key)?.rev} ${this.#refreshes}`;
     this.#context = context;
-    if (obstacle) this.request(obstacle, "", async () => [note(obstacle)]);
-    else this.request("present", version, () => this.#read(context));
+    if (obstacle) this.request({ subject: obstacle }, async () => [note(obstacle)]);
+    else this.request({ subject: "present", state }, () => this.#read(context));
   }
 
   #refresh() {

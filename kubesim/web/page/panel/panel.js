@@ -2,7 +2,7 @@
 // The panel beside the figure. It shows one object, one component or the whole cluster, at the moment that is drawn.
 
 /** @import { Run } from "../details/run.js" */
-/** @import { Moment } from "../details/types.js" */
+/** @import { Moment, Picture } from "../details/types.js" */
 /** @import { Context, Host, Tab } from "./panel_types.js" */
 
 import { redraw, updateTimes } from "../details/widgets.js";
@@ -16,6 +16,7 @@ import { partsOf } from "./links.js";
 import { LogsTab } from "./logs_tab.js";
 import { NarrationTab } from "./narration_tab.js";
 import { ObjectsTab } from "./objects_tab.js";
+import { subjectState } from "./subject_state.js";
 import { WhyTab } from "./why_tab.js";
 import { YamlTab } from "./yaml_tab.js";
 
@@ -56,6 +57,7 @@ export class Panel {
   #actions;
   /** @type {Run | undefined} */ #run;
   /** @type {Tab | undefined} */ #view;
+  #subject = { position: "", state: "" };
   #title = make("div", { class: "panel-title", tabindex: -1, role: "group", "aria-labelledby": "panel-name" });
   #tabs = make("div", { class: "panel-tabs", role: "tablist", "aria-labelledby": "panel-name" });
   #body = make("div", { id: "panel-body", tabindex: 0 });
@@ -112,6 +114,7 @@ export class Panel {
   show(run, moment, { isPresent = false, stop } = {}) {
     if (!this.#view) return;
     this.#run = run;
+    const state = this.#stateAt(moment.picture);
     /** @type {Context} */
     const context = {
       key: this.key,
@@ -119,6 +122,7 @@ export class Panel {
       moment,
       picture: moment.picture,
       isPresent,
+      state,
       stop,
       host: this.#host,
       choose: (key) => this.#choose(key),
@@ -128,10 +132,17 @@ export class Panel {
     this.#body.hidden = !isKnown && this.tab !== "log";
     this.#notice.hidden = !this.#body.hidden;
     redraw(this.#title, headerOf(context, isKnown));
-    this.#actions?.show(this.key, { isPresent, turn: moment.picture.turn });
+    this.#actions?.show(this.key, { isPresent, state, turn: moment.picture.turn });
     if (this.#body.hidden) return;
     this.#view.show(context);
     updateTimes(this.#body, moment.t);
+  }
+
+  /** It is computed once for each turn, because the page calls `show` several times a second. @param {Picture} picture */
+  #stateAt(picture) {
+    const position = `${this.key} ${picture.turn}`;
+    if (position !== this.#subject.position) this.#subject = { position, state: subjectState(this.key, picture) };
+    return this.#subject.state;
   }
 
   /** @param {string} key */

@@ -24,6 +24,7 @@
  * @property {Moment} moment
  * @property {Picture} picture
  * @property {boolean} isPresent Whether the cluster is running and not rewound.
+ * @property {string} state It changes whenever answers about the subject become outdated.
  * @property {number} [stop] The index of the lesson's stop at this moment.
  * @property {Host} host
  * @property {(key: string) => void} choose Opens another object.

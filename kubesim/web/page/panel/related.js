@@ -40,9 +40,8 @@ function links(context, title, keys) {
   return [heading(title), make("ul", {}, ...items), more(keys.length - items.length)];
 }
 
-/** @param {Context} context */
-export function relatedObjects(context) {
-  const { key, picture } = context;
+/** An object's node, what it owns, and its Pods. @param {string} key @param {Picture} picture */
+export function relativesOf(key, picture) {
   const { objects, allPods, services } = picture;
   const node = allPods.get(key)?.node;
   const owned = [...objects.keys()].filter((each) => !allPods.has(each) && directOwners(each, picture).includes(key));
@@ -50,10 +49,17 @@ export function relatedObjects(context) {
   const isOwned = (/** @type {string} */ pod) => directOwners(pod, picture).some((owner) => owners.has(owner));
   const pods = [...allPods.keys()].filter((pod) => allPods.get(pod).node === key || isOwned(pod));
   const endpoints = services.get(key)?.filter((each) => each.startsWith("Pod ")); // The others are addresses.
+  return { nodes: node ? [node] : [], owned, pods: endpoints ?? pods };
+}
+
+/** @param {Context} context */
+export function relatedObjects(context) {
+  const { key, picture } = context;
+  const { nodes, owned, pods } = relativesOf(key, picture);
   return [
     ...links(context, "Owned by", ownersOf(key, picture)),
-    ...links(context, "Scheduled to", node ? [node] : []),
+    ...links(context, "Scheduled to", nodes),
     ...links(context, "Owns", owned),
-    ...links(context, "Pods", endpoints ?? pods),
+    ...links(context, "Pods", pods),
   ];
 }

@@ -53,6 +53,6 @@ export class Scheduling {
     const uid = uidAt(picture.turn);
     const last = run.steps.get("scheduler")?.findLast(({ turn, data }) => turn <= picture.turn && data.pod === key);
     const step = last && uidAt(last.turn) === uid ? last : undefined; // A StatefulSet reuses the names of its Pods.
-    this.#answer.request(`${uid} ${last?.turn} ${pod.node}`, "", () => attemptTables(context, step));
+    this.#answer.request({ subject: `${uid} ${last?.turn} ${pod.node}` }, () => attemptTables(context, step));
   }
 }

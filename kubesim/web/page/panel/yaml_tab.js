@@ -39,7 +39,7 @@ export class YamlTab extends Loader {
   /** @param {Context} context */
   show({ key, run, picture, host, isPresent }) {
     const change = run.changeOf(key, picture.turn);
-    const version = `${change?.rev} ${change?.t}`;
-    this.request(isPresent ? "present" : version, version, () => listing(change, host));
+    const state = `${change?.rev} ${change?.t}`;
+    this.request({ subject: isPresent ? "present" : state, state }, () => listing(change, host));
   }
 }
