@@ -45,6 +45,7 @@ function showTimeButtons() {
   const { isPresent } = rewind;
   $("live").classList.toggle("is-rewound", !isPresent);
   $("time").inert = feed.isStarting;
+  frameElement?.classList.toggle("is-rewound", !isPresent); // The terminal then says that it shows the present.
   setText($("now"), timeStatus());
   $("now").ariaDisabled = String(isPresent && !figure.isBehind(feed.seconds));
   $("next").ariaDisabled = String(isPresent && !feed.clock.isPaused);

@@ -31,6 +31,7 @@ const SOFT_KEYS = {
   "/": "/",
   "|": "|",
 };
+const SHOWS_PRESENT = "The figure shows the past. This terminal always shows the present.";
 const REPLAYED_CHARACTERS_MAX = 200_000;
 
 export class Terminal {
@@ -50,7 +51,8 @@ export class Terminal {
       make("button", { type: "button", onpointerdown: keepFocus, onclick: () => this.#send(keys) }, name),
     );
     const hint = make("span", { id: "leave-hint" }, "Shift-Tab leaves the terminal");
-    place.append(this.#screen.element, hint, make("div", { id: "soft-keys" }, ...buttons));
+    const present = make("p", { id: "present-note" }, SHOWS_PRESENT);
+    place.append(present, this.#screen.element, hint, make("div", { id: "soft-keys" }, ...buttons));
     connection.hearers.out = (text) => this.#write(text);
   }
 
