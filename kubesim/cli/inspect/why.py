@@ -27,6 +27,7 @@ Body = dict[str, Any]
 
 @click.command(short_help="Explain a failed request or the state of an object.")
 @click.argument("wanted", metavar="[KIND/NAME | URL]", default="")
+@click.argument("name", metavar="[NAME]", default="")
 @click.option("-n", "--namespace", default="default", show_default=True, help="The object's namespace.")
 @click.option("--from", "sender", metavar="POD", help="Try the URL or DNS name from this Pod or node.")
 @click.option(
@@ -48,8 +49,8 @@ Body = dict[str, Any]
 @profile_options
 @output_option
 def why(
-    wanted: str, namespace: str, sender: str | None, at: str | None, trace_file: Path | None, scenario: str | None,
-    context: str | None, profile_name: str, home: Path, output: str, *, verbose: bool,
+    wanted: str, name: str, namespace: str, sender: str | None, at: str | None, trace_file: Path | None,
+    scenario: str | None, context: str | None, profile_name: str, home: Path, output: str, *, verbose: bool,
 ) -> None:  # fmt: skip
     """Explain a failed request or the state of an object: its cause, the evidence, and what would change it.
 
@@ -64,13 +65,14 @@ def why(
       kubesim why
       kubesim why web
       kubesim why deploy/web -n shop
+      kubesim why node node-2
       kubesim why http://web:8080/api --from client
       kubesim why node/node-2 --at 5m
       kubesim why refusal/ada
       kubesim why svc/shop --scenario service-without-endpoints --at 25s
       kubesim why -n shop --context prod
     """
-    body: Body = {"object": wanted, "namespace": namespace}
+    body: Body = {"object": subject_of(wanted, name), "namespace": namespace}
     if sender is not None or ":" in wanted.partition("/")[0]:
         body["from"] = sender or ""
     sources = {"--trace": trace_file, "--scenario": scenario, "--context": context}
@@ -98,6 +100,13 @@ def why(
         show(answer, verbose=verbose)
     else:
         show_overview(answer)
+
+
+def subject_of(wanted: str, name: str) -> str:
+    """Joins `KIND NAME`, which kubectl also accepts, to `KIND/NAME`."""
+    if name and "/" in wanted + name:
+        raise click.UsageError("specify one object, as KIND/NAME or KIND NAME")
+    return f"{wanted}/{name}" if name else wanted
 
 
 def check_options(body: Body, sources: list[str], at: str | None) -> None:

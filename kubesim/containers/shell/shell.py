@@ -91,6 +91,7 @@ class Programs(NamedTuple):
     where: Callable[[Shell, str], str]  # The path of a program; "" if there is none.
     complete: Callable[[Shell, str], list[str]]  # The completions for the last word of a typed line.
     read_commands: Callable[[Shell, bool], Program]  # Runs the lines of standard input, with a prompt or without.
+    take_notes: Callable[[], str] = str  # What to print before the next prompt.
 
 
 class Shell(Variables):

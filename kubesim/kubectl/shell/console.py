@@ -40,6 +40,7 @@ class Console(Terminal):
         self.environment = {**variables, "KUBECONFIG": variables.get("KUBECONFIG") or f"{shell.home()}/.kube/config"}
         self.is_input_redirected = shell.streams.get(0, 0) != 0
         self.is_tty = shell.is_terminal and not self.is_input_redirected
+        self.last_error = b""
         self._shell = shell
         self._localhost = localhost
         self._keys = keys
@@ -107,6 +108,8 @@ class Console(Terminal):
 
     def write(self, channel: int, data: bytes) -> None:
         """Prints. In raw mode, CRLF from the container becomes LF, since the student's terminal converts it again."""
+        if channel == ERR:
+            self.last_error = data
         self._pending.append(Write(channel, data.replace(b"\r\n", b"\n") if self._pressed in self._keys else data))
         self._has_news.set()
 

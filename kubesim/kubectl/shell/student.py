@@ -11,6 +11,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from copy import copy
 from functools import partial
+from typing import Protocol
 
 from kubesim.api.connection import ApiConnection, ConnectionFactory, Login
 from kubesim.api.session import STDIN, Frame, Pipe, Session
@@ -41,6 +42,16 @@ HISTORY_LINES_MAX = 1000
 OF_THE_MACHINE = ("exec", "tokenFile", "auth-provider")  # Fields of a kubeconfig's user.
 
 
+class Notes(Protocol):
+    """Explains failed commands, separately from their output."""
+
+    def on_kubectl_error(self, words: Sequence[str], error: str) -> None:
+        """Receives the arguments and the last error message of a failed kubectl command."""
+
+    def take(self) -> str:
+        """Returns the text to print before the next prompt."""
+
+
 class StudentShell:
     """One student's files and history, shared by any number of terminals.
 
@@ -53,13 +64,14 @@ class StudentShell:
         self, kubectl: Kubectl, *, files: Mapping[str, str | bytes] | None = None, editor: Editor | None = None,
         programs: Mapping[str, Main] | None = None, variables: Mapping[str, str] | None = None,
         sockets: ProgramNetwork | None = None, clock: Callable[[], int] | None = None,
-        suggestions: Mapping[str, str] = KUBECTL_SUGGESTIONS,
+        suggestions: Mapping[str, str] = KUBECTL_SUGGESTIONS, notes: Notes | None = None,
     ) -> None:  # fmt: skip
         self.history: list[str] = []
         self._kubectl = copy(kubectl)
         if kubectl.make_connection is not None:
             self._kubectl.make_connection = partial(_enclosed, kubectl.make_connection)
         self._editor = editor
+        self._notes = notes
         self._help = partial(print_help, suggestions)
         self._programs: dict[str, Main] = {"kubectl": self._run_kubectl, **dict.fromkeys(EDITORS, self._edit)}
         self._programs |= programs or {}
@@ -123,6 +135,8 @@ class StudentShell:
         shell = Bash(environment, self._files, self._clock, is_terminal=is_terminal)
         shell.name = "bash"
         shell.programs = shell.programs._replace(builtins={**shell.programs.builtins, "help": self._help})
+        if self._notes is not None:
+            shell.programs = shell.programs._replace(take_notes=self._notes.take)
         shell.aliases["k"] = "kubectl"
         if is_terminal:
             shell.history = self.history
@@ -130,7 +144,10 @@ class StudentShell:
 
     async def _run_kubectl(self, words: Sequence[str], console: Console) -> int:
         await console.buffer_stdin(words)
-        return await self._kubectl.main(words, console)
+        code = await self._kubectl.main(words, console)
+        if code and self._notes is not None:
+            self._notes.on_kubectl_error(words, console.last_error.decode(errors="replace"))
+        return code
 
     async def _edit(self, words: Sequence[str], console: Console) -> int:
         """Implements `vi FILE` and all other editors with the editor that was passed to the shell."""

@@ -143,6 +143,10 @@ class ClusterState:
         """Returns the letter of a Pod; "" for a system Pod or any other key."""
         return self._identities.letter_of(key)
 
+    def pod_letters(self) -> dict[str, str]:
+        """Returns the keys of the existing and the recently deleted Pods, by their letters."""
+        return self._identities.keys_by_letter()
+
     def suffix_of(self, key: str) -> str:
         """Returns the end of a Pod's name, or all of it if no controller generated it."""
         return self._identities.suffix_of(key)

@@ -72,6 +72,10 @@ class PodIdentities:
         """Returns the letter of a Pod; "" for a system Pod or any other key."""
         return self._names.get(key, ("", ""))[0]
 
+    def keys_by_letter(self) -> dict[str, str]:
+        """Returns the key of each remembered Pod."""
+        return {letter: key for key, (letter, _) in self._names.items()}
+
     def suffix_of(self, key: str) -> str:
         """Returns the end of a Pod's name, or all of it if no controller generated it."""
         return self._names.get(key, ("", short(key)))[1]

@@ -65,6 +65,7 @@ class Tab:
             self.running.segment.files = files_id(self._journal.start.shared)
         self.running.workspace.command_line = command_line
         self._news = FeedUpdates(self.running.cluster, "tab", draws=True)
+        self.running.workspace.pod_letters.letters = self._news.pod_letters
         self._place: FeedPosition | None = None  # How far the dashboard has read.
         self._figure: FigureReader | None = None
         self._pace: object = None

@@ -18,6 +18,7 @@ from kubesim.kubectl.shell.queued_commands import COMMANDS
 from kubesim.kubectl.shell.student import HOME
 from kubesim.serve.browser.generated_values import AdaptingKubectl, GeneratedValues
 from kubesim.serve.browser.journal import Attempt
+from kubesim.serve.workspace.pod_letters import PodLetters
 from kubesim.serve.workspace.shell import EditorSession, new_shell, text_of
 from kubesim.serve.workspace.ssh import run_ssh
 from kubesim.serve.workspace.ssh_arguments import parse_ssh
@@ -46,6 +47,7 @@ class Workspace:
     ) -> None:
         self.columns = 80
         self.command_line: CommandLine | None = None  # None during a replay, because a journal is untrusted.
+        self.pod_letters = PodLetters(cluster)  # A replay has no figure. Its attempts already contain the names.
         self._cluster = cluster
         self._ask = ask
         self._post = post
@@ -56,7 +58,7 @@ class Workspace:
         self._editor = EditorSession(lambda file: post({"edit": file}))
         self._values = values
         kubectl = Kubectl(cluster.client) if values is None else AdaptingKubectl(cluster, values)
-        self._new_shell = partial(new_shell, cluster, kubectl, self._editor, self._kubesim)
+        self._new_shell = partial(new_shell, cluster, kubectl, self._editor, self._kubesim, self.pod_letters)
         self.shell = self._new_shell(files=files)
 
     async def run(self) -> None:
@@ -106,7 +108,7 @@ class Workspace:
     # -- the program kubesim --------------------------------------------------------------------------
 
     async def _kubesim(self, words: Sequence[str], console: Console) -> int:
-        words = list(words)
+        words = self.pod_letters.in_kubesim(words)
         if words[:1] == ["ssh"] and parse_ssh(words[1:]) and not self._replays_failed_ssh(words[1:]):
             return await run_ssh(self._cluster, words[1:], console)
         applies = words[:2] == ["compose", "up"] and {"-h", "--help"}.isdisjoint(words)

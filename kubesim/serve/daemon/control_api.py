@@ -202,6 +202,10 @@ class Control:
         if self._browsers is not None and self._browsers.exists():
             await self._begun_dashboard().reopen()
 
+    def pod_letters(self) -> dict[str, str]:
+        """The key of each Pod, by its letter in the dashboard's figure."""
+        return {} if self._dashboard is None else self._dashboard.pod_letters()
+
     def _begun_dashboard(self) -> Dashboard:
         if self._dashboard is None:
             from kubesim.serve.dashboard.server import Dashboard

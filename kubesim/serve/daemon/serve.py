@@ -323,7 +323,7 @@ class Service:
         )
         has_files = self._exercise is not None or self._settings.scenario_seconds is not None
         files = await off_loop(self._described.given_files) if has_files else {}
-        terminal = partial(self._page_terminal, cluster, files)
+        terminal = partial(self._page_terminal, cluster, control, files)
         if self._saved.shell is not None:
             terminal()  # The goals read its files, also if no page is open.
         control.commands |= {  # These act on the profile, not its cluster, and are imported on first use.
@@ -342,11 +342,13 @@ class Service:
 
         return instructions(self._described, is_users_own=not self._is_of_course)
 
-    def _page_terminal(self, cluster: SimCluster, files: dict[str, str]) -> PageTerminal:
+    def _page_terminal(self, cluster: SimCluster, control: Control, files: dict[str, str]) -> PageTerminal:
         if self._terminal is None:
             from kubesim.serve.dashboard.terminal import PageTerminal
 
-            self._terminal = PageTerminal(cluster, self._profile, self._exercise, files, self._saved.shell)
+            self._terminal = PageTerminal(
+                cluster, self._profile, self._exercise, files, self._saved.shell, control.pod_letters
+            )
         return self._terminal
 
     def _earlier_story(self) -> list[dict[str, Any]]:

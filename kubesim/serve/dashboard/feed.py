@@ -88,6 +88,10 @@ class Feed:
         await self.remember()
         return self._figures
 
+    def pod_letters(self) -> dict[str, str]:
+        """The key of each Pod by its letter; none while the history is loading."""
+        return {} if self._figures is None or self._backlog is not None else self._figures.pod_letters()
+
     def stop(self) -> None:
         """Stops watching the cluster."""
         self.is_stopped = True
@@ -215,6 +219,10 @@ class FeedUpdates:
             self.stop()
             self._feed = Feed(self._cluster, self._wake, draws=self._draws)
         return self._feed
+
+    def pod_letters(self) -> dict[str, str]:
+        """The key of each Pod, by the letter that the page's figure shows."""
+        return {} if self._feed is None else self._feed.pod_letters()
 
     def clock(self) -> Object:
         """The current time, mode and speed, and the last heartbeats."""

@@ -132,6 +132,10 @@ class LiveFigures:
         self.process()
         return self.past.answer(figure_that_draws(self.resolve(request.figure), focus_of(request.subject)), request)
 
+    def pod_letters(self) -> dict[str, str]:
+        """Returns the key of each Pod that has been drawn, by its letter."""
+        return self._state.pod_letters()
+
     def resolve(self, name: str) -> str:
         """Returns the figure for a choice: a figure, the controller manager, or anything else for the default."""
         if name != CONTROLLER_MANAGER:

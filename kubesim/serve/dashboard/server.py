@@ -95,6 +95,10 @@ class Dashboard:
         self._news_of_top.stop()
         await self._server.stop()
 
+    def pod_letters(self) -> dict[str, str]:
+        """The key of each Pod, by its letter in the figure."""
+        return self._news.pod_letters()
+
     def wake(self) -> None:
         """Notifies the event streams that there may be updates."""
         self._server.wake()

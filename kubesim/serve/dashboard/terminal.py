@@ -31,6 +31,7 @@ from kubesim.kubectl.shell import Console, queued_commands
 from kubesim.serve.courses.exercise import ServedExercise
 from kubesim.serve.host_shell import COMMANDS, run_kubesim, without_profile
 from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.workspace.pod_letters import Letters, PodLetters
 from kubesim.serve.workspace.problems import problems_in
 from kubesim.serve.workspace.shell import EditorSession, new_shell, text_of
 from kubesim.serve.workspace.ssh import run_ssh
@@ -58,9 +59,11 @@ class PageTerminal:
         exercise: ServedExercise | None = None,
         files: Mapping[str, str] | None = None,
         saved: Object | None = None,
+        letters: Letters = dict,
     ) -> None:
         self._editor = EditorSession(self._show_file)
-        self.shell = new_shell(cluster, Kubectl(cluster.client), self._editor, self._kubesim)
+        self._pod_letters = PodLetters(cluster, letters)
+        self.shell = new_shell(cluster, Kubectl(cluster.client), self._editor, self._kubesim, self._pod_letters)
         if saved is not None:
             self.shell.restore(saved)
         else:
@@ -130,7 +133,7 @@ class PageTerminal:
         self._file = file and {"number": self._edits, **file}
 
     async def _kubesim(self, given: Sequence[str], console: Console) -> int:
-        words = without_profile(given, self._profile)
+        words = self._pod_letters.in_kubesim(without_profile(given, self._profile))
         if words[:1] == ["ssh"]:
             return await run_ssh(self._cluster, words[1:], console)
         if words[:-1] in (["compose", "convert"], ["compose", "up"]) and not words[-1].startswith("-"):

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 
 from kubesim.api.errors import ConflictError
 from kubesim.api.stored import Object
-from kubesim.api.traffic import Addresses
+from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses
 from kubesim.cluster import SimCluster
 from kubesim.containers.program import Dial, Lookup
 from kubesim.containers.sockets import Sockets
@@ -16,6 +16,9 @@ from kubesim.kubectl.shell import StudentShell
 from kubesim.kubectl.shell.console import Main
 from kubesim.kubectl.shell.help import ALL_SUGGESTIONS
 from kubesim.proxy.outside import OUTSIDE
+from kubesim.serve.workspace.notes import TerminalNotes
+from kubesim.serve.workspace.pod_letters import PodLetters
+from kubesim.sim import Network
 
 
 class EditorSession:
@@ -49,26 +52,40 @@ class EditorSession:
 class StudentNetwork(Sockets):
     """The network for the student's curl: node ports and load balancers are reachable by address, without DNS."""
 
+    def __init__(self, network: Network, notes: TerminalNotes) -> None:
+        super().__init__(network, OUTSIDE)
+        self._notes = notes
+
     async def perform(self, wanted: Dial | Lookup) -> None:
         """Performs a connection or a DNS lookup for curl, wget or nc."""
         if isinstance(wanted, Lookup):
             wanted.found = Addresses(reason="NXDOMAIN")
-        else:
-            await super().perform(wanted)
+            self._notes.on_unreachable(wanted.name)
+            return
+        await super().perform(wanted)
+        if wanted.reply is not None and wanted.reply.outcome not in (ANSWERED, CONNECTED):
+            self._notes.on_unreachable(wanted.address, wanted.port)
 
 
 def new_shell(
-    cluster: SimCluster, kubectl: Kubectl, editor: EditorSession, kubesim: Main, files: Mapping[str, str] | None = None
+    cluster: SimCluster,
+    kubectl: Kubectl,
+    editor: EditorSession,
+    kubesim: Main,
+    letters: PodLetters,
+    files: Mapping[str, str] | None = None,
 ) -> StudentShell:
     """A shell outside the cluster. `kubesim` implements that program."""
+    notes = TerminalNotes(cluster, letters)
     return StudentShell(
         kubectl,
         files=files,
         editor=editor.edit,
         programs={"kubesim": kubesim},
-        sockets=StudentNetwork(cluster.sim.network, OUTSIDE),
+        sockets=StudentNetwork(cluster.sim.network, notes),
         clock=cluster.sim.clock.unix_ns,
         suggestions=ALL_SUGGESTIONS,
+        notes=notes,
     )
 
 
