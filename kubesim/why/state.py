@@ -12,6 +12,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.kinds.core.pod_printer import status_column
 from kubesim.history.imported import Source
 from kubesim.plurals import pluralize
+from kubesim.why.outages import outage
 from kubesim.why.past import History
 
 EXISTS = "exists"
@@ -32,7 +33,7 @@ def _generic_state(_: History, obj: Object) -> str:
     return f"is {phase}" if phase else EXISTS
 
 
-def _pod_state(_: History, pod: Object) -> str:
+def _pod_state(past: History, pod: Object) -> str:
     node = (pod.get("spec") or {}).get("nodeName")
     word = status_column(pod) or "Pending"
     if word in ADJECTIVES:
@@ -41,9 +42,16 @@ def _pod_state(_: History, pod: Object) -> str:
         state = f"is in {word}"
     else:
         state = f"has the status {word}"
-    if word == "Running":
-        state += " and ready" if is_ready(pod) else ", but not ready,"
+    if word == "Running" and is_ready(pod):
+        state = f"{_verb_for_report(past, node)} Running and ready"
+    elif word == "Running":
+        state += ", but not ready,"
     return f"{state} on {node}" if node else state
+
+
+def _verb_for_report(past: History, node: str | None) -> str:
+    """A status that a kubelet has reported stays unchanged while that kubelet is down or cut off."""
+    return "still shows as" if node and outage(past, f"kubelet/{node}") else "is"
 
 
 def _pod_statuses(past: History, workload: Object, prefix: str = "") -> str:
@@ -71,9 +79,10 @@ def _ingress_state(_: History, ingress: Object) -> str:
 
 
 def _node_state(past: History, node: Object) -> str:
-    ready = condition(node, "Ready").get("status", "Unknown")
-    state = {"True": "is Ready", "False": "is not Ready"}.get(ready, "is not Ready (Ready=Unknown)")
-    return f"{state}, with {pluralize(len(pods_on(past, node['metadata']['name'])), 'Pod')}"
+    name = node["metadata"]["name"]
+    states = {"True": f"{_verb_for_report(past, name)} Ready", "False": "is not Ready"}
+    state = states.get(condition(node, "Ready").get("status", "Unknown"), "is not Ready (Ready=Unknown)")
+    return f"{state}, with {pluralize(len(pods_on(past, name)), 'Pod')}"
 
 
 def _workload_state(past: History, obj: Object) -> str:

@@ -19,7 +19,7 @@ USUAL_EVENTS = (
     What.ENDPOINTS_COUNTED, What.PODS_COUNTED, What.IMAGE_PULLED, What.IMAGE_PRESENT,
 )  # fmt: skip
 # They add nothing to a more specific reason.
-BACKGROUND = (*ROUTINE, "deployment.revision.new", "endpoints.all-ready", "ingress.served")
+BACKGROUND = (*ROUTINE, "deployment.revision.new", "endpoints.all-ready", "ingress.served", "node.heartbeat.on-time")
 ONLY_NODE = "scheduler.only-node"
 RETRY = "retry"  # A value of the scheduler's decisions: the sentence about when it tries again.
 

@@ -211,8 +211,17 @@ async def test_a_node_whose_kubelet_was_stopped_still_shows_as_ready(cluster: Si
     await cluster.faults.stop("kubelet/node-2")
     await cluster.run_for(1)
     assert said(cluster, "node/node-2").startswith(
-        "Node node-2 is Ready, with 0 Pods.\nThe kubelet of node-2 was stopped 1 s ago."
+        "Node node-2 still shows as Ready, with 0 Pods.\nThe kubelet of node-2 was stopped 1 s ago."
     )
+
+
+async def test_a_pod_on_a_node_that_was_just_powered_off_only_shows_as_running(cluster: SimCluster) -> None:
+    await cluster.kubectl("run web --image=nginx")
+    await cluster.run_for(10)
+    node = ask(cluster, "pod/web")["now"].removeprefix("Pod web is Running and ready on ").removesuffix(".")
+    await cluster.faults.stop(node)
+    await cluster.run_for(1)
+    assert ask(cluster, "pod/web")["now"] == f"Pod web still shows as Running and ready on {node}."
 
 
 async def test_a_container_killed_by_a_probe_did_not_exit_by_itself(cluster: SimCluster) -> None:

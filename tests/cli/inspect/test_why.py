@@ -35,7 +35,7 @@ def test_why_and_narrate_accept_a_recording(call: Any, tmp_path: Path) -> None:
     file = str(tmp_path / "run.jsonl.gz")
     assert call("run", "node-failure", "--quiet", "--trace", file).code == 0
     answer = json.loads(call("why", "node/node-2", "--trace", file, "--at", "80s", "--output", "json").out)
-    assert (answer["now"], answer["seconds"]) == ("Node node-2 is Ready, with 2 Pods.", 80.0)
+    assert (answer["now"], answer["seconds"]) == ("Node node-2 still shows as Ready, with 2 Pods.", 80.0)
     lines = [json.loads(line) for line in call("narrate", file, "--output", "json").out.splitlines()]
     assert "crash node-2" in [line["text"] for line in lines]
 
