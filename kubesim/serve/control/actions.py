@@ -151,11 +151,11 @@ def requests_of(cluster: SimCluster, key: str) -> Iterator[Action]:
 
 
 def _peers(cluster: SimCluster, selected: Stored, *kinds: str) -> list[Stored]:
-    """The other objects that have a separate address. Those of the user come first."""
+    """The other objects that have a separate address. Those of the user come first, and of these the working ones."""
 
-    def rank(peer: Stored) -> tuple[bool, bool]:
+    def rank(peer: Stored) -> tuple[bool, bool, bool]:
         is_system = peer.namespace == "kube-system" or peer.key == "default/kubernetes"
-        return is_system, peer.namespace != selected.namespace
+        return is_system, peer.namespace != selected.namespace, _is_failing_pod(cluster, peer)
 
     peers: list[Stored] = []
     for kind in kinds:
@@ -163,6 +163,14 @@ def _peers(cluster: SimCluster, selected: Stored, *kinds: str) -> list[Stored]:
         others = (each for each in ranked if each is not selected and not each.object["spec"].get("hostNetwork"))
         peers += islice((each for each in others if _has_address(cluster, each)), PEERS_MAX)
     return sorted(peers, key=rank)
+
+
+def _is_failing_pod(cluster: SimCluster, stored: Stored) -> bool:
+    """Whether it is a Pod that is terminating, or whose node is powered off."""
+    if stored.object["kind"] != "Pod":
+        return False
+    host = cluster.faults.hosts.get(stored.object["spec"].get("nodeName", ""))
+    return "deletionTimestamp" in stored.object["metadata"] or (host is not None and not host.is_on)
 
 
 def _has_address(cluster: SimCluster, stored: Stored) -> bool:

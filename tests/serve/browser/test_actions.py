@@ -18,7 +18,7 @@ from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.serve.control.action_runner import PAUSED
-from kubesim.serve.control.actions import actions_on
+from kubesim.serve.control.actions import actions_on, requests_of
 from kubesim.serve.control.why import explain_object
 from kubesim.serve.daemon.control_api import Control
 from kubesim.serve.host_shell import ARGUMENT, COMMANDS
@@ -190,3 +190,14 @@ async def test_the_buttons_end_the_faults_of_lessons() -> None:
         await act(cluster, "component etcd", "start etcd etcd-1")
         await act(cluster, "component apiserver", "start apiserver")
         assert active_faults(cluster) == []
+
+
+async def test_a_pod_on_a_powered_off_node_is_not_the_first_sender_of_a_request(cluster: SimCluster) -> None:
+    await cluster.kubectl("create deployment web --image=nginx --replicas=3")
+    await cluster.kubectl("expose deployment web --port=80")
+    await cluster.run_for(10)
+    first = next(requests_of(cluster, "Service default/web")).label
+    pod = cluster.observer.latest["Pod"][first.replace("Pod ", "default/")]
+    await cluster.faults.stop(pod.object["spec"]["nodeName"])
+    senders = [each.label for each in requests_of(cluster, "Service default/web") if each.label.startswith("Pod web")]
+    assert senders[-1] == first
