@@ -5,6 +5,7 @@
 /** @import { Connection } from "./workspace.js" */
 
 import { make } from "../shared/dom.js";
+import { moreButton, showExplanationsFromStart } from "./terminal_scroll.js";
 
 const OPTIONS = {
   scrollback: 3000,
@@ -36,6 +37,7 @@ export async function loadXterm({ addressOf, ask }, send) {
   );
   terminal.onResize(() => ask("resize", { columns: terminal.cols }));
   ignoreControlSequences(terminal.parser);
+  showExplanationsFromStart(terminal);
 
   const enableReader = () => {
     terminal.options.screenReaderMode = true;
@@ -45,6 +47,7 @@ export async function loadXterm({ addressOf, ask }, send) {
     "div",
     { id: "screen" },
     make("button", { type: "button", id: "reader", onclick: enableReader }, READER_LABEL),
+    moreButton(terminal),
   );
   return {
     element,
