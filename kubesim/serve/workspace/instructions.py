@@ -18,11 +18,12 @@ kubectl create deployment web --image=nginx --replicas=4
 **2. Break a node.** Select **node-2** in the figure, and press **Power off**.
 
 **3. Speed up.** Kubernetes waits almost six minutes before it replaces that node's Pods. Press **1\u00d7**
-below the figure until it shows **60\u00d7**, and watch.
+below the figure until it shows **60\u00d7**, and watch. Then press it until it shows **1\u00d7** again.
 
-**4. Ask why.** Select a Pod. The panel explains its state.
+**4. Ask why.** Select a Pod, and the panel explains its state. Or type `kubesim why A`.
 
-**5. Rewind.** Drag the time slider, or press the mark of the failure on it.
+**5. Rewind.** Drag the time slider, or press the red mark of the failure above it. **Back to live** returns
+to the present.
 
 You can also type in the terminal, and write manifests in the **Editor**. For more commands:
 

@@ -7,14 +7,16 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
-from kubesim.api.resources import PODS, SERVICES
+from kubesim.api.resources import NODES, PODS, SERVICES, Resource
 from kubesim.api.stored import Stored
 from kubesim.cluster import SimCluster
 from kubesim.serve.workspace.pod_letters import PodLetters, kubectl_with_names
 
 UNKNOWN_NAME = re.compile(r'pods "\w+" not found|have a resource type "\w+"')
+FROM_TEMPORARY_POD = "kubectl run tmp --rm -it --restart=Never --image=busybox -- wget -qO-"
+HTTP_PORT = 80
 YELLOW = "\x1b[33m"
 PLAIN = "\x1b[0m"
 
@@ -44,20 +46,27 @@ class TerminalNotes:
             if f"{pod.namespace}/{pod.name}" not in existing:
                 self._add(f"Pod {pod.letter} no longer exists. To see what happened:", ["kubesim", "why", pod.letter])
                 return
-        self._add("The letters are only labels in the figure. kubectl needs the Pod's name:", ["kubectl", *named])
+        self._add("Only the figure uses letters. kubectl needs the Pod's name:", ["kubectl", *named])
 
-    def on_unreachable(self, host: str, port: int = 0) -> None:
-        """Explains a failed lookup of a Service's name, or a failed connection to its cluster IP."""
-        services = self._cluster.observer.latest.get(SERVICES.kind, {}).values()
-        candidates = [each for each in services if host.removesuffix(".") in hosts_of(each)]
-        if not candidates:
-            return
-        service = min(candidates, key=lambda each: each.namespace != "default")
-        text = (
-            f"This shell is outside the cluster, so it cannot reach Service {service.name} as {host}. "
-            "Send the request from a temporary Pod:"
-        )
-        self._add(text, request_from_pod(service, port))
+    def on_request(self, host: str, port: int = 0) -> None:
+        """Explains a request that must fail: to a Service's name or cluster IP, a Pod's address, or a node's name."""
+        host = host.removesuffix(".")
+        services = [each for each in self._all(SERVICES) if host in hosts_of(each)]
+        if services:
+            service = min(services, key=lambda each: each.namespace != "default")
+            self._suggest_pod(f"the name and the cluster IP of Service {service.name}", address_of(service, port))
+        elif any(host == own_address(pod) for pod in self._all(PODS)):
+            self._suggest_pod("the IP addresses of Pods", f"{host}:{port or HTTP_PORT}")
+        elif any(host == node.name for node in self._all(NODES)):
+            text = "This shell cannot resolve the names of nodes. Use the node's INTERNAL-IP:"
+            self._add(text, ["kubectl", "get", "node", host, "-o", "wide"])
+
+    def _all(self, resource: Resource) -> Iterable[Stored]:
+        return self._cluster.observer.latest.get(resource.kind, {}).values()
+
+    def _suggest_pod(self, internal: str, address: str) -> None:
+        reason = f"This shell is outside the cluster, and {internal} work only inside it."
+        self._add(f"{reason}\nSend the request from a temporary Pod:", [*FROM_TEMPORARY_POD.split(), address])
 
     def _add(self, text: str, command: Sequence[str]) -> None:
         self._note = f"{YELLOW}Note: {text}{PLAIN}\n  {shlex.join(command)}\n"
@@ -70,14 +79,18 @@ def hosts_of(service: Stored) -> list[str]:
     return [*names, *(service.object["spec"].get("clusterIPs") or ())]
 
 
-def request_from_pod(service: Stored, port: int) -> list[str]:
-    """The command that sends an HTTP request to a Service: to `port` if it has that, and otherwise to its first one."""
+def own_address(pod: Stored) -> str | None:
+    """The IP address of a Pod, unless it shares that of its node."""
+    return None if pod.object["spec"].get("hostNetwork") else (pod.object.get("status") or {}).get("podIP")
+
+
+def address_of(service: Stored, port: int) -> str:
+    """A Service's name in the namespace `default`, with `port` if it has that, and otherwise with its first one."""
     spec = service.object["spec"]
-    ports = spec.get("ports") or [{"port": 80}]
+    ports = spec.get("ports") or [{"port": HTTP_PORT}]
     chosen = next((each for each in ports if each["port"] == port), ports[0])
     number = chosen["port"]
     if spec.get("clusterIP") == "None" and isinstance(chosen.get("targetPort"), int):
         number = chosen["targetPort"]  # The name of a headless Service resolves to its Pods.
     host = service.name if service.namespace == "default" else f"{service.name}.{service.namespace}"
-    run = ["kubectl", "run", "tmp", "--rm", "-it", "--restart=Never", "--image=busybox"]
-    return [*run, "--", "wget", "-qO-", f"{host}:{number}"]
+    return f"{host}:{number}"

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 
 from kubesim.api.errors import ConflictError
 from kubesim.api.stored import Object
-from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses
+from kubesim.api.traffic import Addresses
 from kubesim.cluster import SimCluster
 from kubesim.containers.program import Dial, Lookup
 from kubesim.containers.sockets import Sockets
@@ -60,11 +60,10 @@ class StudentNetwork(Sockets):
         """Performs a connection or a DNS lookup for curl, wget or nc."""
         if isinstance(wanted, Lookup):
             wanted.found = Addresses(reason="NXDOMAIN")
-            self._notes.on_unreachable(wanted.name)
+            self._notes.on_request(wanted.name)
             return
+        self._notes.on_request(wanted.address, wanted.port)  # Most users press Ctrl-C long before it times out.
         await super().perform(wanted)
-        if wanted.reply is not None and wanted.reply.outcome not in (ANSWERED, CONNECTED):
-            self._notes.on_unreachable(wanted.address, wanted.port)
 
 
 def new_shell(

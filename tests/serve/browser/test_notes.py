@@ -29,9 +29,8 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
 
 
 def suggestion_in(output: str) -> str:
-    *_, note, command = output.splitlines()
-    assert "Note: " in note
-    return command.strip()
+    assert "Note: " in output
+    return output.splitlines()[-1].strip()
 
 
 def test_why_accepts_the_letter_that_the_figure_shows(page: Page) -> None:
@@ -56,6 +55,21 @@ def test_the_note_about_a_service_has_a_command_that_works(page: Page) -> None:
     command = suggestion_in(page.type("curl web"))
     assert suggestion_in(page.type("wget -qO- http://web.default.svc.cluster.local:8080")) == command
     assert "Welcome to nginx" in page.type(command)
+
+
+def test_an_interrupted_request_to_a_pod_has_a_note_with_a_command_that_works(page: Page) -> None:
+    address = page.type("kubectl get pod web -o template='{{.status.podIP}}{{\"\\n\"}}'")
+    page.ask("keys", text=f"curl {address}\r")
+    page.wait(1)
+    page.ask("keys", text="\x03")
+    page.wait(1)
+    command = suggestion_in(page.screen.rpartition("curl ")[2].rpartition("\n")[0])
+    assert command.endswith(f"{address}:80")
+    assert "Welcome to nginx" in page.type(command)
+
+
+def test_the_note_about_the_name_of_a_node_leads_to_its_address(page: Page) -> None:
+    assert "INTERNAL-IP" in page.type(suggestion_in(page.type("curl node-1:30080")))
 
 
 @pytest.mark.parametrize(
