@@ -97,6 +97,7 @@ PROGRAMS = {
     "test_transcripts": ("kubectl", "bash"),
     "test_top": (),
     "test_teacher": ("bash", "chromium", "node", "npm"),
+    "test_terminal": ("chromium", "npm"),
     "test_tutorials": ("kubectl", "bash", "curl", "openssl"),
     "test_tutorial_pages": ("bash", "kubectl", "sed"),
     "test_view_controller_manager": ("chromium", "npm"),

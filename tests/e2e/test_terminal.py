@@ -1,0 +1,37 @@
+"""The page's terminal beside the figure: the letters of Pods, long answers, and a rewound figure."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.e2e.browser import Browser
+from tests.e2e.conftest import Served
+from tests.e2e.live_pages import open_workspace, share_packages
+from tests.e2e.visitor import FRAME, SCREEN
+
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
+
+PRESENT = "This terminal always shows the present."
+
+
+def test_the_terminal_explains_a_pod_by_its_letter_and_says_that_it_shows_the_present(
+    unstarted: Served, browser: Browser
+) -> None:
+    share_packages(unstarted)
+    unstarted.kubesim("course", "start", "first-class", "parts")
+    student = open_workspace(browser, unstarted, "-p", "exercise")
+    student.until(f"{FRAME}.body.textContent.includes('web')")
+    student.type("kubectl logs A", "kubectl logs web-")
+
+    student.type("kubesim why A --verbose; seq 100")
+    student.until(rf"/^~ \$ kubesim why A.*\nPod web-/.test({SCREEN})")
+    student.sees("More ↓")
+    student.type("echo $((6 * 7))", "42\n~ $")
+    student.until("document.querySelector('#more-output').hidden")
+
+    assert PRESENT not in browser.text()
+    student.click("Step back", FRAME)
+    student.sees(PRESENT)
+    student.click("Back to live", FRAME)
+    student.until("!document.querySelector('#present-note').checkVisibility()")
+    assert browser.complaints == []
