@@ -50,6 +50,7 @@ class TerminalNotes:
 
     def on_request(self, host: str, port: int = 0) -> None:
         """Explains a request that must fail: to a Service's name or cluster IP, a Pod's address, or a node's name."""
+        self._cluster.observer.flush()  # The previous command may have created the Service in this instant.
         host = host.removesuffix(".")
         services = [each for each in self._all(SERVICES) if host in hosts_of(each)]
         if services:
