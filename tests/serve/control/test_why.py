@@ -101,7 +101,7 @@ async def test_an_object_can_be_explained_as_of_an_earlier_time(cluster: SimClus
     await cluster.faults.stop("node-2")
     await cluster.run_for(400)
     early = await ask(cluster, "node/node-2", at="385s")
-    assert early["now"].startswith("Node node-2 is Ready")
+    assert early["now"].startswith("Node node-2 still shows as Ready")
     assert early["awaited"][0]["text"] == "node-2 is marked Ready=Unknown if no heartbeat arrives"
     assert (await ask(cluster, "node/node-2", at="09:00:45"))["seconds"] == 45.0
     assert (await ask(cluster, "node/node-2", at="2024-01-13T09:02:00Z"))["now"].startswith("Node node-2 is not Ready")
