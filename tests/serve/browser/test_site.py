@@ -25,7 +25,7 @@ from kubesim.serve.browser.site.bundle import is_shipped
 from kubesim.serve.pinned_packages import WHEELS, SiteError, fetched
 
 WHY_FORMS = (
-    "", "web --verbose", "deploy/web", "pod/broken", "node/node-2", "svc/web", "http://web --from node/node-1"
+    "", "A", "web --verbose", "deploy/web", "pod/broken", "node/node-2", "svc/web", "http://web --from node/node-1"
 )  # fmt: skip
 IMPORTS = """
 import importlib, pathlib, pkgutil, sys
