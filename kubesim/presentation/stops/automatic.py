@@ -402,7 +402,7 @@ class AutomaticStops:
             news.sources.sort(key=lambda each: self._created.get(objects_of(each)[0], 0))
         spec = spec_of_script(lines) if news.rank is Rank.SCRIPT else spec_of(news, self._last_seconds)
         type_ = What.REMARK if news.rank is Rank.SCRIPT else news.type
-        actor = "you" if any(line.style == "step" for line in lines) else news.actor
+        actor = "you" if any(line.style == "step" or is_command_output(line) for line in lines) else news.actor
         keys = dict.fromkeys([*news.objects, *(each.object for each in news.written)])
         selected = [occurrence_of(type_, key, actor) for key in list(keys)[:SELECTED_MAX]] or [
             Occurrence(type_, by=actor)

@@ -203,8 +203,10 @@ def news_of_decision(record: DecisionRecord, replaced: Rule | None) -> News | No
     """Returns a decision as news, or None. `replaced` is the rule of the wait that it replaces."""
     rule = record.rule
     rank, variant, limit = _classify(rule.id, rule.effect)
-    if rank is None or (is_of_system(record.subject) and rank is not Rank.ESSENTIAL):
+    if rank is None:
         return None
+    if is_of_system(record.subject) and not is_refusal(rule.id):
+        return None  # No figure draws system Pods. A refusal explains why a command fails.
     if rule.effect is Effect.SETTLED and replaced is None and not rule.id.startswith(("job.", "admission.")):
         return None
     if rule.id == "admission.namespace-terminating" and record.subject.startswith("Event "):

@@ -36,13 +36,13 @@ from kubesim.presentation.stops.frames import FrameRecorder
 from kubesim.presentation.stops.news import is_command_output, is_refusal
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
 from kubesim.presentation.stops.sentences import SentenceError, Words, fill_words
+from kubesim.presentation.stops.transcript import fitting_output
 from kubesim.sim import DecisionRecord, Record
 
 # Computing a figure takes time in proportion to the cluster, so only the last moments before a stop become frames.
 DRAWN_MOMENTS_MAX = 1500
 EXPERIMENT_DRAWN_MOMENTS_MAX = 60  # Most of its moments are requests, and a reader waits while they are drawn.
 DRAWN_OBJECTS_MAX = 30_000  # Moments times Pods and nodes.
-OUTPUT_LINES_MAX = 16  # Of an automatic stop.
 NAME = r"[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?"
 POD_KEY = re.compile(rf"Pod {NAME}/({NAME})")
 REACHED_POD = re.compile(rf"(answered by|connected to) ({NAME}/{NAME})")  # In the result of a packet.
@@ -313,7 +313,7 @@ class Storyboard:
             reason = f"{target} does not exist at any time of the run"
             self._targets.setdefault(target, Omission(cue.place or 0, reason, self._step, is_shown=True))
         lines, self.lines = self.lines, []
-        command, output = self._command_of(cue, lines)
+        command, output = self._command_of(cue, lines, named_words)
         self._earlier_command = self._command
         if self._draws:
             start = self._intervals[-1].end if self._intervals else 0
@@ -434,7 +434,7 @@ class Storyboard:
         fill = partial(fill_words, cue.spec, values)
         return fill(letter), fill(with_name), fill(_pod_name)
 
-    def _command_of(self, cue: Cue, lines: Sequence[Line]) -> tuple[str, Sequence[str]]:
+    def _command_of(self, cue: Cue, lines: Sequence[Line], words: Words) -> tuple[str, Sequence[str]]:
         """Returns the command that a stop shows, and its output."""
         lines = [line for line in lines if line.seconds >= self._began - SAME_INSTANT_SECONDS]  # Of this step.
         if cue.place is not None:
@@ -445,7 +445,7 @@ class Storyboard:
             return "", ()
         command = printed.pop(0).text if printed[0].style == "step" else self._earlier_command
         output = [f"$ {line.text}" if line.style == "step" else line.text.removeprefix(REFUSED) for line in printed]
-        return command, output if len(output) <= OUTPUT_LINES_MAX else [*output[: OUTPUT_LINES_MAX - 1], "…"]
+        return command, fitting_output(output, command, words.say, words.note)
 
     def _output_at(self, cue: Cue) -> list[str]:
         """Returns what the latest command has printed. kubectl prints after the writes that a stop selects."""

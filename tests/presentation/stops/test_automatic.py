@@ -341,3 +341,24 @@ def test_a_pod_that_a_stateful_set_deletes_has_one_stop(rule):
 def test_the_title_of_a_command_has_its_verb_but_no_flag(title):
     stops, _ = stops_of([step(0), line(0, f"{title} --help", "step"), end(9)], draws=False)
     assert titles(stops) == [title]
+
+
+@pytest.mark.parametrize(
+    ("rule", "is_shown"),
+    [("taint-eviction.toleration-expired", False), ("eviction.granted", False), ("eviction.refused", True)],
+)
+def test_a_system_pod_has_a_stop_only_if_a_request_for_it_is_refused(rule, is_shown):
+    rows = [step(0), *decision(1, 1, rule, "acts", subject="Pod kube-system/coredns"), end(9)]
+    assert ("Pod coredns" in str(said(rows)[0])) == is_shown
+
+
+def test_a_long_output_is_shortened_and_its_other_lines_are_counted():
+    printed = [f"deployment.apps/my-release-webshop-{number} created" for number in range(15)]
+    rows = [step(0), line(0, "kubectl apply -f a.yaml", "step"), *(line(0, each, "output") for each in printed), end(9)]
+    (only,), _ = stops_of(rows, draws=False)
+    assert only.output == [*printed[:11], "… 4 more lines"]
+
+
+def test_the_late_error_of_a_command_highlights_kubectl():
+    rows = [step(0), line(0, "kubectl wait", "step"), line(20, "kubectl failed: timed out", "output"), end(29)]
+    assert [each.highlighted for each in stops_of(rows)[0]] == [["clients"], ["clients"]]
