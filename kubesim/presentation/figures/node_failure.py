@@ -248,6 +248,11 @@ class NodeFailureFigure(Figure):
         return isinstance(moment.source, Record) or (self._outage is None and isinstance(moment.source, Write))
 
     @override
+    def subjects(self, focus: Focus, latest: str) -> list[str]:
+        """System Pods are not drawn, so their workload would seem to have none."""
+        return [key for key in super().subjects(focus, latest) if not is_of_system(key)]
+
+    @override
     def state(self, focus: Focus) -> NodeFailure:
         cluster = self.cluster
         workload = self.main_workload(focus)
@@ -255,6 +260,7 @@ class NodeFailureFigure(Figure):
         by_node: dict[str, list[PodView]] = {}
         for key, pod in (pods | cluster.all("Pod")).items():
             by_node.setdefault(node_of(pod), []).append(cluster.pod_view(key))
+        unscheduled = [each for each in by_node.get("", []) if each.key in pods]  # They are drawn in its card.
         shown, others = self._selection.choose([*focus.objects, self._failed_node()])
         columns = [self._column(key, by_node.get(key, []), focus) for key in shown]
         outage = self._outage
@@ -283,12 +289,12 @@ class NodeFailureFigure(Figure):
             kind if is_alone else f"{kind} {short(workload)}",
             self._desired(workload, actual),
             actual,
-            self._unscheduled.assign("", by_node.get("", []), focus.objects),
+            self._unscheduled.assign("", unscheduled, focus.objects),
             list(self._controllers),
             None if self._has_missed_failure and focus.is_live else outage,
             cluster.is_down(CONTROLLER_MANAGER),
             hides_grace=focus.is_asking and outage is None and focus.mark == "heartbeats",
-            hidden_unscheduled=max(0, len(by_node.get("", [])) - UNSCHEDULED_MAX),
+            hidden_unscheduled=max(0, len(unscheduled) - UNSCHEDULED_MAX),
         )
 
     def _desired(self, workload: str, default: int) -> int:

@@ -3,6 +3,7 @@ import shutil
 import pytest
 
 from kubesim.lessons.scenario import find_scenario
+from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.node_failure import NodeFailureFigure
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim.outages import OutageChange
@@ -194,5 +195,18 @@ def test_endpoints_are_counted_only_for_a_workload_that_a_service_selects(script
 
 def test_unscheduled_pods_that_are_not_drawn_are_counted(script):
     for number in range(10):
-        script.write(f"Pod default/p-{number}")
+        script.write(f"Pod default/p-{number}", owner="StatefulSet/db")
     assert script.state().hidden_unscheduled == 8
+
+
+def test_a_system_pod_does_not_select_a_workload_whose_pods_are_not_drawn(script):
+    script.write("ReplicaSet kube-system/coredns", spec={"replicas": 2})
+    script.write("Pod kube-system/coredns-1", owner="ReplicaSet/coredns", **ON_NODE)
+    assert script.figure.state(Focus(["Pod kube-system/coredns-1"])) == script.state()
+
+
+def test_only_its_own_pending_pods_wait_in_the_card_of_a_workload(script):
+    script.write("Pod default/other", status={"phase": "Pending"})
+    assert not any(script.state().unscheduled)
+    script.write("Pod default/db-1", owner="StatefulSet/db", status={"phase": "Pending"})
+    assert [pod.key for pod in script.state().unscheduled if pod] == ["Pod default/db-1"]
