@@ -52,3 +52,12 @@ test("a shortened name keeps its ordinal or its tag", () => {
   });
   assert.deepEqual(shortened, ["my-rele…-2", "kubern…:v2", "nginx:1.2…"]);
 });
+
+test("the shortened names of a Helm release keep the part in which they differ", () => {
+  const { element, draw } = mockCanvas();
+  const shortened = ["my-release-shop-frontend", "my-release-shop-postgres", "landing-page-of-mine"].map((name) => {
+    draw(text(0, 0, name, { fit: 130 }));
+    return element.textContent;
+  });
+  assert.deepEqual(shortened, ["my-…-frontend", "my-…-postgres", "landing…-mine"]);
+});

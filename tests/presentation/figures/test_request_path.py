@@ -379,3 +379,12 @@ def test_a_service_without_pods_leads_to_the_cron_job_whose_pod_template_it_sele
         script.write(f"CronJob default/{name}", labels=own, spec={"jobTemplate": {"spec": {"template": template}}})
     script.write("Service default/web", spec={"selector": labels})
     assert [each.workload for each in script.state().groups] == ["CronJob default/template"]
+
+
+def test_a_policy_card_shortens_the_prefixes_of_labels():
+    script = Script(RequestPathFigure)
+    labels = {"app.kubernetes.io/name": "web"}
+    script.write("Pod default/web", labels=labels, spec={"containers": []}, status=READY)
+    script.write("Service default/web", spec={"selector": labels})
+    script.write("NetworkPolicy default/web", spec={"podSelector": {"matchLabels": labels}, "policyTypes": ["Ingress"]})
+    assert [each.selects for each in script.state().policies] == [Tag("…/name=web")]

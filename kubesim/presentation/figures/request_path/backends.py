@@ -28,6 +28,7 @@ from kubesim.presentation.picture.entries import app_of, is_of_system, short
 GROUPS_MAX = 3
 PODS_MAX = {1: 6, 2: 4, 3: 2}  # In a group, by the number of groups.
 TAGS_MAX = 3
+GROUP_TAGS_MAX = {1: 3, 2: 3, 3: 2}  # By the number of groups.
 COMPARED_MAX = 50
 GENERATED_LABELS = (
     "-hash",
@@ -196,7 +197,7 @@ class Backends:
         selector = min(selectors, key=lambda each: len(each.items() - labels.items()), default={})
         tags = [label_tag(name, labels, matches=labels.get(name) == value) for name, value in selector.items()]
         others = [Tag(_text(name, value)) for name, value in labels.items() if name not in selector]
-        return limited([*tags, *others], TAGS_MAX)
+        return limited([*tags, *others], GROUP_TAGS_MAX[len(self._shown)])
 
     def _backend(self, key: str) -> Backend:
         view = self._cluster.pod_view(key)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
@@ -19,6 +20,7 @@ from kubesim.presentation.picture.entries import short
 from kubesim.proxy.network_policy import EGRESS, INGRESS, ConnectionEnd, is_peer, isolates
 
 TAGS_MAX = 2
+KEY_PREFIX = re.compile(r"[a-z][a-z0-9.-]*\.[a-z]+/")
 PEERS = {INGRESS: "from", EGRESS: "to"}
 
 
@@ -41,7 +43,7 @@ def with_policies(cluster: ClusterState, state: PathState, flows: Sequence[FlowH
             rules = policy["spec"].get(direction.lower()) or ()
             tags = list(_allowed(cluster, rules, PEERS[direction], own[parts[0]], others))
             allows = limited(tags, TAGS_MAX, prefers_matches=True)  # One matching peer is enough.
-            selects = Tag(str(label_selector(policy["spec"].get("podSelector") or {})) or "all Pods")
+            selects = Tag(_without_prefixes(str(label_selector(policy["spec"].get("podSelector") or {}))) or "all Pods")
             cards.append(PolicyCard(key, short(key), selects, f"allows {PEERS[direction]}", allows, parts))
             isolated[direction] += parts
             peers += [peer for rule in rules for peer in rule.get("from") or () if not controller]
@@ -66,9 +68,14 @@ def _allowed(
             yield Tag("anywhere")
         for peer in rule.get(side) or ():
             matches = (is_peer(peer, _end(cluster, each), _end(cluster, own), namespace_labels) for each in others)
-            yield Tag(describe_peer(peer), any(matches) if others else None)
+            yield Tag(_without_prefixes(describe_peer(peer)), any(matches) if others else None)
         if ports := [describe_port(each) for each in rule.get("ports") or ()]:
             yield Tag(f"on port {', '.join(dict.fromkeys(ports))}")
+
+
+def _without_prefixes(selector: str) -> str:
+    """`…/name=web` for `app.kubernetes.io/name=web`, as on the tags of Pods."""
+    return KEY_PREFIX.sub("…/", selector)
 
 
 def describe_port(port: Object) -> str:

@@ -10,7 +10,7 @@ from kubesim.presentation.figures.request_path.backends import GROUPS_MAX
 from kubesim.presentation.figures.request_path.subject import FLOWS_MAX, SERVICES_MAX
 from kubesim.presentation.figures.request_path.views import PathState, Room, Slot
 
-POD_PLACES_MAX = 8
+GROUP_ROWS_MAX = 19  # Of text, in the column of the groups.
 
 
 def with_room(states: Sequence[PathState]) -> list[PathState]:
@@ -20,10 +20,15 @@ def with_room(states: Sequence[PathState]) -> list[PathState]:
     fits = {
         "clients": len(room.clients) <= (1 if has_shared_client else FLOWS_MAX),
         "services": len(room.services) <= SERVICES_MAX,
-        "groups": len(room.groups) <= GROUPS_MAX and sum(each.pods for each in room.groups) <= POD_PLACES_MAX,
+        "groups": len(room.groups) <= GROUPS_MAX and sum(map(_rows_of, room.groups)) <= GROUP_ROWS_MAX,
     }
     full = [column for column in fits if not fits[column]]
     return [replace(each, room=replace(room, **{name: getattr(each.room, name) for name in full})) for each in states]
+
+
+def _rows_of(group: Slot) -> int:
+    """A group's Pods are beside its heading and its tags."""
+    return max(2 * group.pods, 4 + group.tags)
 
 
 def _room_for(states: Sequence[PathState]) -> Room:

@@ -7,7 +7,10 @@ import { flatten } from "./shapes.js";
 
 const SVG_NAMESPACE = "http://www.w3.org/2000/svg";
 const FADE_MILLISECONDS = 200;
-const ORDINAL_OR_TAG = /[a-z][\d-]*?(-\d+|:[\w.-]+)$/; // Similar names differ in it, so a shortened text keeps it.
+// Similar names differ in their endings, so a shortened text keeps them: `db-0`, `nginx:1.27`, `my-shop-api`.
+const ORDINAL_OR_TAG = /[a-z][\d-]*?(-\d+|:[\w.-]+)$/;
+const LAST_OF_THREE_PARTS = /\w-[a-z\d]+(-[a-z\d]+)$/;
+const SHARED_START_MIN = 2; // The names of a Helm release differ only in their last part.
 
 /** @typedef {{element: SVGElement, children: Map<string, Drawn>, names?: string[], style?: string, text?: string, fit?: number, fades: boolean}} Drawn */
 
@@ -124,11 +127,13 @@ function setText(element, words, width) {
   if (width === undefined || !words) return true;
   if (!element.getComputedTextLength()) return false;
   const characters = [...words];
-  const ending = ORDINAL_OR_TAG.exec(words)?.[1] ?? "";
+  const ordinal = ORDINAL_OR_TAG.exec(words)?.[1];
+  const ending = ordinal ?? LAST_OF_THREE_PARTS.exec(words)?.[1] ?? "";
+  const startMin = ordinal ? ordinal.length : SHARED_START_MIN;
   let length = characters.length;
   while (length > 1 && element.getComputedTextLength() > width) {
     length = Math.min(length - 1, Math.floor((length * width) / element.getComputedTextLength()));
-    const kept = length >= 2 * ending.length ? ending : "";
+    const kept = length >= startMin + ending.length ? ending : "";
     const start = characters.slice(0, length - kept.length).join("");
     element.textContent = `${start.trimEnd()}…${kept}`;
   }

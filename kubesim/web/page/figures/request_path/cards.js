@@ -26,7 +26,7 @@ function tagShape(key, x, y, { text: words, matches }, room, { line, isNarrow },
   const verdict = matches ? "running" : "failed";
   const stroke = isCompared ? verdict : "wire";
   const indent = isCompared ? line + 1 : line / 2;
-  const width = Math.min(room, indent + widthOf(words, size) * 0.92 + 10);
+  const width = Math.min(room, indent + widthOf(words, size) + 10);
   const half = line / 2;
   const outline = `M0 0L8 ${-half}H${width}V${half}H8z`;
   return group(key, x, y, [

@@ -8,6 +8,7 @@ import { NARROW_WIDTH, WIDE } from "../shapes.js";
 
 const WIDE_SIZES = { isNarrow: false, width: WIDE.width, font: 17, line: 26, padding: 12, podSize: 48, resultRow: 58 };
 const LARGE_SIZES = { ...WIDE_SIZES, font: 18, line: 32, podSize: 56 };
+const DENSE_SIZES = { ...WIDE_SIZES, font: 16, line: 22, podSize: 36, resultRow: 52 };
 const NARROW_SIZES = {
   isNarrow: true,
   width: NARROW_WIDTH,
@@ -24,6 +25,7 @@ export const TAG_LINES = 1.25; // The height of a row with a tag.
 const SERVICE_LINES = 4.8; // Without its selector. On a phone, a card has one line less.
 const GROUP_LINES = 3.6;
 const TOP_BAND = 140;
+const HEIGHT_MAX = 752; // On a laptop, the texts of a higher figure are smaller than 14 px.
 
 /** @type {(x: number, y: number, width: number, height: number) => Area} */
 export const area = (x, y, width, height) => ({ x, y, width, height });
@@ -72,12 +74,15 @@ export function layoutOf(state, isNarrow) {
 function widePlaces(room) {
   const large = placesInColumns(room, LARGE_SIZES);
   const isFull = room.hasEntry || room.hasDns || room.hasPolicies || large.height > WIDE.height;
-  return isFull ? placesInColumns(room, WIDE_SIZES) : large;
+  if (!isFull) return large;
+  const normal = placesInColumns(room, WIDE_SIZES);
+  return normal.height <= HEIGHT_MAX ? normal : placesInColumns(room, DENSE_SIZES);
 }
 
 /** @param {Room} room @param {typeof WIDE_SIZES} sizes */
 function placesInColumns(room, sizes) {
   const { line, resultRow, podSize } = sizes;
+  const gapMin = sizes === DENSE_SIZES ? 8 : 16;
   const columns = room.hasEntry ? COLUMNS_WITH_ENTRY : COLUMNS;
   const top = room.hasDns || room.hasPolicies ? TOP_BAND : 0;
   const edge = room.hasBalancer ? 350 : 280;
@@ -86,7 +91,7 @@ function placesInColumns(room, sizes) {
   const least = room.groups.map(({ pods = 0, tags = 0 }) =>
     Math.max(pods * (podSize + 10) + 12, (GROUP_LINES + tags * TAG_LINES) * line),
   );
-  const needed = [services, least].map((heights) => sum(heights) + 16 * heights.length);
+  const needed = [services, least].map((heights) => sum(heights) + gapMin * heights.length);
   const height = Math.max(WIDE.height - top - resultsHeight - 10, ...needed);
   const stretch = Math.max(1, Math.min(2.2, (height - 40 * least.length) / sum(least)));
   const groups = least.map((each) => each * stretch);

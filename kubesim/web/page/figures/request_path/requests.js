@@ -139,6 +139,7 @@ function reasonPlace([x, y], { end }, { isNarrow, width, groups }) {
 export function resultRows({ flows }, layout) {
   const { font, width, padding, resultsTop, resultRow, isNarrow } = layout;
   const step = isNarrow ? 18 : 34;
+  const verdictY = Math.min(40, resultRow - 15);
   const rows = flows.map(({ title, results, isEarlier }, index) => {
     const failed = results.filter((each) => each.failure).length;
     const count = failed ? `${failed} of ${results.length} failed` : `${results.length} succeeded`;
@@ -149,7 +150,7 @@ export function resultRows({ flows }, layout) {
     return group(`results ${index}`, 0, resultsTop + index * resultRow, [
       text(padding, font, title, { size: font, bold: true, fit: isNarrow ? 204 : 250 }),
       verdict &&
-        (isNarrow ? text(width - padding, font, verdict, { ...look, ...END }) : text(padding, 40, verdict, look)),
+        (isNarrow ? text(width - padding, font, verdict, { ...look, ...END }) : text(padding, verdictY, verdict, look)),
       results.map((each, place) =>
         group(`${place}`, left + place * step, isNarrow ? 32 : 28, square(each, layout), { opacity }),
       ),
