@@ -157,6 +157,9 @@ class ControlLoopFigure(Figure):
         owner = self._owner(key)
         unready = [each for each, pod in stored.items() if state_of(pod)[0] != "ready"]
         places = self._places.assign(list(stored | cached), [*focus.objects, *unready])
+        is_at_rest = stored.keys() == cached.keys() and len(stored) == replicas_of(cluster.get(key))
+        if is_at_rest:
+            places = self._places.close_gaps()
 
         def objects(replica_set: Object | None, pods: Mapping[str, Object]) -> Objects:
             views = [cluster.pod_view(each, pods[each]) if each and each in pods else None for each in places]

@@ -131,3 +131,8 @@ class Places:
                 places[places.index(None)] = key
         self._places = places
         return places
+
+    def close_gaps(self) -> list[str | None]:
+        """Moves the keys to the first places, in their order, and returns the key in each place."""
+        self._places = sorted(self._places, key=lambda key: key is None)
+        return self._places

@@ -57,3 +57,11 @@ def test_a_request_for_another_kind_of_workload_does_not_go_to_the_replica_set(s
     [stop] = stops((commands, {"figure": "control-loop"}))
     assert "create Deployment" in labels_of(stop)
     assert "create Job" not in labels_of(stop)
+
+
+def test_the_gaps_of_deleted_pods_close_only_when_the_loop_is_at_rest():
+    stops, _ = lesson_stops(LESSON)
+    states = [frame.state for stop in stops.values() for frame in stop.frames]
+    with_gaps = [state for state in states if None in state.stored.pods]
+    assert with_gaps
+    assert [each for each in with_gaps if each.stored == each.cached and len(states_of(each.stored)) == 3] == []

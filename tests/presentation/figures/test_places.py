@@ -23,3 +23,11 @@ def test_an_object_keeps_its_place_while_it_is_shown_and_important_ones_are_show
 def test_letters_never_repeat():
     assert [letter_for(number) for number in (0, 25, 26, 52)] == ["A", "Z", "A2", "A3"]
     assert len({letter_for(number) for number in range(1000)}) == 1000
+
+
+def test_closing_the_gaps_keeps_the_order_and_the_new_places():
+    places = Places(4)
+    places.assign("abcd")
+    assert places.assign("bd") == [None, "b", None, "d"]
+    assert places.close_gaps() == ["b", "d", None, None]
+    assert places.assign("bde") == ["b", "d", "e", None]
