@@ -69,3 +69,15 @@ test("a card counts the missing Pods if their places do not fit", () => {
   const isCounted = [2, 5].map((count) => cardWords(Array(count).fill("ready"), 3).includes("3 missing"));
   assert.deepEqual(isCounted, [false, true]);
 });
+
+test("a Pod's letter is written only into an area that no other Pod shares", () => {
+  /** @param {string[]} letters */
+  const written = (letters) => {
+    const area = /** @type {const} */ ({ style: "area", colour: "pod-1", points: points({ 0: 10 }), slope: 0 });
+    const series = letters.map((letter) => ({ ...area, label: `Pod ${letter}`, letter }));
+    const chart = { title: "", plots: [{ title: "", top: 10, series }] };
+    const shapes = allShapes(drawChart(chart, { now: 60, messages: [], isNarrow: false }).shapes);
+    return shapes.filter(({ key }) => key.startsWith("letter ")).map(({ children }) => children);
+  };
+  assert.deepEqual([written(["A"]), written(["A", "B"])], [["A"], []]);
+});

@@ -147,7 +147,7 @@ async def test_a_live_chart_has_the_containers_that_started_before_it(cluster):
     await cluster.kubectl.run(WEB + "1")
     await cluster.run_for(10)
     figures = LiveFigures(cluster, lambda: None)
-    assert "Deployment web (Pod A: 10Mi)" in FigureReader(figures, "chart").read()["description"]
+    assert "Deployment web (Pod A: 10Mi)" in FigureReader(figures, "chart", "memory").read()["description"]
     figures.stop()
 
 

@@ -1,5 +1,7 @@
 """The chart of a running cluster, opened after the objects exist."""
 
+import json
+
 import pytest
 
 from kubesim.kubectl.command import KubectlError
@@ -27,12 +29,24 @@ async def test_a_workload_without_memory_data_has_the_chart_of_its_replicas(clus
     assert "Replicas (replicas: 2)" in Viewer(cluster, "chart").update["description"]
 
 
+async def test_a_workload_whose_memory_is_constant_has_the_chart_of_its_replicas(cluster):
+    await run(cluster, WEB + "2")
+    assert "Replicas (replicas: 2)" in Viewer(cluster, "chart").update["description"]
+
+
+async def test_a_workload_whose_memory_grows_has_the_chart_of_its_memory(cluster):
+    annotations = {"kubesim.dev/behavior": json.dumps({"leakBytesPerSecond": 2**20})}
+    patch = json.dumps({"spec": {"template": {"metadata": {"annotations": annotations}}}})
+    await run(cluster, WEB + "0", f"patch deployment web -p '{patch}'", "scale deployment web --replicas=1")
+    assert Viewer(cluster, "chart").state["title"] == "Memory"
+
+
 async def test_the_chart_shows_another_workload_when_the_latest_is_deleted(cluster):
     await run(cluster, WEB + "1", "create deployment other --image=nginx:1.27")
     viewer = Viewer(cluster, "chart")
     await run(cluster, "delete deployment other")
     await viewer.labels()
-    assert viewer.state["plots"][0]["title"] == "Deployment web"
+    assert viewer.state["cards"][0]["title"] == "Deployment web"
 
 
 async def test_the_trace_does_not_keep_the_memory_records_of_a_viewer(cluster):

@@ -96,9 +96,10 @@ class ContainerRuns:
         running = (run for runs in self._running.values() for run in runs.values())
         return sorted([*self._ended, *running], key=lambda run: run.points[0][0])
 
-    def has_any(self, workload: str) -> bool:
-        """Whether a container of a workload runs, or has run recently."""
-        return any(run.workload == workload for run in self.all())
+    def has_changes(self, workload: str) -> bool:
+        """Whether the memory of a current or recent container of a workload changes, or has made it fail."""
+        runs = (run for run in self.all() if run.workload == workload)
+        return any(run.failure or run.slope or len({used for _, used in run.points}) > 1 for run in runs)
 
     def on_curve(self, fields: Object) -> None:
         """Processes the record of a container's memory from now on."""

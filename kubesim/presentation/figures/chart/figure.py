@@ -171,7 +171,7 @@ class ChartFigure(Figure):
         owners = list(dict.fromkeys(cluster.workload_of(key) for key in keys if kind_of(key) in MEMORY_KINDS))
         owners = list(filter(cluster.get, owners)) or owners[:1] or [self._latest_workload()]
         may_show_replicas = focus.is_live and "memory" not in focus.shown and kind_of(owners[0]) in REPLICATED_KINDS
-        if may_show_replicas and not any(map(self._memory.runs.has_any, owners)):
+        if may_show_replicas and not any(map(self._memory.runs.has_changes, owners)):
             return Subject("replicas", owners)
         return Subject("memory", owners)
 

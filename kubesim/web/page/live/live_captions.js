@@ -33,9 +33,9 @@ export const MENU = {
 export const CAPTIONS = {
   cluster: { title: "Select anything to inspect it or break it." },
   chart: {
-    title: "Replicas, memory, quotas and PodDisruptionBudgets",
+    title: "Replicas, memory and their limits",
     isEmpty: (state) => !state.plots?.length,
-    advice: ["Create a workload to see its memory over time:", CREATE],
+    advice: ["Create a workload to see its replicas over time:", CREATE],
   },
   request: {
     title: "The API server handles a request",

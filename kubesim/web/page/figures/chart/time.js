@@ -167,7 +167,7 @@ function drawPeak(band, curves, axes) {
   ];
 }
 
-/** Writes the letter of a Pod into its area, if that has room. @param {Curve[]} curves @param {TimeAxes} axes */
+/** Writes the letter of a Pod into its area, if that has room and is not shared. @param {Curve[]} curves @param {TimeAxes} axes */
 function drawLetters(curves, { xOf, yOf, size }) {
   const places = curves.flatMap(({ letter, line, floor }, index) => {
     const used = segmentsOf(line, { until: line[line.length - 1][0] }).filter(
@@ -177,6 +177,7 @@ function drawLetters(curves, { xOf, yOf, size }) {
     const { begin } = used[0];
     const { end } = used[used.length - 1];
     const time = begin + 0.65 * (end - begin);
+    if (areasAt(time, curves).length > 1) return [];
     const base = yOf(heightAt(floor, time));
     if (Math.min(xOf(end) - xOf(begin), base - yOf(heightAt(line, time))) < LETTER_ROOM) return [];
     return [{ letter, index, y: base - LETTER_ROOM / 2, left: xOf(time) - size, right: xOf(time) + size, lane: 0 }];
@@ -186,6 +187,12 @@ function drawLetters(curves, { xOf, yOf, size }) {
     ({ letter, index, left, y, lane }) =>
       !lane && text(left + size, y, letter, { key: `letter ${index}`, size: size + 3, bold: true, ...MIDDLE }),
   );
+}
+
+/** The areas of Pods that overlap at a time. @param {number} time @param {Curve[]} curves */
+function areasAt(time, curves) {
+  const areas = curves.filter(({ letter, style }) => letter && style === "area");
+  return areas.filter(({ line }) => line[0][0] < time && time < line[line.length - 1][0]);
 }
 
 /** @param {Curve[]} curves @param {TimeAxes} axes @param {string} unit */
