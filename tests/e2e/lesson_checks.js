@@ -11,6 +11,26 @@ function isInside(inner, outer, tolerance = 1.5) {
   );
 }
 
+/** The badges of Pods that touch other texts, and the dashed vertical lines that cross any. @param {Element[]} texts @param {DOMRect[]} inks */
+function collisionsWith(texts, inks) {
+  const badges = [...document.querySelectorAll("#figure [data-letter] circle")];
+  const lines = [...document.querySelectorAll("#figure path")].filter(
+    (each) =>
+      /^M[\d. ]+V[\d.]+$/.test(each.getAttribute("d") ?? "") && getComputedStyle(each).strokeDasharray !== "none",
+  );
+  return [...badges, ...lines].flatMap((shape) => {
+    const { left, right, top, bottom } = shape.getBoundingClientRect();
+    const touched = texts.filter((text, index) => {
+      const ink = inks[index];
+      const isOwn = shape.closest("[data-letter]")?.contains(text);
+      const isBehind = shape.compareDocumentPosition(text) & Node.DOCUMENT_POSITION_FOLLOWING;
+      const isHidden = lines.includes(shape) && isBehind && text.parentElement?.querySelector(":scope > rect");
+      return !isOwn && !isHidden && left < ink.right && right > ink.left && top < ink.bottom && bottom > ink.top;
+    });
+    return touched.map((text) => `a ${badges.includes(shape) ? "badge" : "dashed line"} touches "${text.textContent}"`);
+  });
+}
+
 /** @param {number} sizeMin The minimum size of a figure's text, in pixels. */
 function figureProblems(sizeMin) {
   const TOLERANCE = 1.5;
@@ -47,6 +67,7 @@ function figureProblems(sizeMin) {
       }
     }
   });
+  problems.push(...collisionsWith(texts, inks));
   for (const element of figure.querySelectorAll("text, rect, circle, path")) {
     const box = element.getBoundingClientRect();
     if (box.width && !isInside(box, area)) problems.push(`a ${element.tagName} "${element.textContent}" is clipped`);

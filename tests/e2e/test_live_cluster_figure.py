@@ -45,7 +45,8 @@ async def frames_of(nodes: int, servers: int = 1) -> dict[str, Any]:
         await add("missing", patch_site(ENVIRONMENT))
         await add("fixed", "create configmap siteconfig", seconds=60)
         await add("refused", curl("site"), seconds=70)
-        await add("crowded", *CROWD)
+        await add("misspelt image", "create deployment landing-page --image=nginx:1.72 --replicas=2")
+        await add("crowded", "delete deployment landing-page", *CROWD)
         cluster.faults.crash("node-1")
         for name, seconds in (("off", 1), ("grace", 30), ("toleration", 60), ("evicted", 300)):
             await add(name, seconds=seconds)

@@ -318,7 +318,7 @@ function backend(
 ) {
   const side = isLocal || isNarrow ? -1 : 1;
   const options = { size: font, fit: isNarrow ? 190 : 122, ...(side < 0 && END) };
-  const left = side * (podSize / 2 + 8);
+  const left = side < 0 ? -podSize / 2 - 8 : podSize / 2 + 11; // A badge is on the right.
   const caption = view.state === "ready" || !ip ? "" : view.caption;
   const address = result && caption === "deleted" ? "" : ip; // Of two lines, the result takes one.
   const first = isUnselected ? view.suffix : address || view.caption;

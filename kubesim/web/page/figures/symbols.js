@@ -43,10 +43,11 @@ export function badge(key, x, y, kind, scale = 1) {
  * A Pod, centred on the point. Its letter needs a size of 35 in a wide figure, and of 29 in a narrow one.
  * A copy, such as an endpoint or a cached Pod, has another key, and is highlighted only if it is given a `part`.
  * @param {string} key @param {number} x @param {number} y @param {Pod} view
- * @param {{size?: number, width?: number, motion?: "glides" | "travels", part?: string | string[], hasLetter?: boolean}} [options]
+ * @param {{size?: number, width?: number, motion?: "glides" | "travels", part?: string | string[], hasLetter?: boolean, badgeDrop?: number}} [options]
  */
 export function pod(key, x, y, view, options = {}) {
   const { size = 56, width = size, motion, part = key === view.key ? key : undefined, hasLetter = true } = options;
+  const { badgeDrop = 0 } = options;
   const { state } = view;
   const colour = state === "stopped" ? "pod-0" : `pod-${view.colour}`;
   const [right, bottom, radius] = [width / 2, size / 2, Math.min(size * 0.24, width / 2)];
@@ -69,7 +70,7 @@ export function pod(key, x, y, view, options = {}) {
         colour: ink,
         ...MIDDLE,
       }),
-    state in POD_BADGES && badge("badge", right - 2, 2 - bottom, POD_BADGES[state], Math.min(1, size / 46)),
+    state in POD_BADGES && badge("badge", right - 2, 2 - bottom + badgeDrop, POD_BADGES[state], Math.min(1, size / 46)),
   ];
   const name = `Pod ${view.letter}, ${view.key.split("/").at(-1)}, ${view.caption}`;
   return group(key, x, y, shapes, { motion, legend: state, ...(hasLetter && { object: view.key, name, pod: view }) });

@@ -191,7 +191,7 @@ function heading({ lane, y, rows }, { trunk, pod: size, left, font, line, isNarr
   const words = [name && title(x, y - offset, name, options), detail && label(x, y + offset, detail, options)];
   const step = isNarrow ? 12 : 23;
   return [
-    lane.pod && pod("pod", trunk + 8 + size / 2, y, lane.pod, { size }),
+    lane.pod && pod("pod", trunk + 5 + size / 2, y, lane.pod, { size }), // Its badge must not reach the words.
     group("words", 0, 0, words),
     name &&
       object &&

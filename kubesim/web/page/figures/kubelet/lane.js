@@ -102,7 +102,7 @@ function bar(span, { lane, y, half }, axis) {
     );
   const inside = fitting(right - left);
   const isGrowing = !isWait && !axis.isPast(span.ended ?? Infinity);
-  const beside = !inside && isGrowing && !lane.branches?.length && fitting(axis.width - right - 24);
+  const beside = !inside && isGrowing && !lane.branches?.length && fitting(limitAfter(right, lane, axis) - right - 24);
   const ink = kind === "running" && !lane.isGone ? "ground" : "text";
   const options = { key: "label", size: axis.font, bold: true };
   const cut = `M${left - 1} ${y - half}${`l5 ${half / 3}l-5 ${half / 3}`.repeat(3)}z`; // It began before the axis.
@@ -119,6 +119,12 @@ function bar(span, { lane, y, half }, axis) {
     inside && text((left + right) / 2, y, inside, { ...options, colour: ink, ...MIDDLE }),
     beside && text(right + 20, y, beside, { ...options, colour: SPAN_COLOURS[kind] ?? "text" }),
   ];
+}
+
+/** The position of the next line that crosses a lane, or else of the figure's edge. @param {number} x @param {LanePlace["lane"]} lane @param {Axis} axis */
+function limitAfter(x, { brackets = [] }, axis) {
+  const lines = brackets.filter(({ ended }) => axis.has(ended)).map(({ ended }) => axis.x(ended));
+  return Math.min(axis.width, ...lines.filter((each) => each > x + 20));
 }
 
 /** @typedef {ReturnType<typeof labelRow>} Write */

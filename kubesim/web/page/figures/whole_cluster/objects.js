@@ -9,6 +9,7 @@ import { arrow, box, card, END, label, OFF, path, region, text, widthOf } from "
 import { badge, pod } from "../symbols.js";
 
 const SLOT_GAP = 7;
+const IN_ROW = { badgeDrop: 4 }; // A Pod's badge must not reach the text of the row above.
 const MAXIMUM_SHARE = 0.5; // Of a row's width.
 const UNSELECTABLE = { object: undefined, name: undefined, pod: undefined }; // The keyboard visits each Pod only once.
 const KIND_SHARE_MIN = 0.35; // Of a heading that is too long.
@@ -197,7 +198,10 @@ function replicaRow(object, { desired, ready }, row, layout) {
     path(`desired ${key}`, `M${limit} ${row.y + 4}v${row.height - 8}`, { stroke: "text" }),
     slots.map(({ view, x, y, size }, index) =>
       view
-        ? { ...pod(`${key} ${view.key}`, x, y, view, { size, hasLetter: size === layout.smallPod }), ...copy }
+        ? {
+            ...pod(`${key} ${view.key}`, x, y, view, { size, hasLetter: size === layout.smallPod, ...IN_ROW }),
+            ...copy,
+          }
         : box(`slot ${key} ${index}`, x - size / 2, y - size / 2, size, size, {
             stroke: "quiet",
             dash: "2 4",
@@ -240,6 +244,7 @@ function factLine(key, { label: name, value, tone = "text", share, gate, pods = 
       isCopy: layout.isLive,
       ...pod(`${key} ${view.key}`, lastPod - (pods.length - 1 - index) * (smallPod + 4), middle, view, {
         size: smallPod,
+        ...IN_ROW,
       }),
     })),
     value &&
