@@ -212,7 +212,9 @@ class Layout:
         yield text(MARGIN, 28, f"{minutes(frame.seconds)} · {title}", "quiet", room=full - 210)
         if whole.wanted:
             colour = "running" if whole.ready >= whole.wanted else "waiting"
-            yield text(WIDTH - MARGIN, 28, f"{whole.ready} of {whole.wanted} Pods Ready", colour, is_right=True)
+            yield text(
+                WIDTH - MARGIN, 28, f"{whole.ready} of {pluralize(whole.wanted, 'Pod')} Ready", colour, is_right=True
+            )
         yield from (text(MARGIN, *row) for row in heading(frame.headline))
         for place, key in enumerate(self._nodes):
             if key in picture.nodes:

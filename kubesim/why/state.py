@@ -104,7 +104,8 @@ def _daemon_set_state(past: History, daemon_set: Object) -> str:
     status = daemon_set.get("status") or {}
     ready = status.get("numberReady", 0)
     desired = status.get("desiredNumberScheduled", 0)
-    return f"has {ready} of {desired} Pods ready{_pod_statuses(past, daemon_set) if ready < desired else ''}"
+    statuses = _pod_statuses(past, daemon_set) if ready < desired else ""
+    return f"has {ready} of {pluralize(desired, 'Pod')} ready{statuses}"
 
 
 def _job_state(_: History, job: Object) -> str:

@@ -373,4 +373,4 @@ async def test_a_note_explains_why_pods_stay_on_their_node(cluster: SimCluster, 
 
 def test_the_summary_does_not_say_that_an_added_pod_recovers() -> None:
     added = Move("default/ReplicaSet/a", successor="default/a-1", state="Ready")
-    assert summary(Answer("scale a to 2", (added,))) == "scale a to 2: 1 of 1 Pods become Ready"
+    assert summary(Answer("scale a to 2", (added,))) == "scale a to 2: 1 of 1 Pod becomes Ready"

@@ -64,10 +64,11 @@ def summary(answer: Answer) -> str:
     if not answer.moves and not answer.blocked:
         return f"{answer.question}: no Pod has to move"
     is_scaling = answer.question.startswith("scale")
-    outcome = "become Ready" if is_scaling else "recover"
+    outcome = "become{s} Ready" if is_scaling else "recover{s}"
     parts = []
     if moves := [move for move in answer.moves if move.state != "gone"]:
-        parts.append(f"{sum(move.is_good for move in moves)} of {len(moves)} Pods {outcome}")
+        verb = outcome.format(s="s" if len(moves) == 1 else "")
+        parts.append(f"{sum(move.is_good for move in moves)} of {pluralize(len(moves), 'Pod')} {verb}")
     if any(move.seconds is not None for move in moves):
         parts[0] += f", the last after {answer.seconds:.1f} s"
     if deleted := len(answer.moves) - len(moves):

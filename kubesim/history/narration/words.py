@@ -100,7 +100,9 @@ DETAILS: dict[str, str] = {
     What.POD_WAITS: "for {back_off:duration}",
     What.IMAGE_PULLED: "in {duration}",
     What.TEMPLATE_CHANGED: "with {images}",
-    What.PODS_COUNTED: "<{ready} of {wanted} Pods ready><{made} of {wanted} Pods><no Pods left{is_empty:?}>",
+    What.PODS_COUNTED: (
+        "<{ready} of {wanted} Pod{wanted:s} ready><{made} of {wanted} Pod{wanted:s}><no Pods left{is_empty:?}>"
+    ),
     What.ENDPOINTS_COUNTED: "{ready} ready endpoint{ready:s}",
 }
 

@@ -10,6 +10,7 @@ import msgspec
 from kubesim.api.conditions import condition, is_active, is_ready
 from kubesim.api.stored import Object
 from kubesim.controllers.deployment.plan import resolve_limits
+from kubesim.plurals import pluralize
 from kubesim.presentation.picture.entries import owner_of
 from kubesim.presentation.picture.revisions import revision_number
 
@@ -114,7 +115,7 @@ def _strategy(spec: Object) -> str:
     if not rolling:
         return str((spec.get("strategy") or {}).get("type", ""))
     limits = resolve_limits(spec.get("replicas", 1), rolling.get("maxSurge"), rolling.get("maxUnavailable"))
-    surge = f"maxSurge {limits.max_surge}: at most {limits.total_max} Pods"
+    surge = f"maxSurge {limits.max_surge}: at most {pluralize(limits.total_max, 'Pod')}"
     return f"{surge}\nmaxUnavailable {limits.max_unavailable}: at least {limits.available_min} available"
 
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from kubesim.api.meta import merged
 from kubesim.api.stored import Object
+from kubesim.plurals import pluralize
 from kubesim.presentation.picture.beats import headline_of, is_news
 from kubesim.presentation.picture.entries import Headline
 from kubesim.presentation.picture.overview import Picture
@@ -59,7 +60,7 @@ class Story:
         wanted = picture.whole.wanted
         pace = "paused" if clock["isPaused"] else f"speed {clock['speed']:g}"
         parts = [self.title, self.time_of(seconds), "history (End: back to live)" if is_past else pace]
-        return "   ".join([*parts, *[f"{ready} of {wanted} Pods Ready"] * bool(wanted)])
+        return "   ".join([*parts, *[f"{ready} of {pluralize(wanted, 'Pod')} Ready"] * bool(wanted)])
 
     def news_at(self, beat: int) -> Headline:
         """The headline for a line, with the number of similar lines that follow it."""

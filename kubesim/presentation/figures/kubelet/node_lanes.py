@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from kubesim.history.decision_text import format_seconds
+from kubesim.plurals import pluralize
 from kubesim.presentation.figures.cluster_state import PodView
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, PodHistory
@@ -169,7 +170,7 @@ def _brackets(pod: PodHistory, container: ContainerHistory, now: float) -> Itera
         threshold = container.probe("startup").get("failureThreshold") or 3
         due = checks[-1].at + (threshold - len(checks)) * checks[0].period
         if checks[-1].result == "failed" and not is_over and len(checks) < KEPT_MAX:
-            yield Bracket("deadline", run.began, due, f"limit: {threshold} failures")
+            yield Bracket("deadline", run.began, due, f"limit: {pluralize(threshold, 'failure')}")
     is_noticeable = run.number or now - run.began >= NOTICED_SECONDS
     if run.startup_seconds >= SLOW_START_SECONDS and is_noticeable and not pod.is_terminated:
         label = f"needs {format_seconds(run.startup_seconds)} to start"

@@ -119,7 +119,7 @@ export class Timeline {
         return STATES.filter((state) => count[state]).map((state) => {
           const size = (count[state] / most) * (height - 4);
           y -= size;
-          return { label: `${count[state]} Pods, ${STATE_NAMES[state]}`, state, from, to, y, height: size, isArea: true };
+          return { label: `${count[state]} Pod${count[state] === 1 ? "" : "s"}, ${STATE_NAMES[state]}`, state, from, to, y, height: size, isArea: true };
         });
       });
       return { label: zone ? `zone ${zone}` : "all nodes", nodes: [...home], bars, height };

@@ -259,9 +259,14 @@ function logs({ members, first, last, newest = "" }, { logs: { width, height }, 
       }),
       !entries.length &&
         behind &&
-        label(cellX + uncommitted.length * (cellStep + 3), cellY + cellHeight / 2, `${behind} entries behind`, {
-          size: font,
-        }),
+        label(
+          cellX + uncommitted.length * (cellStep + 3),
+          cellY + cellHeight / 2,
+          `${behind} ${behind === 1 ? "entry" : "entries"} behind`,
+          {
+            size: font,
+          },
+        ),
     ]),
   );
   const lineHeight = font * 1.4;

@@ -106,3 +106,9 @@ def test_both_verbs_of_a_restart_agree_with_the_subject() -> None:
 @pytest.mark.parametrize(("kind", "created"), [("Job", "Pods"), ("CronJob", "Jobs")])
 def test_the_headline_of_a_failed_creation_names_the_missing_kind(kind: str, created: str) -> None:
     assert headline(Fact(What.REPORTED, values(reason="FailedCreate"), kind=kind, name="a")).endswith(f" {created}.")
+
+
+@pytest.mark.parametrize(("wanted", "text"), [(1, "1 of 1 Pod ready"), (2, "1 of 2 Pods ready")])
+def test_a_single_replica_is_counted_in_the_singular(wanted: int, text: str) -> None:
+    fact = Fact(What.PODS_COUNTED, details=values(ready=1, wanted=wanted), kind="Deployment", name="web")
+    assert describe_events([Event(fact, "", Because())])[1].endswith(text)
