@@ -79,6 +79,7 @@ def test_nothing_moves_when_the_cluster_starts_and_an_early_run_is_carried_out(
         student.sees("Your command will run when the cluster has started.")
         requests.may_send_large_files.set()
         student.until(f"{READY} && {SCREEN}.includes('Running')")
+        student.until("document.querySelector('.forward').matches('.is-main')")
         assert browser.run(BOXES) == before
         student.leave()
 

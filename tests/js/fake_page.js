@@ -6,7 +6,7 @@ class FakeElement extends EventTarget {
   /** @type {Map<string, string>} */ attributes = new Map();
   dataset = {};
   value = "";
-  classList = new Set();
+  classList = Object.assign(new Set(), { toggle() {} });
   isConnected = true;
 
   /** @returns {string} */
@@ -21,6 +21,7 @@ class FakeElement extends EventTarget {
   toggleAttribute = (name = "", isSet = false) => (isSet ? this.setAttribute(name) : this.removeAttribute(name));
   replaceChildren = (/** @type {FakeElement[]} */ ...children) => this.childNodes.splice(0, Infinity, ...children);
   contains = () => false;
+  querySelector = () => null;
   querySelectorAll = () => [];
 }
 

@@ -1,10 +1,12 @@
 // @ts-check
-// The position of a student in a practice.
+// The position of a student in a practice, and the blocks that have run.
 
 import "./fake_page.js";
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { CommandBlock } from "../../kubesim/web/page/workspace/command_block.js";
 import { Practice } from "../../kubesim/web/page/workspace/practice.js";
+import { ShellOutput } from "../../kubesim/web/page/workspace/shell_output.js";
 
 test("a practice is not at its end before its last prediction is answered", () => {
   const question = { question: "", choices: [], prose: { question: [], answer: [] } };
@@ -13,4 +15,32 @@ test("a practice is not at its end before its last prediction is answered", () =
     const practice = new Practice([{ title: "", before: [], prediction, after: [] }], position, () => {});
     assert.deepEqual([practice.isAtEnd, practice.forward.hidden], [!prediction, true]);
   }
+});
+
+/** Whether a block has run after this output, which follows the history. @param {string} text @param {string} output */
+function hasRun(text, output, history = "~ $ ") {
+  const block = new CommandBlock(text);
+  const terminal = new EventTarget();
+  terminal.addEventListener("finished", (event) => block.accept(/** @type {CustomEvent} */ (event).detail));
+  const shell = new ShellOutput(terminal);
+  shell.read(history);
+  shell.read(output);
+  return block.hasRun;
+}
+
+test("a block has run at the prompt after its last command", () => {
+  assert.equal(hasRun("ls\npwd", "ls\r\n~ $ "), false);
+  assert.equal(hasRun("ls\npwd", "pwd\r\n/home\r\n~ $ "), false);
+  assert.equal(hasRun("ls\npwd", "ls\r\n~ $ pwd\r\n/home\r\n"), false);
+  assert.equal(hasRun("ls\npwd", "ls\r\n~ $ pwd\r\n/home\r\n~ $ "), true);
+});
+
+test("the commands before a reload do not count", () => {
+  assert.equal(hasRun("ls", "", "~ $ ls\r\n~ $ "), false);
+});
+
+test("a corrected typo, a here-document and a watch that Ctrl-C ends all count", () => {
+  assert.equal(hasRun("ls", "lx\b \bs\r\n~ $ "), true);
+  assert.equal(hasRun("cat > a <<END\n  b\n\nEND", "cat > a <<END\r\n>   b\r\n> \r\n> END\r\n~ $ "), true);
+  assert.equal(hasRun("kubectl get pods -w", "kubectl get pods -w\r\nNAME\r\n^C\r\n~ $ "), true);
 });

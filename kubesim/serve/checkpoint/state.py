@@ -14,11 +14,12 @@ Index = Annotated[int, msgspec.Meta(ge=0, le=1000)]
 
 
 class Position(msgspec.Struct, frozen=True):
-    """The part of a practice that is shown, the last part that was shown, and the choice for each prediction."""
+    """The part of a practice that is shown, the last part that was shown, and what the student has done in them."""
 
     current: Index = 0
     reached: Index = 0
     answers: dict[str, Index] = {}  # By the number of the part.
+    ran: list[Index] = []  # The blocks of commands that have run, numbered through all parts.
 
 
 class SavedExercise(msgspec.Struct, frozen=True):

@@ -3,7 +3,7 @@
 // question, or what to try. Only the text scrolls; the title, the settings, the goals and the buttons stay in view.
 
 import { experimentNote, nextButton } from "./course.js";
-import { make, mark } from "../shared/dom.js";
+import { $, make, mark } from "../shared/dom.js";
 import { Practice } from "./practice.js";
 import { proseElements } from "../shared/prose.js";
 import { questionCard } from "../shared/question.js";
@@ -58,6 +58,15 @@ function poll(refresh) {
       isWaiting = false;
     });
   }, POLL_SECONDS * 1000);
+}
+
+/** @param {Practice} practice */
+function followShell(practice) {
+  const terminal = $("terminal-panel");
+  terminal.addEventListener("finished", (event) =>
+    practice.finished(/** @type {CustomEvent<string>} */ (event).detail),
+  );
+  terminal.addEventListener("interrupted", () => practice.interrupted());
 }
 
 // A part is redrawn only when its data changes, so that focus, selection and a half-typed answer are kept.
@@ -116,6 +125,7 @@ class TaskPane {
       saving = saving.then(() => ask("do/exercise/position", position)).catch(() => undefined);
       this.redraw();
     });
+    followShell(this.practice);
     this.parts.prose.replaceWith(this.practice.list);
     this.parts.help.before(this.practice.back);
     this.parts.help.after(this.practice.forward);
@@ -173,7 +183,7 @@ function goalItem({ holds, seen, lost }, text) {
  */
 function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: questions, prose }, refresh) {
   const reached = goals.filter((goal) => goal.holds).length;
-  // The hints and the summary of a practice are about its last part, and would reveal the results of predictions.
+  // The goals, hints and summary of a practice are about its last part, and would reveal the results of predictions.
   const isAtEnd = pane.practice?.isAtEnd ?? true;
   const hints = solved || !isAtEnd ? [] : prose.hints;
   const showEnding = () => pane.scrollTo(pane.parts.ending.firstElementChild);
@@ -197,7 +207,7 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
   };
 
   pane.isUnsolved = !solved;
-  pane.next.classList.toggle("is-main", solved);
+  pane.next.classList.toggle("is-main", solved && (pane.practice?.hasRun ?? true));
   pane.next.hidden = !isAtEnd;
   pane.parts.help.hidden = !isAtEnd;
   pane.put("title", [reached, solved], () => [
@@ -210,7 +220,7 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
     ),
   ]);
   if (!pane.practice) pane.put("prose", prose.question, () => proseElements(prose.question));
-  const shown = isAtEnd ? goals : goals.map((goal) => ({ ...goal, seen: "" }));
+  const shown = isAtEnd ? goals : [];
   pane.put("goals", shown, () => shown.map((goal, index) => goalItem(goal, prose.goals[index])));
   pane.put("help", [solved, hints.length, hintsLeft], () => [drawHelp()]);
   if (pane.put("hints", hints, () => hints.map((hint) => make("li", { class: "prose" }, ...proseElements(hint))))) {

@@ -1,25 +1,34 @@
 // @ts-check
-// The text of a practice, one part at a time. A prediction must be answered before its commands are shown.
+// The text of a practice, one part at a time. A prediction must be answered before its commands are shown, and
+// is judged when they have finished.
 
 /** @import { ProseNode } from "../shared/prose.js" */
 /** @import { Question } from "../shared/question.js" */
 
+import { blocksIn } from "./command_block.js";
 import { make } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { predictionCard, verdictOn } from "../shared/question.js";
 
-/** @typedef {{current: number, reached: number, answers: Record<number, number>}} Position */
+/**
+ * @typedef {object} Position
+ * @property {number} current
+ * @property {number} reached
+ * @property {Record<number, number>} answers
+ * @property {number[]} [ran] The blocks that have run, numbered through all parts.
+ */
 /** @typedef {{title: string, before: ProseNode[], prediction: Question | null, after: ProseNode[]}} Part */
 
 export class Practice {
   /** @type {Position} */ #progress;
   #parts;
+  #blocks; // Those of each part.
   #onChange;
   list = make("ol", { class: "parts", "aria-label": "Parts" });
   back = make("button", { type: "button", class: "act-on", onclick: () => this.#go(this.current - 1) }, "Back");
   forward = make(
     "button",
-    { type: "button", class: "act-on is-main forward", onclick: () => this.#go(this.current + 1) },
+    { type: "button", class: "act-on forward", onclick: () => this.#go(this.current + 1) },
     "Continue",
   );
 
@@ -32,6 +41,8 @@ export class Practice {
       if (!parts[part]?.prediction?.choices[answers[part]]) delete answers[part];
     }
     this.#parts = parts;
+    this.#blocks = parts.map(({ before, after }) => blocksIn([...before, ...after]));
+    for (const number of this.#progress.ran ?? []) this.#blocks.flat()[number]?.finish();
     this.#onChange = onChange;
     this.#draw();
   }
@@ -44,8 +55,31 @@ export class Practice {
     return this.#isLastPart && !this.#isAsking;
   }
 
+  /** Whether every block of the current part has run. */
+  get hasRun() {
+    return this.#blocks[this.current].every((block) => block.hasRun);
+  }
+
+  /** Counts a line that the shell has finished. It may belong to a part that the student has left. @param {string} line */
+  finished(line) {
+    const shown = this.#blocks.slice(0, this.#progress.reached + 1).flat();
+    const running = shown.filter((block) => block.isRunning);
+    const block = [...running, ...this.#blocks[this.current], ...shown].find((each) => each.accept(line));
+    if (block?.hasRun) this.#saveBlocks();
+  }
+
+  /** Ctrl-C discards all commands that were waiting. */
+  interrupted() {
+    for (const block of this.#blocks.flat()) block.isRunning = false;
+    this.#drawBlocks();
+  }
+
   get #isLastPart() {
     return this.current === this.#parts.length - 1;
+  }
+
+  get #hasCommandsToJudge() {
+    return blocksIn(this.#parts[this.current].after).length > 0;
   }
 
   get #isAsking() {
@@ -64,8 +98,15 @@ export class Practice {
     this.#draw();
     this.#onChange(this.#progress);
     /** @type {HTMLElement | null} */ (this.list.querySelector(`[aria-current] ${focused}`))?.focus();
-    this.list.querySelector("[aria-current] pre")?.scrollIntoView({ block: "nearest" });
+    [...this.list.querySelectorAll("pre")].at(-1)?.scrollIntoView({ block: "nearest" });
     if (focused === "h4") this.list.querySelector("h4")?.scrollIntoView({ block: "nearest" });
+  }
+
+  #saveBlocks() {
+    this.#progress.ran = this.#blocks.flat().flatMap((block, number) => (block.hasRun ? [number] : []));
+    this.#drawBlocks();
+    this.#onChange(this.#progress);
+    [...this.list.querySelectorAll(".observation[open], .result")].at(-1)?.scrollIntoView({ block: "nearest" });
   }
 
   #draw() {
@@ -81,6 +122,23 @@ export class Practice {
     this.back.hidden = current === 0;
     this.forward.hidden = this.#isLastPart;
     this.forward.toggleAttribute("disabled", this.#isAsking);
+    this.#drawBlocks();
+  }
+
+  // Changes the elements in place, so that the focus and a selection are kept.
+  #drawBlocks() {
+    const blocks = this.#blocks[this.current];
+    const next = blocks.find((block) => !block.hasRun);
+    for (const [index, button] of [...this.list.querySelectorAll("[data-command]")].entries()) {
+      const { hasRun, isRunning } = blocks[index];
+      button.classList.toggle("is-main", blocks[index] === next && !isRunning);
+      button.classList.toggle("is-running", isRunning);
+      button.classList.toggle("has-run", hasRun);
+      const observation = button.parentElement?.nextElementSibling;
+      if (hasRun && observation?.matches(".observation")) observation.setAttribute("open", "");
+    }
+    if (this.hasRun && this.#hasCommandsToJudge) this.#showResult();
+    this.forward.classList.toggle("is-main", this.hasRun);
   }
 
   /** @param {Part} part */
@@ -92,18 +150,45 @@ export class Practice {
       this.#update(".predicted");
     };
     if (prediction) text.append(predictionCard(prediction, chosen, answer));
-    if (prediction && chosen !== undefined) {
-      const rest = make("div", {}, ...proseElements(after));
-      // Running the commands unfolds their result, and with it the verdict.
-      const result = rest.querySelector(".observation") ?? rest.appendChild(make("details", {}, make("summary")));
-      result.querySelector("summary")?.replaceChildren("Check your prediction");
-      result.querySelector("summary")?.after(verdictOn(prediction, chosen));
-      text.append(...rest.children);
-    }
+    if (prediction && chosen !== undefined) text.append(...this.#withoutResult(after));
     for (const label of text.querySelectorAll("p > strong:first-child")) {
       if (label.textContent === "Your turn:") label.parentElement?.classList.add("your-turn");
     }
+    for (const [index, button] of [...text.querySelectorAll("[data-command]")].entries()) {
+      button.addEventListener("run", () => {
+        this.#blocks[this.current][index].isRunning = true;
+        this.#drawBlocks();
+      });
+    }
     const count = make("span", { class: "count" }, `${this.current + 1} of ${this.#parts.length}`);
     return make("li", { "aria-current": "step" }, make("h4", { tabindex: -1 }, title, " ", count), text);
+  }
+
+  /** The text after a prediction. The page cannot see commands in another terminal. @param {ProseNode[]} after */
+  #withoutResult(after) {
+    const onclick = () => {
+      for (const block of this.#blocks[this.current]) block.finish();
+      this.#showResult();
+      this.#saveBlocks();
+      /** @type {HTMLElement | null} */ (this.list.querySelector(".result"))?.focus();
+    };
+    const label = this.#hasCommandsToJudge ? "I ran them in another terminal" : "Check your prediction";
+    const awaited = make("p", { class: "awaited" }, make("button", { type: "button", onclick }, label));
+    if (this.#hasCommandsToJudge) awaited.prepend("Your prediction is checked after the commands. ");
+    const rest = make("div", {}, ...proseElements(after));
+    const observation = rest.querySelector(".observation");
+    if (observation) observation.replaceWith(awaited);
+    else rest.append(awaited);
+    return [...rest.children];
+  }
+
+  /** Shows the verdict on the current part's prediction, and its explanation. */
+  #showResult() {
+    const awaited = this.list.querySelector(".awaited");
+    if (!awaited) return;
+    const { prediction, after } = this.#parts[this.current];
+    const explanation = make("div", {}, ...proseElements(after)).querySelector(".observation > p") ?? undefined;
+    const verdict = verdictOn(/** @type {Question} */ (prediction), this.#progress.answers[this.current]);
+    awaited.replaceWith(make("div", { class: "result", role: "status", tabindex: -1 }, verdict, explanation));
   }
 }

@@ -7,6 +7,7 @@
 import { make } from "../shared/dom.js";
 import { reveal } from "./panels.js";
 import { PlainScreen } from "./terminal_plain.js";
+import { ShellOutput } from "./shell_output.js";
 import { loadXterm } from "./terminal_xterm.js";
 
 /**
@@ -37,6 +38,7 @@ const REPLAYED_CHARACTERS_MAX = 200_000;
 export class Terminal {
   #place;
   #connection;
+  #commands;
   /** @type {Screen} */ #screen;
   #output = ""; // What the plain screen has shown, for xterm.js to show again.
   #isLoading = false;
@@ -45,6 +47,7 @@ export class Terminal {
   constructor(place, connection) {
     this.#place = place;
     this.#connection = connection;
+    this.#commands = new ShellOutput(place);
     this.#screen = new PlainScreen((keys) => this.#send(keys));
     const keepFocus = (/** @type {Event} */ event) => event.preventDefault();
     const buttons = Object.entries(SOFT_KEYS).map(([name, keys]) =>
@@ -108,5 +111,6 @@ export class Terminal {
   #write(text) {
     if (this.#screen instanceof PlainScreen) this.#output = (this.#output + text).slice(-REPLAYED_CHARACTERS_MAX);
     this.#screen.write(text);
+    this.#commands.read(text);
   }
 }

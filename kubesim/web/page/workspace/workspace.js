@@ -5,7 +5,7 @@
 import { $, make } from "../shared/dom.js";
 import { Editor } from "./editor.js";
 import { showExercise } from "./exercise.js";
-import { entitle, frame, hideTerminal, offer, read, reveal } from "./panels.js";
+import { entitle, frame, hideTerminal, offer, read, reveal, shownPanel } from "./panels.js";
 import { Terminal } from "./terminal.js";
 
 /**
@@ -42,7 +42,10 @@ export class Workspace {
     const { ask, hearers, addressOf } = this.#connection;
     const run = (/** @type {string} */ command) => this.terminal.run(command);
     Object.assign(window, { kubesim: { ask, hearers, run, preview } }); // For the page in the frame.
-    onRunButton(run);
+    onRunButton((command) => {
+      this.#leaveEditor();
+      run(command);
+    });
     const [about, task] = await Promise.all([ask("about"), showExercise($("sheet"), this.#askForTask.bind(this))]);
     if (about.title) entitle(about.title);
     await read(about.text, !about.title);
@@ -64,6 +67,12 @@ export class Workspace {
     this.#editor.begin();
     document.documentElement.classList.add("is-ready");
     return { about, figure };
+  }
+
+  /** The text of a practice describes what its commands do to the figure, which the editor covers. */
+  #leaveEditor() {
+    const isGuided = $("panels").dataset.task === "guided";
+    if (isGuided && shownPanel() === "editor" && !this.#editor.awaited) reveal("cluster");
   }
 
   /** @param {string} path @param {object} body */
@@ -107,7 +116,9 @@ function onRunButton(run) {
     if (!button) return;
     const selection = getSelection();
     const isCopying = !selection?.isCollapsed && selection?.containsNode(button, true);
-    if (!isCopying) run(button.getAttribute("data-command") ?? "");
+    if (isCopying) return;
+    button.dispatchEvent(new Event("run"));
+    run(button.getAttribute("data-command") ?? "");
   });
 }
 
