@@ -33,15 +33,18 @@ spec:
     ```sh
     kubesim resume
     sleep 3
-    kubesim why web --verbose
+    kubectl get pods
+    kubectl describe deployment web | grep Scaled
     ```
 
     **Watch:** Three, but two of them are new. The ReplicaSet controller deletes two Pods. The Deployment controller
-    sets the ReplicaSet back to 3, so they are replaced. `kubesim why web --verbose` lists who did what, and why.
+    sets the ReplicaSet back to 3, so they are replaced. The last line of the output is its event: "from 1 to 3".
 
     ## Make a change that lasts
 
     **Your turn:** Make five Pods run, in a way that no controller reverts.
+
+    Type a command of the form `kubectl scale KIND NAME --replicas=NUMBER`.
   steps:
     - figure: control-loop
       open: controller-manager

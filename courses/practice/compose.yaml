@@ -10,7 +10,8 @@ spec:
   question: |
     ## Write a Compose file
 
-    Most applications consist of several containers. This Compose file describes a frontend and a database:
+    Docker Compose runs several containers on one machine. These commands write a Compose file with two containers, a
+    frontend and a database:
 
     ```sh
     mkdir -p first-class
@@ -28,26 +29,41 @@ spec:
     END
     ```
 
+    **Watch:** The file is written. Nothing has changed in the cluster yet.
+
     ## Convert it
 
-    Docker Compose runs these containers on one machine. Kubernetes runs them across many nodes. Look at the
-    equivalent manifests, then apply them:
+    Kubernetes does not read Compose files. This command converts the file to manifests, and applies them:
 
     ```sh
-    kubesim compose convert first-class/docker-compose.yml
     kubesim compose up first-class/docker-compose.yml
-    kubectl get deployments,pods,services,pvc
     ```
 
-    ## Look at the result
+    **Watch:** Six objects are created. Each container gets a Deployment, which keeps its Pod running, and a Service,
+    which gives it a stable DNS name. The two notes at the start of the output are not errors.
 
-    Each Compose service became a Deployment, which keeps its Pods running, and a Service, which gives them a stable DNS
-    name. The volume became a PersistentVolumeClaim (PVC), which is a request for storage. The password is in a Secret:
+    ## Find the database's storage
+
+    The files of a container are lost when its Pod is deleted. So the database's volume became a *PersistentVolumeClaim*
+    (PVC), which is a request for storage that outlives a Pod:
 
     ```sh
-    kubectl get secret db -o yaml
-    kubectl get secret db -o jsonpath='{.data.POSTGRES_PASSWORD}' | base64 -d
+    kubectl wait --for=jsonpath='{.status.phase}'=Bound pvc/db-data
+    kubectl describe pvc db-data | head -5
     ```
+
+    **Watch:** The status of `db-data` is Bound: the cluster has provided a volume for it.
+
+    ## Read the password
+
+    The database's password is in a *Secret*, which stores it encoded as base64. Print it, and decode it:
+
+    ```sh
+    kubectl get secret db -o jsonpath='{.data}'; echo
+    echo c2VjcmV0 | base64 -d; echo
+    ```
+
+    **Watch:** The stored value `c2VjcmV0` is the password `secret`.
   cluster:
     addons: [default-storageclass, storage-provisioner]
   expect:
@@ -56,7 +72,7 @@ spec:
     - now: {get: deployment/db, where: {status.availableReplicas: 1}}
       say: The database is available
   hints:
-    - Paste the whole first block at once, including the line END.
+    - "`kubesim compose convert first-class/docker-compose.yml` prints the manifests of the six objects."
   because: A manifest declares the desired state. Kubernetes continuously works to make the actual state match it.
   ask:
     question: Who can read the password in that Secret?

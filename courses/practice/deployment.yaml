@@ -10,34 +10,42 @@ spec:
   question: |
     ## Create a Deployment
 
-    A Deployment declares a desired state: how many Pods should run, and with which image. It creates a ReplicaSet for
-    each revision, and the ReplicaSet maintains the number of Pods. Create one with three Pods:
+    A Deployment declares a desired state: how many Pods (*replicas*) should run, and with which image. Create one with
+    three replicas, and wait until they are available:
 
     ```sh
     kubectl create deployment web --image=nginx:1.27 --replicas=3
     kubectl rollout status deployment/web
     ```
 
+    **Watch:** Three Pods start. The Deployment has created a *ReplicaSet*, an object that maintains this number of
+    Pods.
+
     ## Roll out a new image
 
-    Changing the image starts a rollout:
+    Changing the image starts a *rollout*, which replaces the Pods. Each version of the Deployment is called a
+    *revision*, and has a separate ReplicaSet.
 
     ```sh
     kubectl set image deployment/web nginx=nginx:1.28
     kubectl rollout status deployment/web
-    kubectl get replicasets
+    kubectl get replicasets -o wide
     ```
 
-    **Watch:** A second ReplicaSet appears. Each time one of its Pods is ready, an old Pod is deleted.
+    **Watch:** A second ReplicaSet appears. Each time one of its Pods is ready, an old Pod is deleted. In the end, the
+    new ReplicaSet has 3 Pods, and the old one has 0.
 
     ## Roll back
 
-    The old ReplicaSet still exists, scaled to zero. That lets you roll back:
+    The old ReplicaSet still exists, so you can return to its image:
 
     ```sh
     kubectl rollout undo deployment/web
     kubectl rollout status deployment/web
+    kubectl get replicasets -o wide
     ```
+
+    **Watch:** The ReplicaSet with nginx 1.27 grows to 3 Pods again. The rollback counts as revision 3.
   steps:
     - figure: rolling-update
       say: An empty cluster.

@@ -10,27 +10,43 @@ spec:
   question: |
     ## Power off a node
 
-    Power off a node. Kubernetes takes several minutes to react, so advance the cluster's clock manually:
+    Five Pods of `web` run on three nodes. Kubernetes reacts slowly to a failure, so pause the cluster's clock, power
+    off node-2, and advance the clock by 60 seconds:
 
     ```sh
-    kubectl get pods -o wide
-    kubesim node stop node-2
     kubesim pause
-    kubesim step 400
+    kubesim node stop node-2
+    kubesim step 60
     kubectl get nodes
-    kubectl get pods -o wide
-    kubesim why web
     ```
+
+    **Watch:** node-2 has stopped sending *heartbeats*, its regular reports to the control plane. Its state is therefore
+    Unknown, which kubectl prints as NotReady. It also gets a *taint*, a mark that keeps new Pods off the node.
+
+    ## Wait for the eviction
+
+    The Pods on node-2 *tolerate* the taint for 300 seconds. Then they are *evicted*, which means deleted. Advance the
+    clock past that point:
+
+    ```sh
+    kubesim step 340
+    kubectl get pods -o wide
+    ```
+
+    **Watch:** Two new Pods run on the other nodes. The two Pods on node-2 stay Terminating, because that node cannot
+    confirm that they have stopped.
 
     ## Power it on again
 
-    The node stopped sending heartbeats, so the node controller added a taint, which keeps Pods off the node. Its Pods
-    were evicted and replaced on other nodes. Resume the clock, and power the node on again:
+    Resume the clock, and power the node on:
 
     ```sh
     kubesim resume
     kubesim node start node-2
+    kubectl wait --for=condition=Ready node/node-2
     ```
+
+    **Watch:** node-2 is Ready again, and its two old Pods are removed.
   steps:
     - figure: node-failure
       kubectl: create deployment web --image=nginx:1.27 --replicas=5

@@ -15,7 +15,7 @@ spec:
 
     Each node has 2 CPUs. Other Pods request 1.5 CPUs on node-1, and 0.5 on node-2.
 
-    **Predict:** Where does a Pod go that requests 1 CPU?
+    **Predict:** The Pod `report` requests 1 CPU. Where does it go?
 
     - [ ] To node-1
     - [ ] To node-2
@@ -23,6 +23,8 @@ spec:
 
     ```sh
     kubectl apply -f report.yaml
+    kubectl wait --for=condition=Ready pod/report
+    kubectl get pod report -o wide
     ```
 
     **Watch:** To node-3. node-1 fails a filter, because it has only 0.5 CPU left. The other nodes are scored, and
@@ -30,8 +32,8 @@ spec:
 
     ## Add affinity rules
 
-    The Deployment `cache` has three replicas and two rules. Its *node affinity* requires the label `disk=ssd`, which
-    node-2 and node-3 have. Its *Pod anti-affinity* forbids two replicas on one node.
+    The Deployment in `cache.yaml` has three replicas and two rules. Its *node affinity* requires the label
+    `disk=ssd`, which node-2 and node-3 have. Its *Pod anti-affinity* forbids two replicas on one node.
 
     **Predict:** How many replicas are scheduled?
 
@@ -40,18 +42,23 @@ spec:
     - [ ] Three
 
     ```sh
-    cat cache.yaml
     kubectl apply -f cache.yaml
     sleep 3
-    kubesim why cache
+    kubectl get pods -l app=cache -o wide
     ```
 
-    **Watch:** Two. For the third Pod, every node fails a filter, so there is nothing to score. `kubesim why cache`
-    lists the reasons.
+    **Watch:** Two. The third Pod is Pending: every node fails a filter, so there is nothing to score.
 
     ## Make room for the third replica
 
-    **Your turn:** Get the third replica running without changing the Deployment.
+    The scheduler reports in an event how many nodes each rule excludes:
+
+    ```sh
+    kubectl events --types=Warning
+    ```
+
+    **Your turn:** Get the third replica running without changing the Deployment. You can add a label to a node with
+    `kubectl label node NAME KEY=VALUE`.
   steps:
     - figure: scheduler
       open: scheduler

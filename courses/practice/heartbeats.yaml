@@ -17,6 +17,8 @@ spec:
     kubectl get leases -n kube-node-lease -o custom-columns=NODE:.metadata.name,RENEWED:.spec.renewTime
     ```
 
+    **Watch:** The three times are at most 10 seconds apart, because each Lease was renewed recently.
+
     ## Stop the kubelet
 
     **Predict:** The kubelet of node-2 stops. Is the node Ready 30 seconds later?
@@ -25,13 +27,14 @@ spec:
     - [ ] No, it is marked as not ready at once
 
     ```sh
-    kubesim component stop kubelet node-2
     kubesim pause
+    kubesim component stop kubelet node-2
     kubesim step 30
     kubectl get nodes
     ```
 
-    **Watch:** It still shows as Ready. Its grace period of 50 seconds has not ended.
+    **Watch:** It still shows as Ready. The control plane waits 50 seconds for a heartbeat, and this *grace period* has
+    not ended.
 
     ## Wait for the grace period
 
@@ -43,16 +46,20 @@ spec:
 
     ```sh
     kubesim step 35
-    kubesim why node/node-2
+    kubectl get node node-2
+    kubectl describe node node-2 | grep NoExecute
     ```
 
-    **Watch:** No. The node is marked `Ready=Unknown` and gets a taint. A second timer starts: the Pod tolerates the taint
-    for 300 seconds, and is then evicted. The container is still running, but the control plane cannot know that.
+    **Watch:** No. The node is marked `Ready=Unknown`, which kubectl prints as NotReady, and gets the taint
+    `unreachable`. The Pod tolerates it for 300 seconds, and is then evicted. Its container is still running, but the
+    control plane cannot know that.
 
     ## Prevent the eviction
 
-    **Your turn:** Make node-2 Ready again before its Pod is evicted. The cluster is paused, so finish with
-    `kubesim resume`.
+    **Your turn:** Make node-2 Ready again before its Pod is evicted.
+
+    You need to type two commands. `kubesim component start COMPONENT NODE` starts a component, such as `kubelet`.
+    The cluster is paused, so finish with `kubesim resume`.
   steps:
     - figure: node-failure
       open: controller-manager

@@ -10,36 +10,44 @@ spec:
   question: |
     ## Run an image
 
-    A container image packages an application with all the files that it needs. `docker build` creates an image,
-    `docker push` uploads it to a registry, and every machine that runs it pulls it from there. A container is a running
-    instance of an image. Kubernetes calls the machines nodes, and runs containers on them in Pods. Run the web server
-    nginx:
+    An *image* packages an application with all the files that it needs. A *container* is a running instance of an
+    image.
+
+    Kubernetes runs each container in a *Pod*. Use its command-line tool, kubectl, to create the Pod `hello` from the
+    image of the web server nginx:
 
     ```sh
     kubectl run hello --image=nginx:1.27
     kubectl wait --for=condition=Ready pod/hello
-    kubectl describe pod hello
-    ```
-
-    The Events at the end show each step: Pulling, Pulled, Created, Started. The node keeps the image, so the next
-    container there starts without a pull.
-
-    ## Run images that no registry has
-
-    Now try an image name with a typo, and a custom image:
-
-    ```sh
-    kubectl run typo --image=ngnix
-    kubectl run mine --image=my-app:1.0
-    kubectl wait --for=condition=Ready pod/mine
     kubectl get pods
     ```
 
-    The Pod `typo` cannot start, because the node cannot pull its image.
+    **Watch:** The status of `hello` is Running.
 
-    `mine` runs although its image is not in any registry. kubesim behaves as if you had built `my-app:1.0` and loaded
-    it onto the nodes, as `minikube image load` does. Its event says "already present on machine". With
-    `--image-pull-policy=Always`, the node contacts the registry, and the pull fails.
+    ## See how it started
+
+    The machines of a cluster are called *nodes*. Before a node can start a container, it *pulls* (downloads) the image
+    from a *registry*, a server that stores images. Show the details of the Pod:
+
+    ```sh
+    kubectl describe pod hello
+    ```
+
+    **Watch:** The output ends with the Pod's events. The *kubelet*, the agent on the node, reports each of its steps:
+    Pulling, Pulled, Created and Started.
+
+    ## Run a missing image
+
+    Now try an image name with a typo, `ngnix`. The command `sleep 3` waits three seconds for the result:
+
+    ```sh
+    kubectl run typo --image=ngnix
+    sleep 3
+    kubectl get pods
+    ```
+
+    **Watch:** The Pod `typo` is created, but its node cannot pull the image. Its status alternates between ErrImagePull
+    and ImagePullBackOff, the wait before the next attempt.
   steps:
     - figure: dependencies
       stops: []
@@ -53,8 +61,7 @@ spec:
       say: The Pod typo cannot pull its image
   hints:
     - Run the commands in order. `kubectl get pods` shows the status of each Pod.
-  because: The API server stores the Pod first, without checking its image. The kubelet, the agent on the node, pulls
-    the image later.
+  because: Kubernetes stores the Pod first, without checking its image. The kubelet pulls the image later.
   ask:
     question: When does the kubelet stop retrying the pull for the Pod typo?
     choices:

@@ -10,8 +10,9 @@ spec:
   question: |
     ## Apply a manifest
 
-    A manifest is a YAML file that describes the desired state of an object. This one describes a Deployment with one
-    Pod. `kubectl apply` sends it to the cluster:
+    A *manifest* is a YAML file that describes the *desired state* of an object: what you want to exist.
+
+    `cat` writes this one to the file `greeter.yaml`, and `kubectl apply` sends it to the cluster:
 
     ```sh
     cat > greeter.yaml <<'END'
@@ -34,23 +35,32 @@ spec:
     kubectl apply -f greeter.yaml
     ```
 
+    **Watch:** The Deployment `greeter` is created, and gets one Pod.
+
     ## Change the file
 
-    To change the object, change the file and apply it again. Here `sed` sets `replicas` to 2:
+    To change an object, change its file and apply it again.
+
+    **Your turn:** Open the **Editor**, and change `replicas` in `greeter.yaml` from 1 to 2. That is the number of Pods.
+
+    Then apply the changed file:
 
     ```sh
-    sed -i.bak 's/replicas: 1/replicas: 2/' greeter.yaml
     kubectl apply -f greeter.yaml
-    kubectl rollout status deployment/greeter
+    kubectl get pods
     ```
+
+    **Watch:** kubectl prints "configured", and there are two Pods. If it prints "unchanged", edit the file and run the
+    commands again.
 
     ## Edit the live object
 
-    If you have no file, `kubectl edit` opens the live object in an editor. Scroll past the annotations to
-    `containers:`, and change `image: nginx:1.27` to `image: nginx:1.28` there. Then save and close the editor. If the
-    editor is vi, press `i` to type, then Escape and `:wq` to save.
+    `kubectl edit` opens the object that the cluster stores, so it needs no file:
 
         kubectl edit deployment greeter
+
+    **Your turn:** Run the command. Scroll down to `containers:`, and change the image in the next line from
+    `nginx:1.27` to `nginx:1.28`. Then save and close the editor.
   expect:
     - eventually: {get: deployment/greeter, where: {status.availableReplicas: 2}}
       say: The Deployment greeter has two available Pods
@@ -62,11 +72,15 @@ spec:
           status.phase: Running
       say: The Pods of greeter run nginx 1.28
   script:
-    - KUBE_EDITOR='sed -i.bak s/nginx:1.27/nginx:1.28/' kubectl edit deployment greeter
+    - |
+      sed -i.bak 's/replicas: 1/replicas: 2/' greeter.yaml
+      kubectl apply -f greeter.yaml
+      KUBE_EDITOR='sed -i.bak s/nginx:1.27/nginx:1.28/' kubectl edit deployment greeter
   hints:
     - In the editor, the image is under `spec`, `template`, `spec`, `containers`. Keep the indentation as it is.
-  because: Both commands change the desired state that the API server stores. The controllers then reconcile the Pods
-    with it.
+    - If the editor is vi, press `i` to type, then Escape and `:wq` to save and close it.
+  because: Both commands change the desired state that the cluster stores. Controllers then create and delete
+    Pods until the actual state matches it.
   ask:
     question: You apply greeter.yaml again. Which image do the Pods run afterwards?
     choices:

@@ -8,16 +8,28 @@ spec:
   guided: true
   inParts: true
   question: |
-    ## Look at a node
+    ## Check the kubelet
 
-    When kubectl cannot show what is wrong, log in to the node. The kubelet runs as a systemd service, and `crictl`
-    queries the container runtime. The control plane runs as four static Pods, which the kubelet starts from manifest
-    files:
+    When kubectl cannot show what is wrong, log in to the node. The kubelet runs there as a systemd service:
 
     ```sh
-    kubesim ssh node-1 systemctl status kubelet
-    kubesim ssh node-1 crictl ps
+    kubesim ssh node-1 systemctl status kubelet | head -7
+    ```
+
+    **Watch:** The service is "active (running)".
+
+    ## Find the static Pods
+
+    The control plane runs as four *static Pods*, which the kubelet starts from manifest files:
+
+    ```sh
     kubesim ssh node-1 ls /etc/kubernetes/manifests
+    ```
+
+    `crictl` queries the container runtime, so it works without the API server. Find the scheduler's container:
+
+    ```sh
+    kubesim ssh node-1 crictl ps --name kube-scheduler
     ```
 
     ## Stop a static Pod
@@ -29,14 +41,19 @@ spec:
     kubectl get pods -n kube-system
     ```
 
+    **Watch:** The scheduler's Pod is gone.
+
     ## Start it again
 
-    The scheduler's Pod is gone. Move its manifest back:
+    Move the manifest back, and read the end of the kubelet's log:
 
     ```sh
     kubesim ssh node-1 mv /root/kube-scheduler.yaml /etc/kubernetes/manifests/
-    kubesim ssh node-1 journalctl -u kubelet -n 5
+    sleep 2
+    kubesim ssh node-1 journalctl -u kubelet -n 1
     ```
+
+    **Watch:** The kubelet has started the scheduler's container.
   controlPlanePods: true
   expect:
     - now:

@@ -13,7 +13,7 @@ spec:
     When an informer receives a watch event, it adds the name of the affected object to a *work queue*. A worker takes
     the name, reads the object from the cache, and reconciles it.
 
-    **Predict:** You scale from 2 to 3. Which controller acts first?
+    **Predict:** You scale the Deployment from 2 to 3 replicas. Which controller acts first?
 
     - [x] The Deployment controller
     - [ ] The ReplicaSet controller
@@ -33,7 +33,8 @@ spec:
 
     ## Roll out a missing image
 
-    **Predict:** You resume, and roll out an image that does not exist. How many Pods are created with that image?
+    **Predict:** You resume, and roll out `ngnix`, an image that does not exist. How many Pods are created with that
+    image?
 
     - [ ] None
     - [x] One
@@ -44,17 +45,22 @@ spec:
     kubectl rollout status deployment/web
     kubectl set image deployment/web nginx=ngnix:1.28
     sleep 3
-    kubesim why web --verbose
+    kubectl get replicasets
     ```
 
-    **Watch:** One, for revision 2. The Pods have reached both limits: `maxSurge` allows at most 4 Pods, and
-    `maxUnavailable` requires at least 3 available ones. So the controller can neither add nor remove a Pod.
-    `kubesim why web --verbose` follows the chain of reconciles.
+    **Watch:** One. The new ReplicaSet has 1 Pod, which is not ready, and the old one has 3. `maxSurge` allows at most
+    4 Pods, and `maxUnavailable` requires at least 3 available ones. So the controller can neither add nor remove a Pod.
 
     ## Change maxSurge
 
-    **Your turn:** Change an input of that decision. Set `maxSurge` to 2, which raises the upper limit to 5 Pods. Then
-    roll back.
+    **Your turn:** This command opens the Deployment in an editor. Scroll down to `maxSurge`, and change `25%` to `2`,
+    which allows 5 Pods. Then save and close the editor.
+
+        kubectl edit deployment web
+
+    When the fifth Pod exists, roll back to the working image:
+
+        kubectl rollout undo deployment/web
   steps:
     - figure: rolling-update
       open: controller-manager
@@ -70,8 +76,8 @@ spec:
           status.availableReplicas: 3
       say: Exactly three Pods run nginx:1.27
   hints:
-    - Run `kubectl edit deployment web`, and find `maxSurge` under `spec.strategy`.
-    - "`kubectl rollout undo deployment/web` rolls back."
+    - In the editor, `maxSurge` is under `spec`, `strategy`, `rollingUpdate`.
+    - If you rolled back too early, set `maxSurge` to 2 and run the commands of the second part again.
   script:
     - |
       kubectl patch deployment web -p '{"spec":{"strategy":{"rollingUpdate":{"maxSurge":2}}}}'

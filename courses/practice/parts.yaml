@@ -8,44 +8,46 @@ spec:
   guided: true
   inParts: true
   question: |
-    ## List the components
+    ## List the control plane
 
-    kubectl sends requests to the API server, which stores all objects in etcd. The controller manager runs the control
-    loops that reconcile the actual state with the desired state, for example by creating Pods. The scheduler assigns
-    each Pod to a node. These four components form the control plane. On every node, the kubelet starts containers
-    through the container runtime, and kube-proxy maintains the forwarding rules for Services.
+    Four components, the *control plane*, manage the cluster:
+
+    - The *API server* answers all requests, such as those of kubectl.
+    - *etcd* stores all objects.
+    - The *controller manager* runs the controllers, which create Pods, for example.
+    - The *scheduler* assigns each Pod to a node.
 
     ```sh
-    kubectl get nodes
     kubectl get pods -n kube-system
-    kubectl logs -n kube-system kube-scheduler-node-1
-    kubesim etcd get /registry/pods/ --prefix --keys-only
     ```
 
-    The control plane appears as Pods on node-1, as in a kubeadm cluster. In kubesim it actually runs on a separate
-    machine, and kube-proxy does not run as a Pod.
+    **Watch:** Each component is listed as a Pod in `kube-system`. That *namespace* keeps them apart from your Pods.
 
     ## Stop the scheduler
 
-    Stop one component, and see what still works:
+    Stop one component, and ask for five Pods of `web` instead of three:
 
     ```sh
     kubesim component stop scheduler
     kubectl scale deployment/web --replicas=5
-    kubectl wait --for=jsonpath='{.status.replicas}'=5 deployment/web
+    sleep 2
     kubectl get pods
     ```
 
+    **Watch:** The controller manager creates two Pods. They stay Pending, because no scheduler assigns them to a node.
+    The other three keep running.
+
     ## Start it again
 
-    The controller manager created two Pods, but they are Pending because no scheduler assigns them to a node. Start
-    the scheduler again. They stay Pending for up to 15 more seconds because of leader election: only one scheduler may
-    be active, so the new process waits until the Lease of the old one expires.
+    Start the scheduler, and wait until all five Pods are available:
 
     ```sh
     kubesim component start scheduler
     kubectl rollout status deployment/web
     ```
+
+    **Watch:** Only one scheduler, the *leader*, may be active. The new one waits up to 15 seconds, until the lock of
+    the old one (a *Lease*) expires. Then it assigns both Pods, and the kubelets of their nodes start them.
   controlPlanePods: true
   steps:
     - kubectl: create deployment web --image=nginx:1.27 --replicas=3

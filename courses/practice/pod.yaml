@@ -8,29 +8,40 @@ spec:
   guided: true
   inParts: true
   question: |
-    ## Inspect a Pod
+    ## List the Pods
 
-    A Pod is the smallest unit that Kubernetes runs: one or more containers that share an IP address. This cluster has
-    two. The Pod `hello` was created directly. The other belongs to the Deployment `frontend`, an object that keeps a
-    number of Pods running. Inspect `hello`:
+    A Pod is the smallest unit that Kubernetes runs: one or more containers that share an IP address. `-o wide` adds the
+    address and the node of each Pod to the list:
 
     ```sh
     kubectl get pods -o wide
-    kubectl logs hello
+    ```
+
+    **Watch:** There are two Pods. `hello` was created directly. The other belongs to the *Deployment* `frontend`, an
+    object that keeps a number of Pods running.
+
+    ## Look inside a Pod
+
+    `kubectl logs` prints what a container has logged, and `kubectl exec` runs a command in it:
+
+    ```sh
+    kubectl logs hello --tail=3
     kubectl exec hello -- cat /etc/hostname
     ```
+
+    **Watch:** nginx has logged its start. The container's hostname is `hello`, the name of its Pod.
 
     ## Delete both Pods
 
     Delete both Pods, and see which one is replaced:
 
     ```sh
-    kubectl delete pod hello
-    kubectl delete $(kubectl get pods -o name | grep frontend)
+    kubectl delete pods --all
     kubectl get pods
     ```
 
-    **Watch:** The controller manager creates a new Pod for `frontend`, with a new name. Nothing replaces `hello`.
+    **Watch:** `frontend` has a new Pod, with a new name. A *controller*, a program that watches the cluster, has
+    created it. Nothing replaces `hello`.
   steps:
     - kubectl: [run hello --image=nginx:1.27, create deployment frontend --image=nginx:1.27]
   expect:

@@ -11,27 +11,44 @@ spec:
     ## Generate a manifest
 
     In the exam you have only a few minutes for each task, so let kubectl generate your manifests.
-    `--dry-run=client -o yaml` prints the object that a command would create, and `kubectl explain` documents its
-    fields:
+    `--dry-run=client -o yaml` prints the object that a command would create:
 
     ```sh
     kubectl create namespace exam
     kubectl create deployment api -n exam --image=nginx:1.27 --dry-run=client -o yaml > exam-api.yaml
-    kubectl explain deployment.spec.strategy
     kubectl apply -f exam-api.yaml
     ```
 
+    ## Look up a field
+
+    `kubectl explain` documents each field of a manifest:
+
+    ```sh
+    kubectl explain deployment.spec.strategy.type
+    ```
+
+    **Watch:** The description ends with the possible values, `Recreate` and `RollingUpdate`.
+
     ## Change it with commands
 
-    Many common changes have a dedicated command. Always verify the result:
+    Many common changes have a dedicated command:
 
     ```sh
     kubectl create configmap api -n exam --from-literal=COLOUR=blue
     kubectl set env deployment/api -n exam --from=configmap/api
     kubectl set resources deployment/api -n exam --requests=cpu=100m --limits=memory=128Mi
-    kubectl rollout status deployment/api -n exam
-    kubectl get deployment api -n exam -o jsonpath='{.spec.template.spec.containers[0].resources}'
     ```
+
+    ## Verify the result
+
+    Always check that a change has taken effect:
+
+    ```sh
+    kubectl rollout status deployment/api -n exam
+    kubectl get deployment api -n exam -o jsonpath='{.spec.template.spec.containers[0].resources}'; echo
+    ```
+
+    **Watch:** The container has the memory limit and the CPU request.
   checkDurability: true
   expect:
     - now:

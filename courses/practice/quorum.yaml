@@ -13,7 +13,7 @@ spec:
     This etcd cluster has three members. One is the leader, and each has a copy of the Raft log.
     A write is *committed* when a *quorum*, two of the three members, has stored it.
 
-    **Predict:** Does a write succeed with one member stopped?
+    **Predict:** You stop one member, and create a ConfigMap, a small object with settings. Does this write succeed?
 
     - [x] Yes, two members are enough
     - [ ] No, every member must store it
@@ -47,8 +47,10 @@ spec:
 
     ## Restore the quorum
 
-    **Your turn:** Restore the quorum with `kubesim component start`, and create the ConfigMap `recovered`. Watch the
-    members elect a leader.
+    **Your turn:** Restore the quorum, and then create the ConfigMap `recovered`.
+
+    You need `kubesim component start etcd MEMBER` and `kubectl create configmap NAME`. The stopped members are etcd-0
+    and etcd-1.
   cluster:
     etcdMembers: 3
   steps:

@@ -29,8 +29,7 @@ spec:
 
     ## Send the request again
 
-    **Predict:** A ResourceQuota limits this namespace to one Pod, and one already exists. How far does her
-    request get now?
+    **Predict:** A *ResourceQuota* allows only one Pod here, and one already exists. How far does her request get now?
 
     - [ ] Authorization refuses it again
     - [x] Admission refuses it
@@ -43,8 +42,14 @@ spec:
 
     ## Raise the quota
 
-    **Your turn:** Change the ResourceQuota `limits` to allow two Pods, and send her request again. The response
-    should be 201 Created.
+    **Your turn:** This command opens the ResourceQuota in an editor. Under `spec`, change `pods` to `"2"`. Then save
+    and close the editor.
+
+        kubectl edit quota limits
+
+    Then send her request again:
+
+        kubectl run hello --image=nginx:1.27 --as=jane
   steps:
     - figure: request
       open: apiserver
@@ -59,7 +64,7 @@ spec:
     - now: {get: pod/hello, where: {status.phase: Running}}
       say: The Pod hello runs
   hints:
-    - Run `kubectl edit quota limits`, and set `pods` under `spec.hard` to "2".
+    - Change `pods` under `spec` and `hard`. A change under `status` is ignored.
   script:
     - |
       kubectl patch quota limits -p '{"spec":{"hard":{"pods":"2"}}}'

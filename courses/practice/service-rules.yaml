@@ -35,16 +35,22 @@ spec:
     - [x] No, the kernel forwards it
 
     ```sh
-    kubesim trace-packet node-1 web
+    kubesim trace-packet node-1 web | grep -E 'chosen|DNAT|answered'
     ```
 
-    **Watch:** No, it only passes the rules in the kernel of node-1, which the command lists. One rule picks an endpoint
-    at random, and a DNAT rule replaces the Service's address with the Pod's.
+    **Watch:** No, it only passes rules in the kernel of node-1. They choose an endpoint at random, and a *DNAT* rule
+    replaces the Service's address with that of the Pod, which then answers.
 
     ## Add an endpoint
 
-    **Your turn:** The Pod `canary` receives no traffic. Make it the third endpoint without changing the Service.
-    It then appears in the rules of node-1.
+    The Pod `canary` receives no traffic. Compare the Service's selector with the labels of the Pods:
+
+    ```sh
+    kubectl get service web -o wide
+    kubectl get pods --show-labels
+    ```
+
+    **Your turn:** Make `canary` the third endpoint, with `kubectl label pod NAME KEY=VALUE`.
   steps:
     - figure: service
       open: node/node-1
@@ -65,7 +71,7 @@ spec:
     - now: {get: pod/canary, where: {metadata.labels.app: web}}
       say: canary is one of them
   hints:
-    - Compare the selector in `kubectl describe service web` with `kubectl get pods --show-labels`.
+    - The selector is `app=web`, and `canary` does not have that label.
     - Run `kubectl label pod canary app=web`.
   script: kubectl label pod canary app=web
   because: Two control loops turn a label into a forwarding rule. The EndpointSlice controller updates the slice, and

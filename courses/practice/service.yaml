@@ -10,26 +10,38 @@ spec:
   question: |
     ## Create a Service
 
-    A Pod's IP address changes whenever the Pod is replaced. A Service provides a stable DNS name and IP address for a
-    set of Pods. Its selector matches Pods by their labels, and an EndpointSlice lists their addresses and whether they
-    are ready.
+    A Pod that replaces another gets a new IP address. A *Service* gives a set of Pods one DNS name and one IP address,
+    which do not change. Create one for the three Pods of the Deployment `web`:
 
     ```sh
     kubectl expose deployment web --port=80
-    kubectl describe service web
-    kubectl get pods --show-labels -o wide
-    kubectl get endpointslices
+    kubectl get service web -o wide
     ```
+
+    **Watch:** CLUSTER-IP is the address of the Service. Its *selector*, `app=web`, says which Pods belong to it.
+
+    ## Find its Pods
+
+    The selector matches each Pod that has the *label* `app=web`. An *EndpointSlice* lists the addresses of these Pods:
+
+    ```sh
+    kubectl get pods -l app=web -o wide
+    kubectl get endpointslices -l app=web
+    ```
+
+    **Watch:** The three addresses under ENDPOINTS are those in the column IP of the Pods.
 
     ## Send a request
 
-    Send a request to the Service from another Pod:
+    Start the Pod `visitor`, and send a request from it to the name of the Service:
 
     ```sh
     kubectl run visitor --image=busybox:1.36 -- sleep infinity
     kubectl wait --for=condition=Ready pod/visitor
     kubectl exec visitor -- wget -qO- http://web
     ```
+
+    **Watch:** One of the three Pods responds with the page "Welcome to nginx!".
   steps:
     - figure: service
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
@@ -41,8 +53,8 @@ spec:
       say: The Pod visitor gets a response from http://web
   hints:
     - "`kubectl expose` copies the selector from the Deployment."
-  because: On every node, kube-proxy turns the EndpointSlices into forwarding rules that send each connection to a ready
-    Pod.
+  because: On every node, the component kube-proxy turns the EndpointSlices into forwarding rules that send each
+    connection to a ready Pod.
   ask:
     question: What responds to a request to http://web?
     choices:

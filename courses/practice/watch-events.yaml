@@ -11,8 +11,9 @@ spec:
     ## List the Pods
 
     Every write gives an object a new `resourceVersion`. Each component has *informers*, which list objects into a local
-    cache and then watch for newer versions. Do the same with kubectl.
-    First, list the Pods and keep the list's version:
+    cache and then watch for newer versions.
+
+    Do the same with kubectl. These commands list the Pods, and keep the version of the list in the variable `RV`:
 
     ```sh
     PODS=/api/v1/namespaces/default/pods
@@ -20,9 +21,11 @@ spec:
     echo $RV
     ```
 
+    **Watch:** The printed number is the `resourceVersion` of your list.
+
     ## Change a Pod
 
-    Your list is now a copy of what the API server stores. Change the Pod `shop`:
+    Your list is now a copy of what the API server stores. Change the Pod `shop` by adding a label to it:
 
     ```sh
     kubectl label pod shop seen=yes
@@ -53,9 +56,10 @@ spec:
 
     A watch can have a selector. Each kubelet watches only the Pods whose `spec.nodeName` is its node.
 
-    **Your turn:** Cause a watch event for the kubelet of node-3, by adding the label `seen=yes` to the right Pod.
+        kubectl get pods -o wide
 
-    Then try `kubectl get pods --watch`. It lists the Pods, and watches until you press Ctrl-C.
+    **Your turn:** Cause a watch event for the kubelet of node-3, by adding the label `seen=yes` to the right Pod:
+    `kubectl label pod NAME seen=yes`.
   steps:
     - figure: list-and-watch
       open: apiserver
@@ -69,7 +73,7 @@ spec:
     - now: {get: pods, selector: seen=yes, where: {spec.nodeName: node-3}}
       say: The Pod on node-3 has the label
   hints:
-    - "`kubectl get pods -o wide` shows the node of each Pod."
+    - The column NODE shows that `mail` runs on node-3.
   script: kubectl label pod mail seen=yes
   because: An informer lists once, and then watches from the resourceVersion of that list. So its cache receives every
     change that matches its selector.

@@ -46,6 +46,7 @@ def solve(student: Student, step: str) -> None:
     if step == "practice/manifests":
         student.until(f"{EDITOR}.getValue().includes('nginx:1.27')")
         student.browser.run(f"{EDITOR}.setValue({EDITOR}.getValue().replace('image: nginx:1.27', 'image: nginx:1.28'))")
+        student.browser.run(f"{EDITOR}.setValue({EDITOR}.getValue().replace('replicas: 1', 'replicas: 2'))")
         student.click("Save and close")
     for script in () if spec.guided else [*(f"kubectl {line}" for line in spec.solution), *spec.scripts]:
         student.type(script.replace("\n", "\r"))

@@ -29,9 +29,9 @@ def open_practice(unstarted: Served, browser: Browser, name: str) -> Student:
     return student
 
 
-def test_the_run_button_enters_one_command_at_a_time_beside_visible_goals(unstarted: Served, browser: Browser) -> None:
+def test_the_run_button_enters_one_command_at_a_time(unstarted: Served, browser: Browser) -> None:
     open_practice(unstarted, browser, "parts")
-    assert browser.out_of_view(".goals li, .forward") == []
+    assert browser.out_of_view(".parts [data-command], .forward") == []
     assert browser.run("document.querySelector('iframe').offsetHeight") == 560
 
     browser.resize(1366, 1200)
@@ -56,7 +56,7 @@ def test_an_object_is_edited_with_vi_keys(unstarted: Served, browser: Browser) -
     run_all_parts(browser)
     browser.reads("#editor-panel .cm-atom", "apiVersion")
     browser.run("document.querySelector('#editor-panel [type=checkbox]').click()")
-    browser.strike("o\x1bu:%s/nginx:1.27/nginx:1.28/\r:wq\r")
+    browser.strike("o\x1bu:%s/nginx:1.27/nginx:1.28/\r:%s/replicas: 1/replicas: 2/\r:wq\r")
     browser.reads(".solved", "Solved.")
     assert browser.out_of_view(".goals li, .next") == []
     assert browser.complaints == []

@@ -46,6 +46,10 @@ class Page:
             self.turn(seconds=0.37)
         return found[0].get("error") or found[0]["answer"]
 
+    def edit_file(self, path: str, old: str, new: str) -> None:
+        """Replaces a text in a file, as the editor does."""
+        self.ask("write", path=path, text=self.ask("read", path=path).replace(old, new))
+
     def type(self, line: str) -> str:
         """What a command prints until the next prompt."""
         before = len(self.screen)

@@ -6,6 +6,7 @@ import asyncio
 import os
 import re
 from collections.abc import Callable, Iterator
+from itertools import chain
 
 import msgspec
 import pytest
@@ -21,6 +22,7 @@ from kubesim.serve.workspace.lesson_text import lesson_text
 from kubesim.sim.wall_timers import WallTimers
 from kubesim.web.markdown import Node, render
 from tests.serve.browser.page import Page
+from tests.serve.browser.practice_outputs import EDITS, FILE_EDITS, OUTPUTS
 from tests.serve.daemon.service import serve
 from tests.tiers import full_cases
 
@@ -30,29 +32,7 @@ STEPS = dict.fromkeys(step for name in courses() for step in read_course(name).s
 STEPS_WITH_COMMANDS = [step for step in STEPS if step.startswith("practice/") or "```sh" in file_of(step).read_text()]
 BLOCK_SECONDS_MAX = 900
 ERROR = re.compile(r"^(?:error|Error|bash:|The connection|Unable to).*", re.MULTILINE)
-# What a step's text promises, as regular expressions that match its output in this order. A command may print an
-# error only if it is listed here, or if the text itself mentions the error's reason, such as Forbidden.
-PROMISED = {
-    "practice/image": ["Pulling", "Pulled", "Created", "Started", "mine +1/1 +Running", "typo +0/1 +(ErrImage|Image)"],
-    "practice/pod": ["hello", 'pod "hello" deleted', r"frontend-\S+ +\d/1"],
-    "practice/manifests": ["greeter created", "greeter configured", "successfully rolled out", "greeter edited"],
-    "practice/deployment": [r"web-\w+ +0 +0 +0", "rolled back", "successfully rolled out"],
-    "practice/service": [r"Endpoints: +10\.", "Welcome to nginx!"],
-    "practice/compose": ["kind: Deployment", "claim/db-data", "POSTGRES_PASSWORD: c2VjcmV0", "\nsecret"],
-    "practice/parts": ["kube-scheduler-node-1", "/registry/pods/", "Pending", "Pending", "successfully rolled out"],
-    "practice/failure": ["node-2 +NotReady", "Terminating .* node-2"],
-    "practice/quick-manifests": ["rollingUpdate", '"memory":"128Mi"'],
-    "practice/on-a-node": [r"active \(running\)", "kube-scheduler.yaml"],
-    "practice/change-the-spec": [r"web-\w+ scaled", "deployment-controller: .* scaled from 1"],
-    "practice/request-stages": ['"jane" cannot create resource "pods"', "exceeded quota: limits"],
-    "practice/watch-events": [r"\n\d+\n", "pod/shop labeled", r'"MODIFIED"\n"resourceVersion":"\d+"'],
-    "practice/one-reconcile": ["deployment-controller", "successfully rolled out", "starts revision 2"],
-    "practice/filter-and-score": ["pod/report created", "anti-affinity"],
-    "practice/heartbeats": [r"node-2 +\d{4}-", "node-2 +Ready", "Unknown"],
-    "practice/service-rules": ["service/web exposed", "DNAT", "HTTP 200"],
-    "practice/quorum": ["etcd-0 is stopped", "one-down created", "etcd-1 is stopped", "error: .*timed out"],
-}  # fmt: skip
-EDITS = {"practice/manifests": ("image: nginx:1.27", "image: nginx:1.28")}
+PROMISED = {step: list(chain.from_iterable(blocks)) for step, blocks in OUTPUTS.items()}
 # The commands that a text runs in order to show their failure.
 FAILING = {"practice/request-stages": ["run hello", "run hello"], "practice/quorum": ["create configmap"]}
 
@@ -98,7 +78,9 @@ def test_every_block_of_a_course_prints_what_its_text_promises(visit: Visit, ste
     page = visit(step)
     sheet = page.ask("do/exercise") or page.ask("do/lesson")
     blocks = list(blocks_in(sheet["prose"].get("question") or sheet["prose"]["about"]))
-    for block in blocks:
+    for index, block in enumerate(blocks):
+        if file_edit := FILE_EDITS.get((step, index)):
+            page.edit_file(*file_edit)
         click(page, block, EDITS.get(step, ("", "")))
 
     lines = [line for block in blocks for line in block.splitlines()]
@@ -109,7 +91,8 @@ def test_every_block_of_a_course_prints_what_its_text_promises(visit: Visit, ste
     assert [error for error in ERROR.findall(output) if not is_expected(error, promised, step)] == []
     assert failed == FAILING.get(step, []), output
     if sheet.get("guided"):
-        for script in load_exercise(file_of(step)).spec.script:  # The task that the text leaves to the student.
+        scripts = () if step in EDITS else load_exercise(file_of(step)).spec.script
+        for script in scripts:  # The task that the text leaves to the student.
             assert not page.ask("do/exercise")["solved"]
             click(page, script)
         page.wait(30)
