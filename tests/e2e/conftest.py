@@ -66,6 +66,7 @@ PROGRAMS = {
     "test_live_cluster_figure": ("chromium",),
     "test_service_figure": ("npm", "chromium"),
     "test_picture_lessons": ("node", "npm", "chromium"),
+    "test_practices": ("chromium", "npm"),
     "test_prometheus": ("kubectl", "prometheus", "curl"),
     "test_pyodide": ("node", "npm"),
     "test_pytest_asyncio": (),

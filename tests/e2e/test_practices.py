@@ -1,0 +1,168 @@
+"""Every practice on a laptop screen. The page is the real workspace, and its cluster runs here in virtual time."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from kubesim.lessons.course import files
+from kubesim.serve.browser.links import pack_directory
+from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
+from kubesim.web import part_of
+from kubesim.web.assets import PAGE, STYLE, WORKSPACE_STYLE
+from kubesim.web.report import workspace_page
+from tests.e2e.browser import WAIT_SECONDS_MAX, Browser
+from tests.e2e.visitor import EDITOR, READY, SCREEN, serving
+from tests.serve.browser.conftest import visit as visit
+from tests.serve.browser.page import Page
+from tests.serve.browser.practice_outputs import EDITS, FILE_EDITS, OUTPUTS
+
+pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
+
+ENTRY = "tests/e2e/bridged_workspace.js"
+BLOCKS = "document.querySelectorAll('.parts [data-command]')"
+MAIN_BUTTONS = "[...document.querySelectorAll('.exercise .is-main:not([hidden])')]"
+MAIN_BUTTON_TEXTS = f"{MAIN_BUTTONS}.map((each) => each.textContent)"
+IS_JUDGED = "Boolean(document.querySelector('.outcome'))"
+IS_EDITING = "document.querySelector('.CodeMirror') && document.querySelector('.file-bar code').checkVisibility()"
+
+
+class OpenPractice:
+    """A practice in the browser. The cluster's time passes only in `run_until`."""
+
+    def __init__(self, browser: Browser, address: str, page: Page) -> None:
+        self.browser = browser
+        self.page = page
+        self._delivered = 0
+        browser.resize(1366, 768)
+        browser.open(address)
+        self.run_until(f"{READY} && {SCREEN}.endsWith('$')", seconds=0)
+
+    def run_until(self, script: str, seconds: float = 0.37) -> None:
+        """Carries messages until an expression is true in the page. `seconds` of virtual time pass each time."""
+        deadline = time.monotonic() + WAIT_SECONDS_MAX
+        while not self.browser.run(f"Boolean({script})"):
+            assert time.monotonic() < deadline, f"not {script}: {self.browser.text()} {self.browser.complaints}"
+            messages = self.page.heard[self._delivered :]
+            self._delivered = len(self.page.heard)
+            requests = self.browser.run(f"exchange({json.dumps(messages)})")
+            self.page.turn(*requests, seconds=seconds)
+
+    def edit_file(self, path: str, old: str, new: str) -> None:
+        """Replaces a text in the editor, and leaves the editor open."""
+        self.browser.push("Editor")
+        self.run_until(f"document.querySelector('.CodeMirror') && {EDITOR}.getValue().includes({json.dumps(old)})")
+        assert self.browser.run("document.querySelector('#editor-panel select').value") == path
+        self._replace((old, new))
+
+    def _replace(self, edit: tuple[str, str]) -> None:
+        self.browser.run(f"{EDITOR}.focus()")
+        self.browser.run(f"{EDITOR}.setValue({EDITOR}.getValue().replace(...{json.dumps(edit)}))")
+
+    def run_block(self, index: int, edit: tuple[str, str] | None = None) -> str:
+        """Clicks a Run button of the current part. Returns the visible rows that it has added to the terminal."""
+        before = len(self.page.screen)
+        self.browser.run(f"{BLOCKS}[{index}].click()")
+        has_run = f"{BLOCKS}[{index}].matches('.has-run')"
+        if edit and "kubectl edit" in self.browser.run(f"{BLOCKS}[{index}].dataset.command"):
+            self.run_until(f"{IS_EDITING} && {EDITOR}.getValue().includes({json.dumps(edit[0])})")
+            self._replace(edit)
+            self.browser.push("Save and close")
+        self.run_until(has_run)
+        printed = without_spaces(self.page.screen)
+        self.run_until(f"{json.dumps(printed)}.endsWith({SCREEN}.replace(/\\s/g, ''))", seconds=0)
+        assert self.browser.out_of_view(".xterm-screen") == []
+        assert self.browser.run("document.querySelector('iframe').checkVisibility()")
+        rows: list[str] = self.browser.run(SCREEN).split("\n")
+        added = without_spaces(f"~ $ {self.page.screen[before:]}")
+        while not added.endswith(without_spaces("".join(rows))):
+            del rows[0]
+        return "\n".join(row.rstrip() for row in rows)
+
+
+def without_spaces(text: str) -> str:
+    return "".join(text.split())
+
+
+@pytest.fixture(scope="module")
+def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    """Serves the workspace with an empty figure, whose height does not depend on its content."""
+    directory = tmp_path_factory.mktemp("workspace")
+    contents = editor_files() | terminal_files()
+    contents["index.html"] = workspace_page("practice").replace("workspace/dashboard.js", ENTRY).encode()
+    contents["dashboard.html"] = b"<!doctype html>"
+    contents[ENTRY] = Path(__file__).with_name("bridged_workspace.js").read_bytes()
+    for name in (STYLE, WORKSPACE_STYLE):
+        style = part_of(name)
+        assert style is not None
+        contents[name] = style[0].encode()
+    for name, content in contents.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_bytes(content)
+    (directory / "kubesim").symlink_to(PAGE.parents[1])
+    with serving(directory) as (found, _):
+        yield found
+
+
+@pytest.mark.parametrize("step", [step for step in files() if step.startswith("practice/")])
+def test_the_output_that_a_practice_refers_to_is_in_view(
+    browser: Browser, address: str, visit: Callable[..., Page], step: str
+) -> None:
+    practice = OpenPractice(browser, address, visit(step))
+    outputs: list[str] = []
+    while True:
+        is_prediction = browser.run("Boolean(document.querySelector('.parts .choice'))")
+        browser.run("document.querySelector('.parts .choice')?.click()")
+        for index in range(browser.run(f"{BLOCKS}.length")):
+            assert browser.run(f"{MAIN_BUTTONS}.map((each) => [...{BLOCKS}].indexOf(each))") == [index]
+            assert not browser.run(IS_JUDGED)
+            if file_edit := FILE_EDITS.get((step, len(outputs))):
+                practice.edit_file(*file_edit)
+            outputs.append(practice.run_block(index, EDITS.get(step)))
+        assert browser.run(IS_JUDGED) == is_prediction
+        if browser.run("document.querySelector('.forward').hidden"):
+            break
+        assert browser.run(MAIN_BUTTON_TEXTS) == ["Continue"]
+        browser.push("Continue")
+
+    for patterns, visible in zip(OUTPUTS[step], outputs, strict=True):
+        assert re.search("(?s:.*?)".join(patterns), visible), f"{patterns} is not in:\n{visible}"
+    assert browser.complaints == []
+
+
+def test_a_prediction_is_judged_when_its_typed_commands_have_finished_and_after_a_reload(
+    browser: Browser, address: str, visit: Callable[..., Page]
+) -> None:
+    practice = OpenPractice(browser, address, visit("practice/quorum"))
+    browser.push("No, every member")
+    browser.run("document.querySelector('.xterm textarea').focus()")
+    browser.strike("kubesim component stop etcd etcd-0\r")
+    practice.run_until(f"{SCREEN}.includes('is stopped') && {SCREEN}.endsWith('$')")
+    practice.page.wait(3)
+    assert not browser.run(IS_JUDGED)
+    browser.strike("kubectl  create configmap one-down\r")
+    practice.run_until(IS_JUDGED)
+    assert "The result differs from your prediction. It does." in browser.text()
+
+    OpenPractice(browser, address, visit("practice/quorum", practice.page.tab.kept()))
+    assert browser.run(IS_JUDGED)
+    assert browser.run(MAIN_BUTTON_TEXTS) == ["Continue"]
+
+
+def test_a_prediction_without_commands_is_judged_when_the_student_asks(
+    browser: Browser, address: str, visit: Callable[..., Page], tmp_path: Path
+) -> None:
+    directory = tmp_path / "mine"
+    directory.mkdir()
+    text = files()["practice/filter-and-score"].read_text("utf-8")
+    (directory / "exercise.yaml").write_text(text.replace("```sh", "```text", 1), "utf-8")
+    OpenPractice(browser, address, visit(shared=pack_directory(directory)))
+    browser.push("To node-3")
+    assert not browser.run(IS_JUDGED)
+    browser.push("Check your prediction")
+    assert "Your prediction was correct." in browser.text()
