@@ -56,7 +56,7 @@ def test_an_object_is_edited_with_vi_keys(unstarted: Served, browser: Browser) -
     run_all_parts(browser)
     browser.reads("#editor-panel .cm-atom", "apiVersion")
     browser.run("document.querySelector('#editor-panel [type=checkbox]').click()")
-    browser.strike("o\x1bu:%s/nginx:1.27/nginx:1.28/\r:%s/replicas: 1/replicas: 2/\r:wq\r")
+    browser.strike("o\x1bu:%s/nginx:1.27/nginx:1.28/\r:%s/ replicas: 1/ replicas: 2/\r:wq\r")
     browser.reads(".solved", "Solved.")
     assert browser.out_of_view(".goals li, .next") == []
     assert browser.complaints == []
