@@ -67,6 +67,7 @@ class OpenPractice:
     def run_block(self, index: int, edit: tuple[str, str] | None = None) -> str:
         """Clicks a Run button of the current part. Returns the visible rows that it has added to the terminal."""
         before = len(self.page.screen)
+        is_redrawn = f"{SCREEN} !== {json.dumps(self.browser.run(SCREEN))}"
         self.browser.run(f"{BLOCKS}[{index}].click()")
         has_run = f"{BLOCKS}[{index}].matches('.has-run')"
         if edit and "kubectl edit" in self.browser.run(f"{BLOCKS}[{index}].dataset.command"):
@@ -75,7 +76,7 @@ class OpenPractice:
             self.browser.push("Save and close")
         self.run_until(has_run)
         printed = without_spaces(self.page.screen)
-        self.run_until(f"{json.dumps(printed)}.endsWith({SCREEN}.replace(/\\s/g, ''))", seconds=0)
+        self.run_until(f"{is_redrawn} && {json.dumps(printed)}.endsWith({SCREEN}.replace(/\\s/g, ''))", seconds=0)
         assert self.browser.out_of_view(".xterm-screen") == []
         assert self.browser.run("document.querySelector('iframe').checkVisibility()")
         rows: list[str] = self.browser.run(SCREEN).split("\n")
