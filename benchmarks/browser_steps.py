@@ -51,13 +51,13 @@ def first_practice(root: str, profile: Path) -> Iterator[Figure]:
 
 def six_practices(root: str, profile: Path, name: str) -> Iterator[Figure]:
     from tests.e2e.browser import Browser
-    from tests.e2e.visitor import READY, Firefox, Student
+    from tests.e2e.visitor import FRAME, READY, Firefox, Student
 
     starts = []
     with closing(Firefox(profile) if name == "Firefox" else Browser(profile)) as browser:
         for practice in PRACTICES:
             browser.open(f"{root}?practice={practice}")
-            starts.append(browser.run(WHEN % READY) / 1e3)
+            starts.append(browser.run(WHEN % f"{READY} && {FRAME}.{FIRST_STOP}") / 1e3)
             Student(browser).type("kubectl get nodes", "STATUS")
             time.sleep(READING_SECONDS)
         yield Figure(f"{name}: start of the second and third practice", median(starts[1:3]), "s")
