@@ -27,14 +27,20 @@ def preview_file(step: PublishedStep) -> str:
 
 
 def make_preview(step: PublishedStep) -> bytes:
-    """The data that page/site/preview.js reads. It is null if the cluster cannot start, which the page then reports."""
+    """The data that page/site/preview.js reads, or null for a page that waits for its cluster.
+
+    That is the case if the cluster cannot start, which the page then reports, or if checking a goal takes virtual time.
+    """
     with TemporaryDirectory() as folder:
         try:
             tab = Tab(None, Start(step.id, step.packed), Path(folder))
         except OpeningError:
             return b"null"
         with closing(tab):
-            answers = {path: _request(tab, path)["answer"] for path in TEXT_REQUESTS}
+            replies = {path: _request(tab, path) for path in TEXT_REQUESTS}
+            if any("answer" not in reply for reply in replies.values()):
+                return b"null"
+            answers = {path: reply["answer"] for path, reply in replies.items()}
             cluster = _request(tab, "cluster")["answer"]
             figure = _request(tab, "follow", place=cluster["place"])["news"]["figure"]
     # Only the panel needs these rows, which are fifty times as large as the rest.
