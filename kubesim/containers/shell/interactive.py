@@ -52,7 +52,9 @@ def read_commands(shell: Shell, prompt: bool) -> Program:
 
 def _typed(shell: Shell, prompt: str) -> Generator[Effect, bytes | None, bytes]:
     """Reads a line from the terminal."""
-    yield Write(ERR, _finished_jobs(shell) + (shell.programs.take_notes() + prompt).encode())
+    is_on_screen = isinstance(shell.streams.get(ERR, ERR), int)  # The prompt of `bash 2> FILE` goes to that file.
+    notes = shell.programs.take_notes() if is_on_screen else ""
+    yield Write(ERR, _finished_jobs(shell) + (notes + prompt).encode())
     line = yield Read(editing=LineEditing(prompt, shell.history, partial(shell.programs.complete, shell)))
     if shell.streams.get(0, 0) == 0:
         shell.processes.begin_command()

@@ -57,6 +57,15 @@ def test_other_errors_have_no_note(page: Page) -> None:
 
 
 @WHOLE_TAB
+def test_no_file_or_pipe_receives_a_note(page: Page) -> None:
+    for command in ("bash -c 'curl web' > out 2>&1", "echo curl web | bash > out 2>&1", "curl web 2>&1 | cat > out"):
+        assert "Note" in page.type(command), command
+        output = page.type("cat out; echo")
+        assert "Could not resolve host" in output, command
+        assert "Note" not in output, command
+
+
+@WHOLE_TAB
 def test_the_note_about_a_service_has_a_command_that_works(page: Page) -> None:
     command = suggestion_in(page.type("curl web"))
     assert suggestion_in(page.type("wget -qO- http://web.default.svc.cluster.local:8080")) == command
