@@ -255,7 +255,9 @@ class Step(Model):
     ask: Questions = Field(default=[], description="Questions for a step that has no `stops`.")
     kubectl: Lines = Field(default=[], description="One kubectl command or a list, without the word kubectl. No pipes.")
     by_name: bool = Field(
-        False, description="A `delete` with a selector is shown and run with the names that it matches instead."
+        False,
+        description="A `delete` with a selector is shown and run with the names that it matches instead, "
+        "if they are of one kind and it has no `--all-namespaces`.",
     )
     fault: Fault | None = Field(None, description="A fault to inject or repair, or a list of them.")
     registry: RegistryActions = Field(default=[], description="Changes to the image registries.")

@@ -324,7 +324,30 @@ def test_by_name_deletes_the_objects_of_a_selector_by_their_names(tmp_path: Path
     _, lines = played(tmp_path, steps)
     assert [text for _, text in times(lines, "step")][3:] == [
         "kubectl delete pod a",
-        "kubectl delete pod/b pod/c --force=true",
+        "kubectl delete pod b c --force",
         "kubectl delete pods -l n=3",
         "kubectl get pods -l n=1",
     ]
+
+
+def test_by_name_keeps_repeated_flags_and_the_selector_of_several_kinds(tmp_path: Path) -> None:
+    steps = """\
+  steps:
+    - kubectl: [run a --image=nginx, run b --image=nginx, expose pod b --port=80]
+    - byName: true
+      kubectl: [delete pods -l run=a --as=x --as-group=system:masters --as-group=y, delete all -l run=b]
+"""
+    _, lines = played(tmp_path, steps)
+    assert [text for _, text in times(lines, "step")][3:] == [
+        "kubectl delete pod a --as=x --as-group=system:masters --as-group=y",
+        "kubectl delete all -l run=b",
+    ]
+
+
+def test_by_name_does_not_wait_long_for_an_api_server_that_does_not_respond(tmp_path: Path) -> None:
+    steps = """\
+  steps:
+    - fault: {pause: apiserver}
+    - {at: 10s, byName: true, kubectl: delete pods -l run=a, interruptAfter: 5s}
+"""
+    assert times(played(tmp_path, steps)[1], "step") == [(12, "kubectl delete pods -l run=a")]
