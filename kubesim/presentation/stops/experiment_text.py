@@ -50,7 +50,8 @@ DECISIONS = {
     ),
     "taint-eviction.countdown": StopSpec(
         "Toleration",
-        "{names:?Pod|Pods} {names} will be evicted after the toleration of {seconds:duration}, unless {node} recovers.",
+        "{names:?Pod|Pods} {names} will be evicted after the toleration of {seconds:duration}, unless the taint of "
+        "{node} is removed first.",
     ),
     "taint-eviction.not-tolerated": StopSpec(
         "Eviction",
@@ -58,7 +59,8 @@ DECISIONS = {
         "tolerate the taint of {node} for any time.",
     ),
     "taint-eviction.taint-removed": StopSpec(
-        "Eviction cancelled", "{node} has recovered in time, so {names:?Pod|Pods} {names} {names:?is|are} not evicted."
+        "Eviction cancelled",
+        "The taint of {node} is removed in time, so {names:?Pod|Pods} {names} {names:?is|are} not evicted.",
     ),
     "raft.elected": StopSpec(
         "New leader",
@@ -91,7 +93,7 @@ def plain_spec(news: News) -> StopSpec | None:
         reason = first.text.removeprefix(OUTAGE_LINE)
         cause = OUTAGE_CAUSES.get(reason, f"they get the error {code_span(reason)}")
         return StopSpec("Requests fail", f"Requests begin to fail, because {cause}.")
-    if not isinstance(first, DecisionRecord) or not news.succeeded:
+    if not isinstance(first, DecisionRecord) or not news.succeeded or _is_of_recreate_strategy(first):
         return None
     if spec := DECISIONS.get(direction_of(first) or first.rule.id):
         alike = [each for each in news.sources if isinstance(each, DecisionRecord) and each.values == first.values]
@@ -100,3 +102,8 @@ def plain_spec(news: News) -> StopSpec | None:
         with suppress(SentenceError):  # Another release has written the recording.
             return StopSpec(spec.title, fill_markdown(spec.say, values), fill_markdown(spec.note, values))
     return None
+
+
+def _is_of_recreate_strategy(record: DecisionRecord) -> bool:
+    """Recreate deletes all Pods first, whatever its limits say. Those of a rolling update are never both 0."""
+    return record.values.get("max_surge") == record.values.get("max_unavailable") == 0
