@@ -33,8 +33,8 @@ spec:
     kubectl get pods -o wide
     ```
 
-    **Watch:** Two new Pods run on the other nodes. The two Pods on node-2 stay Terminating, because that node cannot
-    confirm that they have stopped.
+    **Watch:** Each Pod of node-2 has a replacement on another node. The old Pod stays Terminating, because node-2
+    cannot confirm that it has stopped.
 
     ## Power it on again
 
@@ -46,7 +46,7 @@ spec:
     kubectl wait --for=condition=Ready node/node-2
     ```
 
-    **Watch:** node-2 is Ready again, and its two old Pods are removed.
+    **Watch:** node-2 is Ready again, and no Pod is left on it.
   steps:
     - figure: node-failure
       kubectl: create deployment web --image=nginx:1.27 --replicas=5

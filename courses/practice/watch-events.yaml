@@ -54,7 +54,8 @@ spec:
 
     ## Send an event to a kubelet
 
-    A watch can have a selector. Each kubelet watches only the Pods whose `spec.nodeName` is its node.
+    A watch can have a selector. Each kubelet watches only the Pods whose `spec.nodeName` is its node. List the
+    node of each Pod:
 
         kubectl get pods -o wide
 
