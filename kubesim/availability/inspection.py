@@ -350,6 +350,8 @@ def _too_few_ready(workload: Workload, needed: int, start: float) -> Object:
     count = "status.numberReady" if workload.kind == "DaemonSet" else "status.readyReplicas"
     where = {"anyOf": [{count: {"below": needed}}, {count: {"exists": False}}]}
     say = f"Fewer than {needed} Pods of {workload.subject} are Ready"
+    if needed == 1:
+        say = f"No Pod of {workload.subject} is Ready"
     return {"eventually": {**_reference(workload), "where": where}, "from": format_time(start), "say": say}
 
 

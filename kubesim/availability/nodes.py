@@ -19,6 +19,7 @@ from kubesim.availability.node_pools import DEFAULT_NODES, NODES_MAX, PlannedNod
 from kubesim.availability.selection import listing
 from kubesim.history.decision_text import format_list
 from kubesim.kubectl.manifests import ManifestError
+from kubesim.plurals import pluralize
 
 DISK = "ephemeral-storage"
 DEFAULT_SIZE = {CPU: "4", MEMORY: "16Gi", DISK: "61255492Ki"}
@@ -50,7 +51,7 @@ class FittedNodes(NamedTuple):
         for node in self.nodes:
             sizes = {name: node[name] for name in SCENARIO_FIELDS.values() if name in node} | node.get("resources", {})
             found += [f"{name}: {amount} on a node" for name, amount in sizes.items()]
-        return [*dict.fromkeys(found), f"{len(self.nodes)} nodes"]
+        return [*dict.fromkeys(found), pluralize(len(self.nodes), "node")]
 
 
 def fit_nodes(shape: ClusterShape, releases: Sequence[Sequence[Object]]) -> FittedNodes:

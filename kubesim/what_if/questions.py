@@ -40,7 +40,7 @@ async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     result = await drain_nodes(cluster, nodes, seconds)
     await wait_for_pods(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
     staying = sum(pod.node in nodes and not needs_eviction(pod) for pod in pods_of(cluster))
-    notes = [f"{staying} DaemonSet or static Pods stay"] if staying else []
+    notes = [describe_staying(staying)] if staying else []
     if result.error and all(each.seconds is not None for each in result.blocked):
         notes.append(f"the drain did not finish: {result.error}")
     moves = with_missing_replacements(cluster, tracker)
@@ -65,6 +65,11 @@ def needs_eviction(pod: PodSnapshot) -> bool:
     return not pod.is_mirror and (owner is None or owner["kind"] != "DaemonSet")
 
 
+def describe_staying(count: int) -> str:
+    """The note about the Pods that are not evicted."""
+    return "1 DaemonSet or static Pod stays" if count == 1 else f"{count} DaemonSet or static Pods stay"
+
+
 async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> Answer:
     """Powers off nodes without notifying the control plane."""
     check_nodes(cluster, nodes)
@@ -84,7 +89,8 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
         if needs_eviction(pod) and not pod.is_leaving
     )
     tolerating = sum(not needs_eviction(pod) for pod in staying)
-    notes = [f"{tolerating} DaemonSet or static Pods stay on the failed nodes"] if tolerating else []
+    failed_nodes = "the failed node" if len(set(nodes)) == 1 else "the failed nodes"
+    notes = [f"{describe_staying(tolerating)} on {failed_nodes}"] if tolerating else []
     if stranded and cluster.extra_config.controller_manager.node_lifecycle != NodeLifecycleConfiguration():
         notes.append("the node controller has custom flags, which can delay or prevent evictions")
     if stranded and 2 * len(set(nodes)) > len(cluster.all(NODES)):

@@ -98,7 +98,7 @@ async def test_a_drain_reports_which_pods_move_and_which_stay_pending(tmp_path: 
     db = moves["StatefulSet"]
     assert (db.pod, db.successor, db.to_node, db.state) == ("default/db-0", "default/db-0", "", "Pending")
     assert db.why.startswith("0/3 nodes are available: 1 node(s) were unschedulable, 2 node(s) didn't match Pod's node")
-    assert answer.notes == ("1 DaemonSet or static Pods stay",)
+    assert answer.notes == ("1 DaemonSet or static Pod stays",)
     assert not answer.ok
 
 
@@ -127,7 +127,7 @@ async def test_after_a_crash_pods_are_replaced_only_when_their_toleration_expire
     assert 340 < web.seconds < 360
     assert (web.state, moves["StatefulSet"].state) == ("Ready", "Terminating")
     assert "is not replaced, until its kubelet confirms" in moves["StatefulSet"].why
-    assert answer.notes == ("1 DaemonSet or static Pods stay on the failed nodes",)
+    assert answer.notes == ("1 DaemonSet or static Pod stays on the failed node",)
 
 
 async def test_scaling_reports_ready_pending_and_deleted_pods(tmp_path: Path, sim: Any) -> None:

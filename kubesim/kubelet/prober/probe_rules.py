@@ -83,7 +83,7 @@ LIVENESS_FAILED = Rule(
     Effect.ACTS,
     brief="container {part}: liveness probe failed {failures} of {threshold} times",
     text="The liveness probe of container {part} of Pod {name} failed {failures:#time} in a row: {error}. The kubelet "
-    "kills a container only after {threshold} failures in a row.",
+    "kills a container only after {threshold:#failure} in a row.",
     remedy="Check the liveness probe's port, path or command. A program that starts slowly needs a startupProbe.",
     controlled_by="spec.containers[].livenessProbe.failureThreshold",
 )

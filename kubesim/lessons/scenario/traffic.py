@@ -98,7 +98,8 @@ class Report(msgspec.Struct):
 
     def words(self) -> str:
         """The results in one sentence."""
-        text = f"{self.answered} of {self.sent} requests were answered"
+        verb = "was" if self.sent == 1 else "were"
+        text = f"{self.answered} of {pluralize(self.sent, 'request')} {verb} answered"
         if self.pods:
             text += f" by {pluralize(len(self.pods), 'Pod')}"
         if self.quantile(1.0):
@@ -126,7 +127,7 @@ def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
     for index, answers in enumerate(traffic.answers):
         least, most = answers.bounds
         share = report.meant[index] / (report.sent or 1)
-        seen = f"{report.meant[index]} of {report.sent} requests, {share:.1%}"
+        seen = f"{report.meant[index]} of {pluralize(report.sent, 'request')}, {share:.1%}"
         wanted = describe_share(answers, traffic.name)
         verdict = Verdict.MET if report.sent and least <= share <= most else Verdict.FAILED
         found.append(TrafficExpectation(answers.say or wanted, f"until {load.until:g} s", end, seen, verdict, wanted))

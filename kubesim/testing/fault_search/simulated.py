@@ -19,6 +19,7 @@ from typing import Any, Literal, NoReturn
 
 from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
+from kubesim.plurals import pluralize
 from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
 from kubesim.testing.custom_kind import CustomKind, custom_kinds, objects_in
@@ -217,7 +218,7 @@ def replay(
         found = report_findings(recorded.test, search.findings, file_suffix="-new")
         fail(f"{notice}\nThe test still fails. A new search found:\n{found}", reason_of(failure))
     show(notice)
-    show(f"A new search of {search.runs} runs found no failure either.")
+    show(f"A new search of {pluralize(search.runs, 'run')} found no failure either.")
     show("If you have not fixed the operator, search again with a higher `seconds` or `runs`.")
 
 

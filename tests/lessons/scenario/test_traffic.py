@@ -121,7 +121,7 @@ def test_a_limit_on_failures_is_not_met_without_a_request(folder: Path) -> None:
 
 def test_an_https_url_does_not_reach_port_80(folder: Path) -> None:
     _, told = play(folder, {"to": "https://web/", "rate": 1}, until="12s")
-    assert told[-1].startswith("0 of 1 requests")
+    assert told[-1].startswith("0 of 1 request was answered")
 
 
 def test_charts_end_with_the_last_request_also_if_the_traffic_has_an_until() -> None:
