@@ -22,7 +22,8 @@ spec:
         ports: ["8080:80"]
       db:
         image: postgres:16
-        environment: {POSTGRES_PASSWORD: secret}
+        environment:
+          POSTGRES_PASSWORD: secret
         volumes: [db-data:/var/lib/postgresql/data]
     volumes:
       db-data:
@@ -45,10 +46,10 @@ spec:
     ## Find the database's storage
 
     The files of a container are lost when its Pod is deleted. So the database's volume became a *PersistentVolumeClaim*
-    (PVC), which is a request for storage that outlives a Pod:
+    (PVC), which is a request for storage that outlives a Pod. Wait for the database, and inspect its PVC:
 
     ```sh
-    kubectl wait --for=jsonpath='{.status.phase}'=Bound pvc/db-data
+    kubectl rollout status deploy/db
     kubectl describe pvc db-data | head -5
     ```
 
@@ -56,7 +57,8 @@ spec:
 
     ## Read the password
 
-    The database's password is in a *Secret*, which stores it encoded as base64. Print it, and decode it:
+    The database's password is in a *Secret*, which stores it encoded as base64. Print only that field
+    (`jsonpath`), and decode it:
 
     ```sh
     kubectl get secret db -o jsonpath='{.data}'; echo

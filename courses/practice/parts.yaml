@@ -12,7 +12,7 @@ spec:
 
     Four components, the *control plane*, manage the cluster:
 
-    - The *API server* answers all requests, such as those of kubectl.
+    - The *API server* answers the requests that manage the cluster, such as those of kubectl.
     - *etcd* stores all objects.
     - The *controller manager* runs the controllers, which create Pods, for example.
     - The *scheduler* assigns each Pod to a node.
@@ -58,8 +58,8 @@ spec:
       say: Five Pods of web are available
   hints:
     - If Pods stay Pending, `kubesim why web` explains what they are waiting for.
-  because: Each component has one job and watches the API server for work. The state is stored in etcd, so a restarted
-    component continues with whatever is left to do.
+  because: The scheduler, the controllers and the kubelets each have one job, and watch the API server for work. The
+    state is stored in etcd, so a restarted component continues with whatever is left to do.
   ask:
     question: The API server stops. What do the visitors of your website notice?
     choices:

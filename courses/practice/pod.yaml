@@ -18,7 +18,9 @@ spec:
     ```
 
     **Watch:** There are two Pods. `hello` was created directly. The other belongs to the *Deployment* `frontend`, an
-    object that keeps a number of Pods running.
+    object that keeps a number of Pods running. The lower half of the figure shows the Pods on their *nodes*, the
+    machines of the cluster. The upper half shows the programs that manage them, and the Deployment, whose card repeats
+    the letter of its Pod.
 
     ## Look inside a Pod
 
@@ -65,6 +67,6 @@ spec:
         say: Both are new.
       - text: The files that the old Pod wrote
         say: They were deleted with its container.
-      - text: Only the Pod template
+      - text: Only its settings, such as the image
         right: true
-        say: Data that must outlive a Pod belongs on a persistent volume.
+        say: The Deployment creates each Pod from the same template. Data that must last is stored outside the Pod.

@@ -18,7 +18,8 @@ spec:
     kubectl get service web -o wide
     ```
 
-    **Watch:** CLUSTER-IP is the address of the Service. Its *selector*, `app=web`, says which Pods belong to it.
+    **Watch:** CLUSTER-IP is the address of the Service. Its *selector*, `app=web`, says which Pods belong to it. In the
+    figure, a program on each node, *kube-proxy*, sets up rules that forward this address to the Pods.
 
     ## Find its Pods
 
@@ -41,7 +42,8 @@ spec:
     kubectl exec visitor -- wget -qO- http://web
     ```
 
-    **Watch:** One of the three Pods responds with the page "Welcome to nginx!".
+    **Watch:** One of the three Pods responds with the page "Welcome to nginx!". The figure now enlarges the node of
+    `visitor`, because the rules of that node choose the Pod.
   steps:
     - figure: service
       kubectl: create deployment web --image=nginx:1.27 --replicas=3
@@ -51,6 +53,7 @@ spec:
       say: The Service web exists
     - request: {from: visitor, to: web}
       say: The Pod visitor gets a response from http://web
+      otherwise: It has got none yet.
   hints:
     - "`kubectl expose` copies the selector from the Deployment."
   because: On every node, the component kube-proxy turns the EndpointSlices into forwarding rules that send each

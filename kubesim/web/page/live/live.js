@@ -167,6 +167,7 @@ $("now").before($("time"));
 $("figure-title").after($("figure-legend"), $("details-button"));
 $("details-button").className = "act-on";
 
+document.querySelector(".unread")?.remove(); // A cluster in a tab may take long to start.
 if (preview) feed.showPreview(preview);
 const connected = feed.connect();
 $("details-button").onclick = openDetails;

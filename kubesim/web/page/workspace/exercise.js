@@ -76,6 +76,8 @@ class TaskPane {
   /** @type {Record<string, HTMLElement>} */
   parts = {};
   isUnsolved = false;
+  isSolvedEarly = false; // Before the last part of a practice.
+  hasOpenedEnding = false;
   /** @type {Practice | undefined} */
   practice;
   redraw = () => {};
@@ -186,49 +188,57 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
   // The goals, hints and summary of a practice are about its last part, and would reveal the results of predictions.
   const isAtEnd = pane.practice?.isAtEnd ?? true;
   const hints = solved || !isAtEnd ? [] : prose.hints;
-  const showEnding = () => pane.scrollTo(pane.parts.ending.firstElementChild);
-  const drawEnding = () => [
-    make("div", { class: "solved prose", role: "status" }, make("h4", {}, "Solved."), ...proseElements(prose.because)),
-    ...questions.map((question) => questionCard(question)),
-  ];
-  const drawHelp = () => {
-    if (solved)
-      return make(
-        "button",
-        { type: "button", class: "act-on", onclick: showEnding },
-        questions.length ? "Quiz" : "Summary",
-      );
-    const label = hintsLeft ? `Hint ${hints.length + 1} of ${hints.length + hintsLeft}` : "No more hints";
-    return make(
-      "button",
-      { type: "button", class: "act-on", disabled: !hintsLeft, onclick: () => refresh("do/exercise/hint") },
-      label,
-    );
-  };
+  pane.isSolvedEarly ||= solved && !isAtEnd;
+  // A student who reaches the goals early still has the rest of the text to read and run.
+  const hasEnding = solved && isAtEnd && (!pane.isSolvedEarly || Boolean(pane.practice?.hasRun));
 
   pane.isUnsolved = !solved;
-  pane.next.classList.toggle("is-main", solved && (pane.practice?.hasRun ?? true));
+  const isDone = hasEnding && (pane.practice?.hasRun ?? true);
+  const leadsToEnding = isDone && guided && !pane.hasOpenedEnding;
+  pane.next.classList.toggle("is-main", isDone && !leadsToEnding);
   pane.next.hidden = !isAtEnd;
-  pane.parts.help.hidden = !isAtEnd;
-  pane.put("title", [reached, solved], () => [
-    title,
-    " ",
-    make(
-      "small",
-      { class: solved && "is-solved" },
-      solved ? "solved" : pane.practice ? "" : `${reached} of ${goals.length}`,
-    ),
-  ]);
+  pane.parts.help.hidden = !isAtEnd || solved !== hasEnding;
+  const progress = pane.practice ? "" : `${reached} of ${goals.length}`;
+  const status = hasEnding ? "solved" : progress;
+  pane.put("title", status, () => [title, " ", make("small", { class: hasEnding && "is-solved" }, status)]);
   if (!pane.practice) pane.put("prose", prose.question, () => proseElements(prose.question));
   const shown = isAtEnd ? goals : [];
   pane.put("goals", shown, () => shown.map((goal, index) => goalItem(goal, prose.goals[index])));
-  pane.put("help", [solved, hints.length, hintsLeft], () => [drawHelp()]);
+  pane.put("help", [solved, hints.length, hintsLeft], () => [
+    solved ? endingButton(pane, questions) : hintButton(hints.length, hintsLeft, refresh),
+  ]);
+  pane.parts.help.firstElementChild?.classList.toggle("is-main", leadsToEnding);
   if (pane.put("hints", hints, () => hints.map((hint) => make("li", { class: "prose" }, ...proseElements(hint))))) {
     pane.scrollTo(pane.parts.hints.lastElementChild);
   }
-  // The goals of a practice may be reached while the student is still reading its text.
-  const hasEnding = solved && isAtEnd;
-  if (pane.put("ending", hasEnding, () => (hasEnding ? drawEnding() : [])) && !guided) showEnding();
+  const isRedrawn = pane.put("ending", hasEnding, () => (hasEnding ? ending(prose.because, questions) : []));
+  if (isRedrawn && !guided) pane.scrollTo(pane.parts.ending.firstElementChild);
+}
+
+/** @param {import("../shared/prose.js").Prose} summary @param {any[]} questions */
+function ending(summary, questions) {
+  const solved = make("h4", {}, "Solved.");
+  return [
+    make("div", { class: "solved prose", role: "status" }, solved, ...proseElements(summary)),
+    ...questions.map((question) => questionCard(question)),
+  ];
+}
+
+/** The ending of a practice is below the text that the student is reading. @param {TaskPane} pane @param {any[]} questions */
+function endingButton(pane, questions) {
+  const onclick = () => {
+    pane.hasOpenedEnding = true;
+    pane.redraw();
+    pane.scrollTo(pane.parts.ending.firstElementChild);
+  };
+  return make("button", { type: "button", class: "act-on", onclick }, questions.length ? "Quiz" : "Summary");
+}
+
+/** @param {number} shownCount @param {number} hintsLeft @param {Refresh} refresh */
+function hintButton(shownCount, hintsLeft, refresh) {
+  const label = hintsLeft ? `Hint ${shownCount + 1} of ${shownCount + hintsLeft}` : "No more hints";
+  const onclick = () => refresh("do/exercise/hint");
+  return make("button", { type: "button", class: "act-on", disabled: !hintsLeft, onclick }, label);
 }
 
 /** @typedef {{style: string, text: string, seconds: number, prose?: import("../shared/prose.js").Prose}} Line */
