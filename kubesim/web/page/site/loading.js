@@ -81,13 +81,16 @@ async function downloaded(files, progress) {
 // the machine code there too, and later pages compile less.
 async function provideWasm(address, wasm, hasServiceWorker) {
   const respond = () => new Response(wasm, { headers: { "Content-Type": "application/wasm" } });
-  if (!hasServiceWorker) return answerOnce(address, respond());
-  try {
-    const cache = await caches.open(SITE_CACHE);
-    if (!await cache.match(address)) await cache.put(address, respond());
-  } catch {
-    answerOnce(address, respond()); // There is no room.
-  }
+  const cached = hasServiceWorker ? await throughServiceWorker(address, respond).catch(() => undefined) : undefined;
+  answerOnce(address, cached ?? respond());
+}
+
+// It fails without room. The service worker may also be that of another site, in a parent directory.
+async function throughServiceWorker(address, respond) {
+  const cache = await caches.open(SITE_CACHE);
+  if (!await cache.match(address)) await cache.put(address, respond());
+  const response = await fetch(address);
+  return response.headers.get("Content-Type") === "application/wasm" ? response : undefined;
 }
 
 function answerOnce(address, response) {
