@@ -2,8 +2,9 @@
 // Reads from the shell's output which commands have finished, whether they were typed or entered by a Run button.
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: It matches an escape sequence, or one character.
-const PIECES = /\x1b\[([\d;?]*)([@-~])|./gsu;
-const PROMPT = /^.*?[$#] /;
+const PIECES = /\x1b\[[\d;?]*[@-~]|./gsu;
+const CLEAR_SCREEN = "\x1b[J";
+const PROMPT = /^.*?[$#] (?:[~/]\S* \$ )*/; // Each Enter during a command adds a prompt to the next line.
 const CONTINUATION_PROMPT = "> ";
 const LINE_LENGTH_MAX = 2000;
 
@@ -21,30 +22,40 @@ export class ShellOutput {
 
   /** @param {string} output */
   read(output) {
-    for (const [piece, parameter, command] of output.matchAll(PIECES)) {
+    for (const [piece] of output.matchAll(PIECES)) {
       if (piece === "\n") this.#endLine();
-      else this.#edit(command ? `[${command}` : piece, Number(parameter) || 1);
+      else this.#edit(piece);
     }
     if (PROMPT.test(this.#line.join(""))) this.#finish();
     this.#isHistory = false;
   }
 
-  /** The shell echoes corrections as cursor movements. @param {string} piece @param {number} count */
-  #edit(piece, count) {
+  /** The shell echoes corrections as backspaces. @param {string} piece */
+  #edit(piece) {
     if (piece === "\r") this.#column = 0;
-    else if (piece === "\b" || piece === "[D") this.#column = Math.max(0, this.#column - count);
-    else if (piece === "[C") this.#column = Math.min(this.#line.length, this.#column + count);
-    else if (piece === "[K" || piece === "[J") this.#line.splice(this.#column);
-    else if (!/^\[./.test(piece) && this.#column < LINE_LENGTH_MAX) {
+    else if (piece === "\b") this.#moveLeft();
+    else if (piece === CLEAR_SCREEN) this.#clear();
+    else if (!piece.startsWith("\x1b") && this.#column < LINE_LENGTH_MAX) {
       this.#line[this.#column] = piece;
       this.#column += 1;
     }
   }
 
-  #endLine() {
+  /** It stops at the prompt, over which the shell erases keys that were typed during the previous command. */
+  #moveLeft() {
     const line = this.#line.join("");
+    const prompt = line.startsWith(CONTINUATION_PROMPT) ? CONTINUATION_PROMPT : (PROMPT.exec(line)?.[0] ?? "");
+    if (this.#column > prompt.length) this.#column -= 1;
+  }
+
+  #clear() {
     this.#line = [];
     this.#column = 0;
+  }
+
+  #endLine() {
+    const line = this.#line.join("");
+    this.#clear();
     if (line.startsWith(CONTINUATION_PROMPT)) {
       this.#entered.push(line.slice(CONTINUATION_PROMPT.length));
     } else if (PROMPT.test(line)) {
