@@ -27,11 +27,14 @@ export async function showExercise(place, ask) {
     const note = draw === drawLesson ? await experimentNote(ask) : [];
     const pane = new TaskPane(place, await nextButton(ask, () => pane.mayLeave()));
     pane.room.prepend(...note);
+    let showsPreview = Boolean(first.isPreview);
     /** @type {Refresh} */
     const refresh = async (action, body) => {
       if (action) await request(action, body);
       const now = await request(path);
       if (!now) return;
+      if (showsPreview && now.position) pane.practice?.restore(now.position);
+      showsPreview = false;
       const isOtherCluster = !first.isPreview && (now.began !== first.began || now.title !== first.title);
       if (isOtherCluster) location.reload();
       else show(now);
@@ -122,9 +125,8 @@ class TaskPane {
    * @param {Ask} ask
    */
   showParts(parts, saved, ask) {
-    let saving = Promise.resolve(); // One request at a time, so that the last position is the one that is stored.
     this.practice = new Practice(parts, saved, (position) => {
-      saving = saving.then(() => ask("do/exercise/position", position)).catch(() => undefined);
+      ask("do/exercise/position", position).catch(() => undefined);
       this.redraw();
     });
     followShell(this.practice);
@@ -176,6 +178,22 @@ function goalItem({ holds, seen, lost }, text) {
   if (seen) words.append(make("small", {}, seen));
   if (lost) words.append(make("small", {}, "This cannot be undone. Reset the exercise to start over."));
   return make("li", { "data-holds": String(holds) }, mark(holds ? "met" : unmet), words);
+}
+
+/**
+ * It ignores clicks until the cluster has answered, which may still be starting.
+ * @param {number} shownCount @param {number} hintsLeft @param {Refresh} refresh
+ */
+function hintButton(shownCount, hintsLeft, refresh) {
+  const label = hintsLeft ? `Hint ${shownCount + 1} of ${shownCount + hintsLeft}` : "No more hints";
+  const onclick = async () => {
+    if (button.ariaBusy) return;
+    button.ariaBusy = "true";
+    await refresh("do/exercise/hint");
+    button.ariaBusy = null;
+  };
+  const button = make("button", { type: "button", class: "act-on", disabled: !hintsLeft, onclick }, label);
+  return button;
 }
 
 /**
@@ -232,13 +250,6 @@ function endingButton(pane, questions) {
     pane.scrollTo(pane.parts.ending.firstElementChild);
   };
   return make("button", { type: "button", class: "act-on", onclick }, questions.length ? "Quiz" : "Summary");
-}
-
-/** @param {number} shownCount @param {number} hintsLeft @param {Refresh} refresh */
-function hintButton(shownCount, hintsLeft, refresh) {
-  const label = hintsLeft ? `Hint ${shownCount + 1} of ${shownCount + hintsLeft}` : "No more hints";
-  const onclick = () => refresh("do/exercise/hint");
-  return make("button", { type: "button", class: "act-on", disabled: !hintsLeft, onclick }, label);
 }
 
 /** @typedef {{style: string, text: string, seconds: number, prose?: import("../shared/prose.js").Prose}} Line */

@@ -19,9 +19,14 @@ export function httpConnection(dashboard) {
   /** @type {Connection["hearers"]} */
   const hearers = {};
   const shell = new PolledShell(post, hearers);
+  let saving = Promise.resolve(); // One request at a time, so that the last position is the one that is stored.
   /** @type {Record<string, (body: any) => unknown>} */
   const requests = {
     about: () => post("do/about"),
+    "do/exercise/position"(body) {
+      saving = saving.catch(() => undefined).then(() => post("do/exercise/position", body));
+      return saving;
+    },
     keys: ({ text }) => shell.send(text),
     run: ({ text }) => shell.send("", `${text}\n`),
     resize() {}, // This shell's output does not depend on the width.

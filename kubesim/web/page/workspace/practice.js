@@ -20,7 +20,8 @@ import { predictionCard, verdictOn } from "../shared/question.js";
 /** @typedef {{title: string, before: ProseNode[], prediction: Question | null, after: ProseNode[]}} Part */
 
 export class Practice {
-  /** @type {Position} */ #progress;
+  /** @type {Position} */ #progress = { current: 0, reached: 0, answers: {} };
+  #hasChanged = false; // Whether the student has changed the position on this page.
   #parts;
   #blocks; // Those of each part.
   #onChange;
@@ -34,17 +35,16 @@ export class Practice {
 
   /** @param {Part[]} parts @param {Position} saved @param {(position: Position) => void} onChange */
   constructor(parts, saved, onChange) {
-    const fits = saved.current <= saved.reached && saved.reached < parts.length; // The text may have been edited.
-    this.#progress = fits ? saved : { current: 0, reached: 0, answers: {} };
-    const { answers } = this.#progress;
-    for (const part of Object.keys(answers).map(Number)) {
-      if (!parts[part]?.prediction?.choices[answers[part]]) delete answers[part];
-    }
     this.#parts = parts;
     this.#blocks = parts.map(({ before, after }) => blocksIn([...before, ...after]));
-    for (const number of this.#progress.ran ?? []) this.#blocks.flat()[number]?.finish();
     this.#onChange = onChange;
-    this.#draw();
+    this.#load(saved);
+  }
+
+  /** Shows the position that the cluster has, which a preview may not have known. @param {Position} saved */
+  restore(saved) {
+    const isShown = JSON.stringify(saved) === JSON.stringify(this.#progress);
+    if (!isShown && !this.#hasChanged) this.#load(saved);
   }
 
   get current() {
@@ -86,6 +86,23 @@ export class Practice {
     return Boolean(this.#parts[this.current].prediction) && !(this.current in this.#progress.answers);
   }
 
+  /** @param {Position} saved */
+  #load(saved) {
+    const fits = saved.current <= saved.reached && saved.reached < this.#parts.length; // The text may have been edited.
+    if (fits) this.#progress = saved;
+    const { answers, ran = [] } = this.#progress;
+    for (const part of Object.keys(answers).map(Number)) {
+      if (!this.#parts[part]?.prediction?.choices[answers[part]]) delete answers[part];
+    }
+    for (const [number, block] of this.#blocks.flat().entries()) block.hasRun = ran.includes(number);
+    this.#draw();
+  }
+
+  #save() {
+    this.#hasChanged = true;
+    this.#onChange(this.#progress);
+  }
+
   /** @param {number} index */
   #go(index) {
     this.#progress.current = index;
@@ -96,7 +113,7 @@ export class Practice {
   /** @param {string} focused The selector of the element in the current part that gets the focus. */
   #update(focused) {
     this.#draw();
-    this.#onChange(this.#progress);
+    this.#save();
     /** @type {HTMLElement | null} */ (this.list.querySelector(`[aria-current] ${focused}`))?.focus();
     [...this.list.querySelectorAll("pre")].at(-1)?.scrollIntoView({ block: "nearest" });
     if (focused === "h4") this.list.querySelector("h4")?.scrollIntoView({ block: "nearest" });
@@ -105,7 +122,7 @@ export class Practice {
   #saveBlocks() {
     this.#progress.ran = this.#blocks.flat().flatMap((block, number) => (block.hasRun ? [number] : []));
     this.#drawBlocks();
-    this.#onChange(this.#progress);
+    this.#save();
     [...this.list.querySelectorAll(".observation[open], .result")].at(-1)?.scrollIntoView({ block: "nearest" });
   }
 
