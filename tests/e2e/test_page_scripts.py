@@ -17,6 +17,14 @@ from tests.e2e.visitor import EDITOR, SCREEN, Student, serving
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
+PARTS = [{"title": title, "before": [], "prediction": None, "after": []} for title in ("First", "Second", "Third")]
+TASK = {
+    "title": "A practice",
+    "goals": [],
+    "hintsLeft": 3,
+    "position": {"current": 0, "reached": 0, "answers": {}},
+    "prose": {"parts": PARTS, "hints": []},
+}
 STUBS = {
     "lesson-drain.json": b'{"title": "One stop", "stops": [{"seconds": 30}]}',
     "film-drain.html": b'<html data-stop="1" data-seconds="30" data-is-last>',
@@ -25,6 +33,7 @@ STUBS = {
     "dashboard.html": b"",
     "previews/sandbox.json": b"null",
     "previews/practice/quorum.json": b"null",
+    "previews/practice/pod.json": json.dumps({"answers": {"about": {"text": []}, "do/exercise": TASK}}).encode(),
     "empty.html": b"""<link rel="stylesheet" href="style.css">
         <p id="bar"><p id="name"><p id="notice"><i id="notice-text"></i></p><main id="panels"></main>""",
     "site/loading.js": b"""export const isRemembered = () => true, withCourse = (start) => start;
@@ -32,6 +41,7 @@ STUBS = {
         export const loadKubesim = () => ({ openTab: () => tab, remember: async () => {} });""",
 }
 WORKER = """window.Worker = class {
+  constructor() { top.worker = this; }
   postMessage({ path, body }) { if (path === "open") top.opened = body; }
   terminate() {}
 }"""
@@ -169,6 +179,25 @@ def test_without_https_only_the_first_tab_stores_its_cluster(root: str, student:
     browser.before_every_page("window.setTimeout = () => {}")  # The second tab waits for the answer.
     browser.run("opened = null; document.body.appendChild(document.createElement('iframe')).src = '?sandbox&second'")
     assert not student.until("opened")["keeps"]
+
+
+def test_before_the_start_every_position_is_stored_and_repeated_clicks_ask_for_one_hint(
+    root: str, student: Student, browser: Browser
+) -> None:
+    browser.open(f"{root}?practice=pod")
+    student.sees("First")
+    for name in ("Continue", "Continue", "Hint 1", "Hint 1"):
+        browser.push(name)
+    inputs = json.loads(browser.run("localStorage.getItem('kubesim / unsaved practice/pod')"))
+    assert [each["path"].removeprefix("do/exercise/") for each in inputs] == ["position", "position", "hint"]
+
+
+def test_a_phone_shows_that_the_worker_of_a_preview_has_failed(root: str, student: Student, browser: Browser) -> None:
+    browser.resize(390, 844)
+    browser.open(f"{root}?practice=pod")
+    student.sees("First")
+    browser.run("worker.onerror({})")
+    assert browser.run("document.elementFromPoint(50, notice.offsetTop + 20)?.id") == "notice-text"
 
 
 def test_a_stored_cluster_that_cannot_be_read_is_not_overwritten(root: str, browser: Browser) -> None:

@@ -84,6 +84,33 @@ def test_nothing_moves_when_the_cluster_starts_and_an_early_run_is_carried_out(
         student.leave()
 
 
+def test_a_reload_before_the_start_keeps_the_part(site: Path, student: Student, requests: Requests) -> None:
+    with serving(site, requests.handler) as (root, _):
+        student.browser.open(f"{root}class/?practice=pod")
+        student.click("Continue")
+        student.sees("2 of 3")
+        student.browser.open(f"{root}class/?practice=pod")
+        requests.may_send_large_files.set()
+        student.until(READY)
+        student.sees("2 of 3")
+        student.leave()
+
+
+def test_python_starts_below_the_service_worker_of_another_site(site: Path, student: Student, tmp_path: Path) -> None:
+    host = tmp_path / "host"
+    host.mkdir()
+    (host / "class").symlink_to(site / "class")
+    (host / "index.html").write_text("<!doctype html>", "utf-8")
+    (host / "other.js").write_text("onfetch = (event) => event.respondWith(fetch(event.request));", "utf-8")
+    with serving(host) as (root, _):
+        student.browser.open(root)
+        student.browser.run("void navigator.serviceWorker.register('other.js')")
+        student.until("navigator.serviceWorker.getRegistration().then((found) => found?.active?.state === 'activated')")
+        student.open(f"{root}class/?sandbox")
+        assert student.browser.run("navigator.serviceWorker.controller.scriptURL") == f"{root}other.js"
+        student.browser.complaints[:] = [each for each in student.browser.complaints if "asm.wasm" not in each]
+
+
 @pytest.mark.parametrize("kind", [Browser, Firefox], ids=["chromium", "firefox"])
 def test_the_back_button_restores_the_inputs_that_came_just_before_leaving(
     address: str, tmp_path: Path, kind: type

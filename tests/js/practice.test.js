@@ -44,3 +44,24 @@ test("a corrected typo, a here-document and a watch that Ctrl-C ends all count",
   assert.equal(hasRun("cat > a <<END\n  b\n\nEND", "cat > a <<END\r\n>   b\r\n> \r\n> END\r\n~ $ "), true);
   assert.equal(hasRun("kubectl get pods -w", "kubectl get pods -w\r\nNAME\r\n^C\r\n~ $ "), true);
 });
+
+test("a block has run although the student has pressed keys during a command, or cleared the screen", () => {
+  assert.equal(hasRun("ls\npwd", "ls\r\n\r\n~ $ ~ $ pwd\r\n~ $ "), true);
+  assert.equal(hasRun("ls\npwd", "ls\r\nab~ $ \b\b  \b\bpwd\r\n~ $ "), true);
+  assert.equal(hasRun("ls", "l\x1b[H\x1b[J~ $ ls\r\n~ $ "), true);
+});
+
+test("a practice moves from a preview's position to the cluster's, unless the student has moved", () => {
+  const block = ["pre", { isCommand: true }, "ls"];
+  const parts = ["a", "b", "c"].map((title) => ({ title, before: [block], prediction: null, after: [] }));
+  const states = [false, true].map((hasMoved) => {
+    const practice = new Practice(parts, { current: 0, reached: 0, answers: {} }, () => {});
+    if (hasMoved) practice.forward.dispatchEvent(new Event("click"));
+    practice.restore({ current: 2, reached: 2, answers: {}, ran: [2] });
+    return [practice.current, practice.hasRun];
+  });
+  assert.deepEqual(states, [
+    [2, true],
+    [1, false],
+  ]);
+});
