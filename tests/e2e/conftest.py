@@ -93,6 +93,7 @@ PROGRAMS = {
     "test_site_course": ("node", "npm", "chromium"),
     "test_site_own_course": ("node", "npm", "chromium"),
     "test_site_preload": ("node", "npm", "chromium"),
+    "test_site_previews": ("node", "npm", "chromium", "firefox-esr"),
     "test_start": ("kubectl",),
     "test_streams": ("kubectl", "curl"),
     "test_transcripts": ("kubectl", "bash"),
