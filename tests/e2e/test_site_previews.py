@@ -75,7 +75,7 @@ def test_nothing_moves_when_the_cluster_starts_and_an_early_run_is_carried_out(
         browser.open(f"{root}class/?practice=pod")
         student.until(f"{HAS_FIGURE} && {IS_AT_REST}")
         before = browser.run(BOXES)
-        student.click("Run")
+        student.click("kubectl get pods")
         student.sees("Your command will run when the cluster has started.")
         requests.may_send_large_files.set()
         student.until(f"{READY} && {SCREEN}.includes('Running')")
@@ -127,7 +127,6 @@ def test_the_back_button_restores_the_inputs_that_came_just_before_leaving(
         student.until(f"location.search === '?sandbox' && {READY}")
         browser.run("history.back()")
         student.until(f"location.search === '?practice=pod' && {READY}")
-        student.click("Terminal")
         student.type("cat note.txt; kubectl get configmap/last -o name | tr a-z A-Z", "CONFIGMAP/LAST")
         screen = browser.run(SCREEN)
         assert "typed first" in screen
