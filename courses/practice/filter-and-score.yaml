@@ -49,7 +49,7 @@ spec:
 
     **Watch:** Two. The third Pod is Pending: every node fails a filter, so there is nothing to score.
 
-    ## Make room for the third replica
+    ## Find a node for the third replica
 
     The scheduler reports in an event how many nodes each rule excludes:
 

@@ -27,9 +27,9 @@ spec:
     kubesim step --event
     ```
 
-    **Watch:** The Deployment controller. It only scales the ReplicaSet, so the third Pod is requested but does not
-    exist yet. The watch event was only the **trigger** of this reconcile. The controller made its **decision** from
-    the objects in its cache.
+    **Watch:** The Deployment controller. The terminal shows its one write: it scales the ReplicaSet, so the third Pod
+    is requested but does not exist yet. Your change was only the **trigger** of this reconcile. The controller made its
+    **decision** by comparing the Deployment (3) with its ReplicaSet (2).
 
     ## Roll out a missing image
 
@@ -58,7 +58,7 @@ spec:
 
         kubectl edit deployment web
 
-    When the fifth Pod exists, roll back to the working image:
+    When the fifth Pod exists, roll back to the working image. The old ReplicaSet is reused, as a new revision:
 
         kubectl rollout undo deployment/web
   steps:
@@ -74,7 +74,7 @@ spec:
           spec.template.spec.containers[nginx].image: nginx:1.27
           status.replicas: 3
           status.availableReplicas: 3
-      say: Exactly three Pods run nginx:1.27
+      say: Only the three Pods with nginx:1.27 are left
   hints:
     - In the editor, `maxSurge` is under `spec`, `strategy`, `rollingUpdate`.
     - If you rolled back too early, set `maxSurge` to 2 and run the commands of the second part again.

@@ -30,7 +30,7 @@ spec:
 
     **Predict:** The last member has all the data. Can it accept a write alone?
 
-    - [ ] Yes, it becomes the leader
+    - [ ] Yes, it acts as the leader
     - [x] No, the write fails
 
     ```sh

@@ -244,6 +244,8 @@ class Terminal(Runner):
     async def read(self, effect: Read) -> bytes:
         """Reads a line that the client typed or sent."""
         self._editor.begin(effect.editing)
+        if effect.editing is not None and not self._lines:
+            self._editor.repeat_text()
         while not (self._lines or self._ended or self.is_stopped()):
             await self.woken(None)
         self._editor.begin(None)
@@ -308,6 +310,12 @@ class LineEditor:
         """Starts a new line. Without `editing`, only the kernel's editing keys work."""
         self._editing = editing
         self._back = 0
+
+    def repeat_text(self) -> None:
+        """Shows what was typed during the previous command again, after the prompt."""
+        if self._text:
+            self._show(self._text)
+            self._move(len(self._text), self._place)
 
     def type(self, data: bytes) -> list[bytes]:
         """Processes keystrokes; returns the completed lines, and `INTERRUPT` and `END` events."""

@@ -29,6 +29,7 @@ BLOCKS = "document.querySelectorAll('.parts [data-command]')"
 MAIN_BUTTONS = "[...document.querySelectorAll('.exercise .is-main:not([hidden])')]"
 MAIN_BUTTON_TEXTS = f"{MAIN_BUTTONS}.map((each) => each.textContent)"
 IS_JUDGED = "Boolean(document.querySelector('.outcome'))"
+POLLED_MILLISECONDS = 1500  # The page has then asked for its goals again.
 IS_EDITING = "document.querySelector('.CodeMirror') && document.querySelector('.file-bar code').checkVisibility()"
 
 
@@ -167,3 +168,23 @@ def test_a_prediction_without_commands_is_judged_when_the_student_asks(
     assert not browser.run(IS_JUDGED)
     browser.push("Check your prediction")
     assert "Your prediction was correct." in browser.text()
+
+
+def test_goals_that_are_reached_early_end_a_practice_only_after_its_last_block(
+    browser: Browser, address: str, visit: Callable[..., Page]
+) -> None:
+    practice = OpenPractice(browser, address, visit("practice/compose"))
+    for _ in range(3):
+        practice.run_block(0)
+        practice.page.wait(30)
+        practice.run_until("document.querySelector('.forward.is-main')")
+        practice.run_until(f"(window.until ??= Date.now() + {POLLED_MILLISECONDS}) < Date.now() && delete window.until")
+        assert "solved" not in browser.text().lower()
+        browser.push("Continue")
+    assert "solved" not in browser.text().lower()
+    practice.run_block(0)
+    practice.run_until("document.querySelector('.solved')")
+    assert browser.run(MAIN_BUTTON_TEXTS) == ["Quiz"]
+    browser.push("Quiz")
+    browser.until("document.querySelector('.next.is-main') && document.querySelector('.room').scrollTop > 0")
+    assert browser.out_of_view(".solved") == []

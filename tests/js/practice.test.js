@@ -47,8 +47,24 @@ test("a corrected typo, a here-document and a watch that Ctrl-C ends all count",
 
 test("a block has run although the student has pressed keys during a command, or cleared the screen", () => {
   assert.equal(hasRun("ls\npwd", "ls\r\n\r\n~ $ ~ $ pwd\r\n~ $ "), true);
-  assert.equal(hasRun("ls\npwd", "ls\r\nab~ $ \b\b  \b\bpwd\r\n~ $ "), true);
+  assert.equal(hasRun("ls\npwd", "ls\r\nab~ $ ab\b\b  \b\bpwd\r\n~ $ "), true);
   assert.equal(hasRun("ls", "l\x1b[H\x1b[J~ $ ls\r\n~ $ "), true);
+});
+
+test("after an edit of the text, a position is kept only up to the first part that has changed", () => {
+  const block = ["pre", { isCommand: true }, "ls"];
+  const partsOf = (titles = "") =>
+    [...titles].map((title) => ({ title, before: [block], prediction: null, after: [] }));
+  const states = ["abc", "abcd", "axbc"].map((titles) => {
+    const saved = { current: 2, reached: 2, answers: {}, ran: [0, 1, 2], outline: ["a", "b", "c"] };
+    const practice = new Practice(partsOf(titles), saved, () => {});
+    return [practice.current, practice.hasRun];
+  });
+  assert.deepEqual(states, [
+    [2, true],
+    [2, true],
+    [1, false],
+  ]);
 });
 
 test("a practice moves from a preview's position to the cluster's, unless the student has moved", () => {

@@ -107,5 +107,6 @@ def clock(profile_name: str, home: Path, output: str) -> None:
 
 def print_clock(now: dict[str, Any]) -> None:
     """Prints one line about the clock."""
-    pace = "paused" if now["mode"] == "paused" else f"{now['speed']:g} virtual seconds per second"
+    unit = "second" if now["speed"] == 1 else "seconds"
+    pace = "paused" if now["mode"] == "paused" else f"{now['speed']:g} virtual {unit} per second"
     click.echo(f"{now['date']}  ({pace})")

@@ -111,6 +111,8 @@ class StepCheck:
         solution = "question" if spec.guided else next(field for field in SOLUTION_FIELDS if getattr(spec, field))
         for problem in run(partial(trial, exercise, shell=shell)):
             field = "expect" if problem == ALREADY_SOLVED else solution
+            if any(problem.startswith(f'"kubectl {line}" failed') for line in spec.solution):
+                field = "solution"
             is_located = problem.startswith(f"{exercise.start.document.source}, line ")
             self.errors.append(problem if is_located else f"{locate(field)}: {field}: {problem}")
         if spec.needs:

@@ -49,6 +49,11 @@ async def play_start(cluster: SimCluster, exercise: Exercise) -> None:
         await cluster.run_for(max(0, due - cluster.sim.clock.now()))
 
 
+def _name_of(script: str) -> str:
+    first, *others = script.strip().splitlines()
+    return f'the block that begins with "{first}"' if others else f'"{first}"'
+
+
 class Attempt:
     """A simulated student: a shell whose home has `files`, and the goal checks."""
 
@@ -77,7 +82,7 @@ class Attempt:
             ended = await run_within(self.shell, script, self._script_seconds)
             if ended.code:
                 reason = ended.stderr.strip() or f"exit code {ended.code}"
-                problems.append(f'"{script.strip().splitlines()[0]}" failed: {reason}')
+                problems.append(f"{_name_of(script)} failed: {reason}")
         return problems
 
     async def missed(self) -> list[Result]:

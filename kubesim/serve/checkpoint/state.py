@@ -20,6 +20,7 @@ class Position(msgspec.Struct, frozen=True):
     reached: Index = 0
     answers: dict[str, Index] = {}  # By the number of the part.
     ran: list[Index] = []  # The blocks of commands that have run, numbered through all parts.
+    outline: list[str] = []  # The heading and the prediction of each part, to detect an edit of the text.
 
 
 class SavedExercise(msgspec.Struct, frozen=True):

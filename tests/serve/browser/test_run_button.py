@@ -182,3 +182,15 @@ def test_a_reload_replays_a_block_that_pauses_the_cluster(visit: Visit) -> None:
     )
     page.wait(5)
     assert visit(kept=page.tab.kept()).screen == page.screen
+
+
+def test_text_that_was_typed_during_a_command_is_shown_again_after_the_prompt(visit: Visit) -> None:
+    page = visit()
+    page.ask("keys", text="sleep 2\r")
+    page.wait(1)
+    page.ask("keys", text="ab")
+    page.wait(2)
+    assert page.screen.endswith("ab~ $ ab")
+    page.ask("run", text="pwd")
+    page.wait(1)
+    assert "~ $ ab\b\b  \b\bpwd\n" in page.screen

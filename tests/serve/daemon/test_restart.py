@@ -249,7 +249,7 @@ def test_files_images_logs_and_changes_to_addons_are_kept(profile):
 
 def test_a_practice_keeps_its_part_and_its_faults_even_without_a_quorum(profile):
     begin(profile, file_of("practice/quorum"))
-    position = {"current": 1, "reached": 2, "answers": {"1": 0}, "ran": [0, 1]}
+    position = {"current": 1, "reached": 2, "answers": {"1": 0}, "ran": [0, 1], "outline": ["Stop one member"]}
     faults = [
         {"stop": "etcd/etcd-0"},
         {"crash": "etcd-1"},

@@ -44,7 +44,8 @@ function codeBlock(text, isCommand) {
   if (!isCommand) return make("pre", {}, code);
   const unfoldObservation = () => {
     const next = block.nextElementSibling;
-    if (!next?.matches(".observation")) return;
+    // A practice in parts unfolds it when the commands have finished.
+    if (!next?.matches(".observation") || block.closest(".parts")) return;
     next.setAttribute("open", "");
     next.scrollIntoView({ block: "nearest" });
   };

@@ -212,7 +212,8 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
 
   pane.isUnsolved = !solved;
   const isDone = hasEnding && (pane.practice?.hasRun ?? true);
-  const leadsToEnding = isDone && guided && !pane.hasOpenedEnding;
+  const hasMoreToRead = Boolean(pane.room.querySelector(".observation, .result"));
+  const leadsToEnding = isDone && hasMoreToRead && !pane.hasOpenedEnding;
   pane.next.classList.toggle("is-main", isDone && !leadsToEnding);
   pane.next.hidden = !isAtEnd;
   pane.parts.help.hidden = !isAtEnd || solved !== hasEnding;
@@ -220,7 +221,8 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
   const status = hasEnding ? "solved" : progress;
   pane.put("title", status, () => [title, " ", make("small", { class: hasEnding && "is-solved" }, status)]);
   if (!pane.practice) pane.put("prose", prose.question, () => proseElements(prose.question));
-  const shown = isAtEnd ? goals : [];
+  const needsRoom = hasEnding && Boolean(pane.practice);
+  const shown = isAtEnd && !needsRoom ? goals : [];
   pane.put("goals", shown, () => shown.map((goal, index) => goalItem(goal, prose.goals[index])));
   pane.put("help", [solved, hints.length, hintsLeft], () => [
     solved ? endingButton(pane, questions) : hintButton(hints.length, hintsLeft, refresh),
@@ -230,7 +232,7 @@ function drawExercise(pane, { title, goals, hintsLeft, guided, solved, ask: ques
     pane.scrollTo(pane.parts.hints.lastElementChild);
   }
   const isRedrawn = pane.put("ending", hasEnding, () => (hasEnding ? ending(prose.because, questions) : []));
-  if (isRedrawn && !guided) pane.scrollTo(pane.parts.ending.firstElementChild);
+  if (isRedrawn && !(guided && hasMoreToRead)) pane.scrollTo(pane.parts.ending.firstElementChild);
 }
 
 /** @param {import("../shared/prose.js").Prose} summary @param {any[]} questions */

@@ -16,6 +16,7 @@ import { predictionCard, verdictOn } from "../shared/question.js";
  * @property {number} reached
  * @property {Record<number, number>} answers
  * @property {number[]} [ran] The blocks that have run, numbered through all parts.
+ * @property {string[]} [outline] The heading and the prediction of each part, when the position was stored.
  */
 /** @typedef {{title: string, before: ProseNode[], prediction: Question | null, after: ProseNode[]}} Part */
 
@@ -88,8 +89,8 @@ export class Practice {
 
   /** @param {Position} saved */
   #load(saved) {
-    const fits = saved.current <= saved.reached && saved.reached < this.#parts.length; // The text may have been edited.
-    if (fits) this.#progress = saved;
+    const kept = this.#beforeEdit(saved);
+    if (kept.current <= kept.reached && kept.reached < this.#parts.length) this.#progress = kept;
     const { answers, ran = [] } = this.#progress;
     for (const part of Object.keys(answers).map(Number)) {
       if (!this.#parts[part]?.prediction?.choices[answers[part]]) delete answers[part];
@@ -98,8 +99,28 @@ export class Practice {
     this.#draw();
   }
 
+  get #outline() {
+    return this.#parts.map(({ title, prediction }) => (prediction ? `${title}\n${prediction.question}` : title));
+  }
+
+  /** Discards what was done in the first part that an edit has changed, and after it. @param {Position} saved */
+  #beforeEdit(saved) {
+    const outline = this.#outline;
+    const edited = (saved.outline ?? []).findIndex((each, index) => each !== outline[index]);
+    if (edited < 0) return saved;
+    const last = Math.min(edited, outline.length - 1);
+    const blockCount = this.#blocks.slice(0, edited).flat().length;
+    return {
+      current: Math.min(saved.current, last),
+      reached: Math.min(saved.reached, last),
+      answers: Object.fromEntries(Object.entries(saved.answers).filter(([part]) => Number(part) < edited)),
+      ran: saved.ran?.filter((number) => number < blockCount),
+    };
+  }
+
   #save() {
     this.#hasChanged = true;
+    this.#progress.outline = this.#outline;
     this.#onChange(this.#progress);
   }
 
@@ -146,10 +167,12 @@ export class Practice {
   #drawBlocks() {
     const blocks = this.#blocks[this.current];
     const next = blocks.find((block) => !block.hasRun);
+    const running = blocks.find((block) => block.isRunning);
     for (const [index, button] of [...this.list.querySelectorAll("[data-command]")].entries()) {
       const { hasRun, isRunning } = blocks[index];
       button.classList.toggle("is-main", blocks[index] === next && !isRunning);
       button.classList.toggle("is-running", isRunning);
+      button.classList.toggle("is-queued", isRunning && blocks[index] !== running);
       button.classList.toggle("has-run", hasRun);
       const observation = button.parentElement?.nextElementSibling;
       if (hasRun && observation?.matches(".observation")) observation.setAttribute("open", "");

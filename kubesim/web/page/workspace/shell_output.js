@@ -33,19 +33,12 @@ export class ShellOutput {
   /** The shell echoes corrections as backspaces. @param {string} piece */
   #edit(piece) {
     if (piece === "\r") this.#column = 0;
-    else if (piece === "\b") this.#moveLeft();
+    else if (piece === "\b") this.#column = Math.max(0, this.#column - 1);
     else if (piece === CLEAR_SCREEN) this.#clear();
     else if (!piece.startsWith("\x1b") && this.#column < LINE_LENGTH_MAX) {
       this.#line[this.#column] = piece;
       this.#column += 1;
     }
-  }
-
-  /** It stops at the prompt, over which the shell erases keys that were typed during the previous command. */
-  #moveLeft() {
-    const line = this.#line.join("");
-    const prompt = line.startsWith(CONTINUATION_PROMPT) ? CONTINUATION_PROMPT : (PROMPT.exec(line)?.[0] ?? "");
-    if (this.#column > prompt.length) this.#column -= 1;
   }
 
   #clear() {

@@ -32,7 +32,7 @@ const SOFT_KEYS = {
   "/": "/",
   "|": "|",
 };
-const SHOWS_PRESENT = "The figure shows the past. This terminal always shows the present.";
+const SHOWS_PRESENT = "The figure shows an earlier state. This terminal always shows the present.";
 const REPLAYED_CHARACTERS_MAX = 200_000;
 
 export class Terminal {
