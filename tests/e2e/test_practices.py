@@ -177,7 +177,6 @@ def test_goals_that_are_reached_early_end_a_practice_only_after_its_last_block(
     for _ in range(3):
         practice.run_block(0)
         practice.page.wait(30)
-        practice.run_until("document.querySelector('.forward.is-main')")
         practice.run_until(f"(window.until ??= Date.now() + {POLLED_MILLISECONDS}) < Date.now() && delete window.until")
         assert "solved" not in browser.text().lower()
         browser.push("Continue")
@@ -186,5 +185,20 @@ def test_goals_that_are_reached_early_end_a_practice_only_after_its_last_block(
     practice.run_until("document.querySelector('.solved')")
     assert browser.run(MAIN_BUTTON_TEXTS) == ["Quiz"]
     browser.push("Quiz")
-    browser.until("document.querySelector('.next.is-main') && document.querySelector('.room').scrollTop > 0")
+    browser.until("document.querySelector('.room').scrollTop > 0")
+    assert browser.run(MAIN_BUTTON_TEXTS) == []
+    assert browser.out_of_view(".solved") == []
+
+
+def test_a_practice_that_the_student_solves_by_typing_shows_its_summary(
+    browser: Browser, address: str, visit: Callable[..., Page]
+) -> None:
+    practice = OpenPractice(browser, address, visit("practice/change-the-spec"))
+    for _ in range(2):
+        browser.run("document.querySelector('.parts .choice')?.click()")
+        practice.run_block(0)
+        browser.push("Continue")
+    practice.page.type("kubectl scale deployment/web --replicas=5")
+    practice.run_until("document.querySelector('.solved')")
+    browser.run("new Promise(requestAnimationFrame)")
     assert browser.out_of_view(".solved") == []
