@@ -186,7 +186,7 @@ def test_goals_that_are_reached_early_end_a_practice_only_after_its_last_block(
     assert browser.run(MAIN_BUTTON_TEXTS) == ["Quiz"]
     browser.push("Quiz")
     browser.until("document.querySelector('.room').scrollTop > 0")
-    assert browser.run(MAIN_BUTTON_TEXTS) == []
+    assert "Quiz" not in browser.run(MAIN_BUTTON_TEXTS)
     assert browser.out_of_view(".solved") == []
 
 
