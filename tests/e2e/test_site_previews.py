@@ -100,7 +100,7 @@ def test_python_starts_below_the_service_worker_of_another_site(site: Path, stud
     host = tmp_path / "host"
     host.mkdir()
     (host / "class").symlink_to(site / "class")
-    (host / "index.html").write_text("<!doctype html>", "utf-8")
+    (host / "index.html").write_text('<!doctype html><link rel="icon" href="data:,">', "utf-8")
     (host / "other.js").write_text("onfetch = (event) => event.respondWith(fetch(event.request));", "utf-8")
     with serving(host) as (root, _):
         student.browser.open(root)
