@@ -82,7 +82,10 @@ def _node_state(past: History, node: Object) -> str:
     name = node["metadata"]["name"]
     states = {"True": f"{_verb_for_report(past, name)} Ready", "False": "is not Ready"}
     state = states.get(condition(node, "Ready").get("status", "Unknown"), "is not Ready (Ready=Unknown)")
-    return f"{state}, with {pluralize(len(pods_on(past, name)), 'Pod')}"
+    pods = pods_on(past, name)
+    system_count = sum(pod.namespace.startswith("kube-") for pod in pods)
+    system = f", including {pluralize(system_count, 'system Pod')}" if system_count else ""
+    return f"{state}, with {pluralize(len(pods), 'Pod')}{system}"
 
 
 def _workload_state(past: History, obj: Object) -> str:

@@ -197,6 +197,10 @@ HEADLINES: dict[FactPattern, str] = {
     FactPattern("", What.FAULT, verb="lag"): "The delay with which {target} receives watch events changes.",
 }
 
+SEPARATE_CONTROL_PLANE = (
+    "A real cluster would lose its control plane with this node. Here it runs separately, and keeps running. "
+    "To stop a component: `kubesim component stop apiserver`."
+)
 NAMES_SHOWN_MAX = 3
 SHARED_PREFIX_LENGTH_MIN = 8  # A shorter prefix is not abbreviated.
 

@@ -56,7 +56,7 @@ class ActionRunner:
             return {"text": str(error), "isFailed": True}
         if "hops" in answer:
             return {"text": answer["verdict"], "isFailed": not answer["arrived"], "hops": answer["hops"]}
-        return {"text": action.result}
+        return {"text": f"{action.result} {answer.get('note', '')}".strip()}
 
     async def _run_kubectl(self, command: str) -> Object:
         for component, title in NEEDED_BY_KUBECTL.items():

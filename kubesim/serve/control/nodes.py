@@ -16,6 +16,7 @@ from kubesim.api.resources import NODES
 from kubesim.api.stored import Object
 from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
+from kubesim.history.narration.words import SEPARATE_CONTROL_PLANE
 from kubesim.kubelet import NodeConfig
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.serve.profiles.minikube_nodes import is_named, node_labels, node_name
@@ -88,8 +89,7 @@ def _control_plane_note(cluster: SimCluster, name: str, pods: ControlPlanePods |
     if pods is not None and pods.runs_on(name):
         return {"note": "The control plane has stopped with it, so kubectl cannot connect until you start this node."}
     if name == cluster.nodes[0].name:
-        separate = "In this cluster, the control plane runs separately from the nodes, and is not affected."
-        return {"note": f"{separate} `kubesim component stop` stops its components."}
+        return {"note": SEPARATE_CONTROL_PLANE}
     return {}
 
 

@@ -14,6 +14,7 @@ import pytest
 
 from kubesim.cluster import SimCluster
 from kubesim.grading.journal_replay import replay
+from kubesim.history.narration.words import SEPARATE_CONTROL_PLANE
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.serve.checkpoint.faults import active_faults
@@ -23,6 +24,7 @@ from kubesim.serve.control.why import explain_object
 from kubesim.serve.daemon.control_api import Control
 from kubesim.serve.host_shell import ARGUMENT, COMMANDS
 from kubesim.sim import run
+from tests.explained import ask
 from tests.serve.browser.page import Page
 
 Visit = Callable[..., Page]
@@ -201,3 +203,17 @@ async def test_a_pod_on_a_powered_off_node_is_not_the_first_sender_of_a_request(
     await cluster.faults.stop(pod.object["spec"]["nodeName"])
     senders = [each.label for each in requests_of(cluster, "Service default/web") if each.label.startswith("Pod web")]
     assert senders[-1] == first
+
+
+def test_powering_off_the_first_node_says_that_the_control_plane_keeps_running(visit: Visit) -> None:
+    page = with_web(visit())
+    assert "real cluster" not in page.type("kubesim why node/node-1")
+    assert press(page, NODE, "Power off")["text"] == "node-2 was powered off."
+    assert press(page, "Node node-1", "Power off")["text"] == f"node-1 was powered off. {SEPARATE_CONTROL_PLANE}"
+    for seconds in (1, 60):
+        page.ask("do/step", seconds=seconds)
+        summary = ask(page.tab.running.cluster, "node/node-1")["summary"]
+        assert "including 5 system Pods." in summary["headline"]
+        assert summary["reasons"][0] == SEPARATE_CONTROL_PLANE
+    assert SEPARATE_CONTROL_PLANE in ask(page.tab.running.cluster, "pod/etcd-node-1", "kube-system")["said"]
+    assert SEPARATE_CONTROL_PLANE not in ask(page.tab.running.cluster, "node/node-2")["said"]

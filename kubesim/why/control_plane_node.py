@@ -1,0 +1,34 @@
+"""Reports that the control plane keeps running although the node that shows its Pods is powered off."""
+
+from __future__ import annotations
+
+from kubesim.api.meta import field
+from kubesim.api.services import MIRROR_POD
+from kubesim.api.stored import Stored
+from kubesim.history.narration.words import SEPARATE_CONTROL_PLANE
+from kubesim.why.active_faults import POWER_OFF
+from kubesim.why.outages import api_outage
+from kubesim.why.past import History
+from kubesim.why.state import labels_of, pods_on
+from kubesim.why.statement import Statement
+
+
+def with_separate_control_plane(past: History, stored: Stored, reasons: list[Statement]) -> list[Statement]:
+    """Adds the difference from a real cluster to the reasons of such a node, or of one of those Pods."""
+    if stored.object["kind"] == "Node":
+        is_concerned = _is_powered_off(past, stored.name) and any(map(_is_component, pods_on(past, stored.name)))
+    else:
+        is_concerned = _is_component(stored) and _is_powered_off(past, field(stored.object, "spec.nodeName"))
+    if not is_concerned or not past.has_decisions or api_outage(past):
+        return reasons
+    return [*reasons[:1], Statement(SEPARATE_CONTROL_PLANE), *reasons[1:]]
+
+
+def _is_component(stored: Stored) -> bool:
+    is_mirror = MIRROR_POD in (stored.object["metadata"].get("annotations") or {})
+    return is_mirror and labels_of(stored.object).get("tier") == "control-plane"
+
+
+def _is_powered_off(past: History, node: str) -> bool:
+    halts = past.active_faults.halts(f"kubelet/{node}")
+    return any(each.fields["name"] == node and each.fields["verb"] in POWER_OFF for each in halts)
