@@ -20,6 +20,13 @@ USUAL_EVENTS = (
 )  # fmt: skip
 # They add nothing to a more specific reason.
 BACKGROUND = (*ROUTINE, "deployment.revision.new", "endpoints.all-ready", "ingress.served", "node.heartbeat.on-time")
+KUBELET_UNREACHABLE = "pod-gc.kubelet-unreachable"  # Its first sentence is the reason, and the rest is a remark.
+# A decision by the first rule repeats one by the second about the same object.
+REPEATS = {
+    "deletion.awaits-kubelet": KUBELET_UNREACHABLE,
+    KUBELET_UNREACHABLE: "deletion.awaits-kubelet-and-finalizers",
+    "node.heartbeat.unreachable": "node.heartbeat.grace-period-expired",
+}
 ONLY_NODE = "scheduler.only-node"
 RETRY = "retry"  # A value of the scheduler's decisions: the sentence about when it tries again.
 
@@ -51,6 +58,7 @@ def summarize(
         remedies = [each.removesuffix(f" {retry}") for each in remedies]
     if kept:
         kept.insert(0, kept.pop(_place_of_cause(kept)))
+        kept[1:] = [each for each in kept[1:] if not _is_repetition(each, kept)]
         state = "" if kept[0].rule in (*ROUTINE, "endpoints.all-ready") else state  # These rules begin with it.
     first, *others = [*_replacement(kept, lines, now_ns), *(_text(each, now_ns) for each in kept)] or [""]
     cause, _, quotation = first.partition("\n")
@@ -75,6 +83,13 @@ def _is_background(statement: Statement, has_outage: bool) -> bool:
     if statement.decision is not None and statement.rule == "preemption.no-victims":
         return not statement.decision.values.get("priority")
     return statement.rule in BACKGROUND or (statement.rule in RELAYS and bool(statement.depth) and not has_outage)
+
+
+def _is_repetition(statement: Statement, reasons: list[Statement]) -> bool:
+    if statement.decision is None or statement.rule not in REPEATS:
+        return False
+    subjects = (each.decision.subject for each in reasons if each.decision and each.rule == REPEATS[statement.rule])
+    return statement.decision.subject in subjects
 
 
 def _place_of_cause(reasons: list[Statement]) -> int:
@@ -104,6 +119,8 @@ def _replacement(reasons: list[Statement], lines: Sequence[Line], now_ns: int) -
 
 def _text(statement: Statement, now_ns: int) -> str:
     record = statement.decision
+    if statement.rule == KUBELET_UNREACHABLE:
+        return "".join(statement.text.partition(". ")[:2]).strip()
     if record is None or statement.rule != ONLY_NODE or statement.is_attempt:
         return statement.text if statement.concise is None else statement.concise
     bound = f"Pod {record.subject.rpartition('/')[2]} was bound to {record.values['node']}"

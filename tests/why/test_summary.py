@@ -47,3 +47,21 @@ def test_the_profile_precedes_the_node_in_an_ssh_command():
     answer = {"remedies": ["`kubesim ssh node-1` opens a shell there."]}
     add_profile(answer, "class")
     assert answer["remedies"] == ["`kubesim ssh -p class node-1` opens a shell there."]
+
+
+@pytest.mark.cluster(nodes=2)
+@pytest.mark.parametrize("finalizers", ["[]", '["example.com/keep"]'])
+async def test_a_pod_on_a_stopped_node_waits_for_the_kubelet_once_and_then_its_eviction_follows(cluster, finalizers):
+    await cluster.kubectl.run("cordon node-1")
+    await cluster.kubectl.run("run web --image=nginx")
+    await cluster.kubectl.run(f"""patch pod web -p '{{"metadata": {{"finalizers": {finalizers}}}}}'""")
+    await cluster.run_for(10)
+    await cluster.faults.stop("node-2")
+    await cluster.run_for(400)
+    answer = ask(cluster, "pod/web")
+    waiting, eviction, *_ = answer["summary"]["reasons"]
+    assert "confirm" in waiting
+    assert "taint eviction controller" in eviction
+    assert printed(answer).count("confirm") == 1
+    assert "garbage collector" not in printed(answer)
+    assert "garbage collector" in printed(answer, verbose=True)
