@@ -8,7 +8,8 @@ from typing import Any
 
 from typing_extensions import override
 
-from kubesim.api.conditions import is_active
+from kubesim.api.conditions import condition, is_active
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.api.wire import DELETED
@@ -72,6 +73,7 @@ class RollingUpdate(View, frozen=True):
     history: list[list[Layer]]
     deadline: Deadline | None = None
     traffic: list[TrafficRow] | None = None
+    is_complete: bool = False  # Whether the last rollout has ended, so that the limits no longer apply.
 
 
 class Rollout:
@@ -88,6 +90,13 @@ class Rollout:
     def ordered_sets(self) -> list[str]:
         """Returns the keys of the ReplicaSets, with the newest revision last."""
         return sorted(self.sets, key=lambda key: revision_number(self.sets[key]))
+
+    def is_complete(self, deployment: Object) -> bool:
+        """Whether a rollout has ended. The condition alone lags behind the first step of the next rollout."""
+        scaled_up = [key for key in self.sets if _desired(self.sets[key])]
+        expected = self.ordered_sets()[-1:] if field(deployment, "spec.replicas") else []
+        is_available = condition(deployment, "Progressing").get("reason") == "NewReplicaSetAvailable"
+        return self.has_begun and is_available and scaled_up == expected
 
     def total(self) -> int:
         """Counts the active Pods."""
@@ -241,6 +250,7 @@ class RollingUpdateFigure(Figure):
             list(rollout.history),
             self._deadline(deployment, spec.get("progressDeadlineSeconds", 0), focus),
             self._traffic.rows() if "requests" in focus.shown else None,
+            rollout.is_complete(cluster.get(deployment) or {}),
         )
 
     def _deadline(self, deployment: str, seconds: int, focus: Focus) -> Deadline | None:

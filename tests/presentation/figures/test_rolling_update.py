@@ -51,6 +51,17 @@ def test_the_history_begins_before_the_rollout_and_stays_between_the_limits():
     assert all(total <= 10 and ready >= 6 for total, ready in history)
 
 
+def test_a_rollout_is_complete_only_at_its_end(stops):
+    commands = [
+        "create deployment web --image=nginx:1.27",
+        "set image deployment/web nginx=nginx:1.28",
+        "scale deployment web --replicas=2",
+        "set image deployment/web nginx=INVALID",
+    ]
+    found = stops(*((each, {"figure": "rolling-update"}) for each in commands))
+    assert [final_state(stop).is_complete for stop in found] == [False, True, True, False]
+
+
 def test_the_sentences_and_the_limits_follow_the_manifest(tmp_path):
     stops = stops_with("replicas: 4\n  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}", tmp_path)
     assert "allows 1 extra Pod during" in stops["The upper limit"].words.say

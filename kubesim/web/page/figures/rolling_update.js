@@ -39,6 +39,7 @@ import { badge, countdown, messages, NARROW_TOKEN_SCALE, pod } from "./symbols.j
  * @property {Layer[][]} history
  * @property {{seconds: number, due?: number}} [deadline]
  * @property {{to: string, failed?: number, samples: number[]}[]} [traffic]
+ * @property {boolean} [isComplete]
  */
 
 const WIDE_LAYOUT = {
@@ -91,6 +92,7 @@ export function drawRollingUpdate(state, scene) {
   /** @type {Scale} */
   const scale = { slot, heightOf: (count) => base - count * slot, isBar: rows > STACKED_PODS_MAX };
   const nowTop = scale.heightOf(rows) - 8;
+  const sent = scene.messages.filter(({ progress }) => progress < 1 || !state.isComplete);
   const shapes = [
     state.sets.map((set, index) => replicaSet(set, index, layout)),
     controller(layout),
@@ -103,7 +105,7 @@ export function drawRollingUpdate(state, scene) {
     requested(state, scale, layout),
     scale.isBar ? bar("now", state.layers, now.x, now.width - 16, scale, font) : stack(state, scale, layout),
     terminating(state, layout),
-    messages(scene.messages, ({ route }) => routeTo(route, layout), width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
+    messages(sent, ({ route }) => routeTo(route, layout), width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
   return { width, height, shapes };
 }
@@ -205,7 +207,7 @@ function limits(state, { heightOf }, layout) {
   const { replicas, maxSurge, maxUnavailable, isRecreate, available, requested } = state;
   const [ceiling, floor, total] = [replicas + maxSurge, replicas - maxUnavailable, totalOf(state.layers)];
   const { isNarrow } = layout;
-  const isRolling = state.history.length > 0;
+  const isRolling = state.history.length > 0 && !state.isComplete;
   const noun = (/** @type {number} */ count) => (count === 1 ? "Pod" : "Pods");
   /** @param {string} sign @param {string} setting */
   const sum = (sign, setting) => (isRecreate ? "Recreate" : isNarrow ? setting : `${replicas} ${sign} ${setting}`);

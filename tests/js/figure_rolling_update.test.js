@@ -1,0 +1,34 @@
+// @ts-check
+// The figure of a rolling update. `make js` runs this file with `node --test`.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { drawRollingUpdate } from "../../kubesim/web/page/figures/rolling_update.js";
+import { allShapes } from "../../kubesim/web/page/figures/shapes.js";
+
+/** @param {boolean} isComplete */
+function remarks(isComplete) {
+  const layers = [{ colour: 1, isReady: true, count: 3 }];
+  const sets = [{ key: "ReplicaSet default/web", revision: 2, image: "nginx", colour: 1, replicas: 3 }];
+  const counts = { replicas: 3, maxSurge: 1, maxUnavailable: 0, requested: 0, available: 3, terminatingCount: 0 };
+  const state = {
+    ...counts,
+    isRecreate: false,
+    sets,
+    layers,
+    history: [layers],
+    pods: [],
+    terminating: [],
+    isComplete,
+  };
+  const messages = [{ route: "old", kind: "request", label: "scale to 0", progress: 1 }];
+  const { shapes } = drawRollingUpdate(state, /** @type {any} */ ({ now: 0, messages, isNarrow: false }));
+  const texts = allShapes(shapes).map(({ children }) => String(children));
+  return ["limit reached", "scale to 0"].filter((each) => texts.includes(each));
+}
+
+test("a completed rollout shows neither a reached limit nor its last request", () => {
+  assert.deepEqual(remarks(false), ["limit reached", "scale to 0"]);
+  assert.deepEqual(remarks(true), []);
+});
