@@ -299,10 +299,10 @@ test("a long duration has hours or days", () => {
 });
 
 /** A Pod on node a, after a write of the node with the revision `rev`. */
-function podAndNodes({ hasPower = true, rev = 1, off = [""] } = {}) {
+function podAndNodes({ hasPower = true, rev = 1, off = [""], caption = "Ready" } = {}) {
   const node = { type: "Node", ready: "True", hasPower: true };
   const changes = [created(POD), created("Node b"), created("Node a", {}, rev)];
-  const shown = { [POD]: { type: "Pod", node: "Node a" }, "Node a": { ...node, hasPower }, "Node b": node };
+  const shown = { [POD]: { type: "Pod", node: "Node a", caption }, "Node a": { ...node, hasPower }, "Node b": node };
   const { picture } = contextOf(POD, { changes, shown, off: off.filter(Boolean) });
   return [POD, "Node a", "Node b"].map((key) => subjectState(key, picture));
 }
@@ -312,6 +312,7 @@ test("a fault outdates the answers about its node and that node's Pods, and a he
   assert.deepEqual(changed({ hasPower: false, off: ["Node a"] }), [true, true, false]);
   assert.deepEqual(changed({ off: ["scheduler"] }), [true, true, true]);
   assert.deepEqual(changed({ rev: 2 }), [false, false, false]);
+  assert.deepEqual(changed({ caption: "Terminating" }), [true, false, false]);
 });
 
 test("an answer is dimmed until one arrives that was requested after its subject changed", async (t) => {

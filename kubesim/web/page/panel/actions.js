@@ -45,8 +45,6 @@ export class Actions {
   #key = "";
   /** @type {unknown} */
   #turn;
-  #state = "";
-  #offeredState = ""; // The state of the subject when the buttons were requested.
   #isPresent = true;
   #isLoading = false;
   #isOutdated = false;
@@ -84,15 +82,14 @@ export class Actions {
 
   /**
    * @param {string} key
-   * @param {{isPresent: boolean, state: string, turn: unknown}} moment
+   * @param {{isPresent: boolean, turn: unknown}} moment
    */
-  show(key, { isPresent, state, turn }) {
+  show(key, { isPresent, turn }) {
     const isOtherObject = key !== this.#key;
     const hasNews = isPresent && turn !== this.#turn;
     if (!isOtherObject && !hasNews && isPresent === this.#isPresent) return;
     this.#key = key;
     this.#turn = turn;
-    this.#state = state;
     this.#isPresent = isPresent;
     if (isOtherObject) {
       this.#offer = NOTHING;
@@ -111,11 +108,9 @@ export class Actions {
     while (this.#isOutdated) {
       this.#isOutdated = false;
       const key = this.#key;
-      const state = this.#state;
       // The page itself reports a cluster that does not respond.
       const offer = await this.#ask("do/actions", { key }).catch(() => this.#offer);
       if (key === this.#key) this.#offer = offer;
-      this.#offeredState = state;
       this.#draw();
     }
     this.#isLoading = false;
@@ -139,7 +134,6 @@ export class Actions {
     this.#more.hidden = !canFold;
     this.#more.ariaExpanded = String(this.#isUnfolded);
     this.#request.hidden = !requests.length || (canFold && !this.#isUnfolded);
-    this.#row.toggleAttribute("data-outdated", this.#state !== this.#offeredState);
     this.#drawButtons();
     this.#drawPeers();
     this.#command.setRewound(!this.#isPresent);

@@ -132,7 +132,7 @@ export class Panel {
     this.#body.hidden = !isKnown && this.tab !== "log";
     this.#notice.hidden = !this.#body.hidden;
     redraw(this.#title, headerOf(context, isKnown));
-    this.#actions?.show(this.key, { isPresent, state, turn: moment.picture.turn });
+    this.#actions?.show(this.key, { isPresent, turn: moment.picture.turn });
     if (this.#body.hidden) return;
     this.#view.show(context);
     updateTimes(this.#body, moment.t);
