@@ -8,7 +8,7 @@ from itertools import islice, takewhile
 from kubesim.flags.history import flags_at
 from kubesim.history.decision_text import describe_decision, format_seconds
 from kubesim.history.narration.words import describe_fault
-from kubesim.history.recording.moments import BREAKS, RECOVERIES
+from kubesim.history.recording.moments import BREAKS, RECOVERIES, REPAIRS
 from kubesim.sim import DecisionRecord, Record
 from kubesim.why.active_faults import APISERVER, ETCD, POWER_OFF, all_broken, host_of
 from kubesim.why.fault_text import describe_target, fault_statement, remedy_for, when
@@ -20,7 +20,6 @@ SCHEDULER = "scheduler"
 CONTROL_PLANE_PROCESSES = (APISERVER, ETCD, CONTROLLER_MANAGER, SCHEDULER)
 NOT_STORED = "so the API server cannot store changes"
 FAILOVER_NS = 90 * 10**9  # By then, the requests and keep-alives to a failed server have timed out.
-REPAIRS = (*RECOVERIES, "start", "repair", "release", "free")
 ELECTED = (SCHEDULER, CONTROLLER_MANAGER)  # They work only while they hold a leader election Lease.
 
 

@@ -2,14 +2,18 @@
 
 import gzip
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 import kubesim_fidelity
+from kubesim.history.narration.narrator import fault_line
 from kubesim.history.recording import decode_lines
 from kubesim.presentation.past import recorded
-from kubesim.presentation.past.marks import MARKS_MAX, Mark, limited
+from kubesim.presentation.past.marks import MARKS_MAX, Mark, MarkFinder, limited
+from kubesim.presentation.past.sampling import Position
 from kubesim.presentation.stops.storyboard import storyboard_of
+from kubesim.sim import Record
 from kubesim.web import data_of
 from kubesim.web.past_data import patch_of
 from tests.presentation.stops.lessons import lesson_rows
@@ -47,6 +51,13 @@ def test_a_run_without_stops_is_drawn_as_the_whole_cluster():
     assert {frame.figure for frame in frames} == {"cluster"}
     assert "Pod A" not in frames[0].description
     assert any("Pod A (Ready)" in frame.description for frame in frames)
+
+
+def test_a_repair_is_not_marked_as_a_fault():
+    faults = [Record(0, "fault", {"verb": verb, "name": "node-2"}) for verb in ("stop", "restart", "pause", "resume")]
+    moments = [SimpleNamespace(source=fault_line(each)) for each in faults]
+    marks = MarkFinder().find(moments, [Position(second, 0) for second in range(4)])
+    assert [mark.kind for mark in marks] == ["fault", "repair", "fault", "repair"]
 
 
 def test_many_commands_do_not_displace_the_mark_of_a_fault():

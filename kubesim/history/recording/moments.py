@@ -32,6 +32,7 @@ PROGRAM = "program"  # What a user's program printed or did: its `name`, the `te
 FAULT_DETAILS = ("one_way", "oneWay", "seconds", "latency", "probability")
 BREAKS = ("stop", "crash", "pause")  # The verbs of the faults after which a process does not run.
 RECOVERIES = ("restart", "resume")
+REPAIRS = (*RECOVERIES, "start", "repair", "release", "free")
 
 Row = Mapping[str, Any]
 

@@ -12,7 +12,7 @@ import msgspec
 from kubesim.apiserver.request_progress import REQUEST
 from kubesim.history.moment_order import Moment, Source
 from kubesim.history.narration.events import Line, What
-from kubesim.history.recording.moments import Write
+from kubesim.history.recording.moments import REPAIRS, Write
 from kubesim.presentation.past.sampling import Position
 from kubesim.sim import Origin, Record
 from kubesim.sim.causes import UserCommand
@@ -21,6 +21,7 @@ MARKS_MAX = 200
 TEXT_LETTERS_MAX = 72
 KUBECTL = "kubectl"
 WATCH_DELAY_NS_MAX = 10**9
+REPAIR_EVENTS = (What.HEARTBEAT_RESUMED, What.ETCD_RESTORED)
 
 
 class Mark(msgspec.Struct, frozen=True):
@@ -28,7 +29,7 @@ class Mark(msgspec.Struct, frozen=True):
 
     seconds: float
     revision: int
-    kind: Literal["fault", "command"]
+    kind: Literal["fault", "repair", "command"]
     text: str
 
     @property
@@ -52,7 +53,7 @@ class MarkFinder:
         for index, (moment, position) in enumerate(zip(moments, positions, strict=True)):
             source = moment.source
             if fault := _fault_text(source):
-                marks.append(Mark(*position, "fault", _shortened(fault)))
+                marks.append(Mark(*position, "repair" if _is_repair(source) else "fault", _shortened(fault)))
             elif isinstance(source, Line) and source.style == "step":
                 self._narrated = UserCommand(source.text, str(index))
             elif found := self._command_of(source):
@@ -80,7 +81,7 @@ def limited(marks: list[Mark]) -> list[Mark]:
     """Returns at most MARKS_MAX marks. It leaves out the oldest ones of the more frequent kind."""
     if len(marks) <= MARKS_MAX:
         return marks
-    faults = [each for each in marks if each.kind == "fault"]
+    faults = [each for each in marks if each.kind != "command"]
     commands = [each for each in marks if each.kind == "command"]
     rare, frequent = sorted((faults, commands), key=len)
     rare = rare[-MARKS_MAX // 2 :]
@@ -92,6 +93,10 @@ def _fault_text(source: Source) -> str:
     if isinstance(source, Line) and (source.style == "fault" or source.type == What.ETCD_RESTORED):
         return (source.headline or source.text).removesuffix(".")
     return ""
+
+
+def _is_repair(source: Source) -> bool:
+    return isinstance(source, Line) and (source.verb in REPAIRS or source.type in REPAIR_EVENTS)
 
 
 def _write_of_user(source: Source) -> tuple[int, str] | None:

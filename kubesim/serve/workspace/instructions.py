@@ -15,7 +15,8 @@ SANDBOX = """This cluster is simulated on your computer, so you can safely break
 kubectl create deployment web --image=nginx --replicas=4
 ```
 
-**2. Break a node.** Select **node-2** in the figure, and press **Power off**.
+**2. Break a node.** Select **node-2** in the figure, and press **Power off**. A red **\u2260** means
+that Kubernetes has not noticed yet.
 
 **3. Speed up.** Kubernetes waits almost six minutes before it replaces that node's Pods. Press **1\u00d7**
 below the figure until it shows **60\u00d7**, and watch. Then press it until it shows **1\u00d7** again.
