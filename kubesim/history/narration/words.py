@@ -319,7 +319,7 @@ def _describe_cause(events: Sequence[Event]) -> str:
     if not triggers:
         return describe_reasons(because.reasons, is_many=len(names) > 1)
     are_same_objects = triggers[0].kind == events[0].fact.kind and names == _object_names(triggers)
-    sentence = _sentence(triggers, _describe_trigger_details(triggers), use_pronoun=are_same_objects)
+    sentence = _sentence(triggers, _describe_trigger_details(triggers), use_pronoun=are_same_objects, is_past=True)
     return f"{because.delay:.1f} s after {sentence}" if because.delay else f"after {sentence}"
 
 

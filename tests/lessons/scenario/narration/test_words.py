@@ -73,16 +73,16 @@ def test_several_actors_of_one_kind_are_counted() -> None:
 
 def test_a_cause_about_the_same_object_is_a_pronoun() -> None:
     created = [Because(facts=(Fact(What.CREATED, details=values(replicas=1), kind="Pod", name=name),)) for name in "ab"]
-    assert describe_events([bound("a", "n", created[0])])[2] == "after it is created"
-    assert describe_events([bound("a", "n", created[0]), bound("b", "n", created[1])])[2] == "after they are created"
-    assert describe_events([bound("c", "n", created[0])])[2] == "after Pod a is created"
+    assert describe_events([bound("a", "n", created[0])])[2] == "after it was created"
+    assert describe_events([bound("a", "n", created[0]), bound("b", "n", created[1])])[2] == "after they were created"
+    assert describe_events([bound("c", "n", created[0])])[2] == "after Pod a was created"
 
 
 def test_an_old_cause_is_narrated_with_the_elapsed_time() -> None:
     because = Because(
         facts=(Fact(What.NODE_TAINTED, values(key="k", effect="NoExecute"), kind="Node", name="node-2"),), seconds=300.0
     )
-    assert describe_events([bound("a", "n", because)])[2] == "300.0 s after Node node-2 gets the taint k:NoExecute"
+    assert describe_events([bound("a", "n", because)])[2] == "300.0 s after Node node-2 got the taint k:NoExecute"
 
 
 @pytest.mark.parametrize(("kind", "plural"), [("NetworkPolicy", "NetworkPolicies"), ("Gateway", "Gateways")])
