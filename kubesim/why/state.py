@@ -84,6 +84,8 @@ def _node_state(past: History, node: Object) -> str:
     state = states.get(condition(node, "Ready").get("status", "Unknown"), "is not Ready (Ready=Unknown)")
     pods = pods_on(past, name)
     system_count = sum(pod.namespace.startswith("kube-") for pod in pods)
+    if pods and system_count == len(pods):
+        return f"{state}, with {pluralize(system_count, 'system Pod')}"
     system = f", including {pluralize(system_count, 'system Pod')}" if system_count else ""
     return f"{state}, with {pluralize(len(pods), 'Pod')}{system}"
 

@@ -26,7 +26,7 @@ below the figure until it shows **60\u00d7**, and watch. Then press it until it 
 **5. Rewind.** Drag the time slider, or press the red mark of the failure above it. **Back to live** returns
 to the present.
 
-You can also type in the terminal, and write manifests in the **Editor**. For more commands:
+You can also use the terminal and the **Editor**. For more commands:
 
 ```sh
 help
