@@ -8,8 +8,9 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
-from kubesim.api.conditions import is_active
+from kubesim.api.conditions import has_terminated, is_active
 from kubesim.api.stored import Object
+from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
@@ -129,12 +130,17 @@ class NodeFailureFigure(Figure):
         self._skipped: dict[str, SkippedRenewals] = {}
         self._has_missed_failure = False  # The node was silent before the known history, so the timeline lacks times.
         self._last_reported: dict[str, dict[str, PodView]] = {}  # The Pods of each node that has lost contact.
+        self._powered_off: set[str] = set()  # The nodes whose containers have stopped since they lost contact.
+        # After a node has regained contact: whether each Pod that was ready still runs, until its kubelet reports it.
+        self._is_still_running: dict[str, bool] = {}
         self._controllers: dict[str, None] = {}
         self._outage: Outage | None = None
 
     @override
     def observe(self, moment: Moment) -> None:
         source = moment.source
+        if isinstance(source, Write) and self._is_still_running and _supersedes_last_report(source):
+            self._is_still_running.pop(key_of(source), None)
         if isinstance(source, Record) and source.event == HEARTBEAT:
             self._follow_heartbeats(source.fields, moment.seconds)
         elif isinstance(source, OutageChange):
@@ -156,6 +162,7 @@ class NodeFailureFigure(Figure):
     def _forget(self, node: str) -> None:
         for known in (self._renewed, self._skipped, self._last_reported):
             known.pop(node, None)
+        self._powered_off.discard(node)
         if self._failed_node() == node:
             self._outage = None
             self._controllers = {}
@@ -179,8 +186,11 @@ class NodeFailureFigure(Figure):
         return [f"Node {name.rpartition('/')[2]}" for name in change.states]
 
     def _follow_machine(self, node: str) -> None:
-        if machine_state(self.cluster, node) == RUNNING:
-            self._last_reported.pop(node, None)
+        machine = machine_state(self.cluster, node)
+        if machine == POWERED_OFF:
+            self._powered_off.add(node)
+        if machine == RUNNING:
+            self._regain_contact(node)
             if self._outage is not None and self._outage.node == node and self._outage.noticed is None:
                 self._outage = None  # The control plane has not noticed it.
         elif node not in self._last_reported and self.cluster.get(node) is not None:
@@ -193,13 +203,28 @@ class NodeFailureFigure(Figure):
             self._outage = Outage(node, self.cluster.now, self._grace_seconds + longest + 2 * period)
             self._controllers = {}
 
+    def _regain_contact(self, node: str) -> None:
+        for key, last in self._last_reported.pop(node, {}).items():
+            pod = self.cluster.get(key)
+            if last.state == "ready" and pod is not None and node_of(pod) == node and not has_terminated(pod):
+                self._is_still_running[key] = node not in self._powered_off
+        self._powered_off.discard(node)
+
+    def _on_machine(self, pod: PodView) -> PodView:
+        """Corrects a Pod that its kubelet has not reported since the node regained contact."""
+        if pod.key not in self._is_still_running:
+            return pod
+        if self._is_still_running[pod.key]:
+            return replace(pod, state="ready", caption="Ready")
+        return replace(pod, state="stopped", caption="stopped")
+
     def _as_reported(self, key: str, pod: Object) -> PodView:
         """Returns a Pod as its kubelet has reported it, before the control plane marked it as not ready."""
         view = self.cluster.pod_view(key)
         containers = (pod.get("status") or {}).get("containerStatuses") or [{}]
         if status_of(self.cluster, node_of(pod)) == "Unknown" and all(each.get("ready") for each in containers):
             return replace(view, state="ready", caption="Ready")
-        return view
+        return self._on_machine(view)
 
     def _advance(self, outage: Outage, moment: Moment) -> Outage:
         source = moment.source
@@ -339,7 +364,7 @@ class NodeFailureFigure(Figure):
         """A machine without contact keeps the containers that it had, even if their Pod is force-deleted."""
         if machine == SHUTTING_DOWN:
             return places
-        reported = self._last_reported.get(node, {pod.key: pod for pod in pods})
+        reported = self._last_reported.get(node, {pod.key: self._on_machine(pod) for pod in pods})
         containers = [pod and reported.get(pod.key) for pod in places]
         if machine == POWERED_OFF:
             return [pod and replace(pod, state="stopped", caption="stopped") for pod in containers]
@@ -402,3 +427,9 @@ class NodeFailureFigure(Figure):
         sentences += [] if state.endpoint_count is None else [f"Ready endpoints: {state.endpoint_count}."]
         sentences.append(f"{state.workload}: {state.desired} desired, {state.actual} actual.")
         return " ".join(sentences)
+
+
+def _supersedes_last_report(write: Write) -> bool:
+    """Whether a kubelet reports an object, or the object is being deleted."""
+    is_deleted = write.change.verb == DELETED or bool(write.change.object["metadata"].get("deletionTimestamp"))
+    return is_deleted or write.origin.by.startswith("kubelet")

@@ -25,7 +25,7 @@ class Script:
     def record(self, event, **fields):
         self.observe(Record(0, event, fields))
 
-    def write(self, key, verb="ADDED", *, owner="", labels=None, initial=False, **fields):
+    def write(self, key, verb="ADDED", *, owner="", labels=None, initial=False, by="", **fields):
         """`key` is `Pod default/a`, and `owner` is `ReplicaSet/web`."""
         kind, path = key.split()
         namespace, _, name = path.rpartition("/")
@@ -36,7 +36,7 @@ class Script:
         version = next(each.api_version for each in RESOURCES if each.kind == kind)
         obj = {"apiVersion": version, "metadata": metadata, "spec": {}, **fields}
         row = {"verb": verb, "kind": kind, "namespace": namespace, "name": name, "object": obj, "initial": initial}
-        self.observe(write_of(row, Origin(0, "", ()), self.cluster.revision + 1, self._latest))
+        self.observe(write_of(row, Origin(0, by, ()), self.cluster.revision + 1, self._latest))
 
     def decide(self, by, key, rule, part="", **values):
         """Adds a decision to wait for a minute."""

@@ -164,6 +164,21 @@ def test_a_force_deleted_pod_keeps_running_without_its_kubelet(script, stopped, 
     assert (letters(node.pods), letters(node.containers)) == ("---", containers)
 
 
+@pytest.mark.parametrize(("stopped", "expected"), [("kubelet/n", "ready"), ("n", "stopped")])
+def test_containers_keep_their_state_until_the_restarted_kubelet_reports_them(script, stopped, expected):
+    def report(by, *, is_ready):
+        status = {"phase": "Running", "containerStatuses": [{"name": "db", "ready": is_ready}]}
+        script.write("Pod default/db-0", "MODIFIED", by=by, spec={"nodeName": "n"}, status=status)
+
+    script.observe(OutageChange(states={stopped: "stopped"}))
+    report("node-controller", is_ready=True)
+    script.observe(OutageChange(states={stopped: "running"}))
+    (node,) = script.state().nodes
+    assert (node.machine, node.pods[0].state, node.containers[0].state) == ("running", "notReady", expected)
+    report("kubelet/n", is_ready=False)
+    assert script.state().nodes[0].containers[0].state == "starting"
+
+
 def test_a_node_that_is_shutting_down_still_reports_its_pods(script):
     script.observe(OutageChange(states={"n": "stopping"}))
     script.write("Pod default/db-0", "MODIFIED", spec={"nodeName": "n"}, status={"phase": "Succeeded"})
