@@ -55,6 +55,10 @@ class ClientCache:
         """Whether a record is about this client and this kind."""
         return record.fields.get("kind") == self._kind and record.fields.get("by") == self._client
 
+    def version_at(self, revision: int) -> Object | None:
+        """Returns the object that was written at a revision, if that write is known."""
+        return self._versions.get(revision)
+
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
         source = moment.source
@@ -125,6 +129,7 @@ class KubectlCache(ClientCache):
     def __init__(self, cluster: ClusterState) -> None:
         super().__init__(cluster, KUBECTL, "Pod")
         self.namespace = ""  # Of its latest request; "" for all.
+        self.is_known = False  # Whether the list that its watch continues was observed. A reload loses it.
         self._clear()
 
     @property
@@ -150,6 +155,8 @@ class KubectlCache(ClientCache):
                     self._clear()
                 self.revision = fields["revision"] or None
             if source.event in (LIST, WATCH):
+                is_continued = self.is_known and fields["namespace"] == self.namespace
+                self.is_known = source.event == LIST or not fields["revision"] or is_continued
                 self.namespace = fields["namespace"]
             super().observe(moment)
             if source.event == WATCH_EVENT:  # The events for existing Pods are not in the order of their versions.

@@ -77,6 +77,8 @@ class ListAndWatch(View, frozen=True):
     is_informer: bool = True  # False for kubectl, which has no cache.
     is_recorded: bool = True  # False for a real cluster, where the cache and the watch are unknown.
     snapshot: Snapshot | None = None
+    is_list_known: bool = True  # False if kubectl's watch continues a list from before the figure was opened.
+    begins_at_opening: bool = False  # Whether `changes` starts when a page opened the figure.
 
 
 class ListAndWatchFigure(Figure):
@@ -99,6 +101,7 @@ class ListAndWatchFigure(Figure):
         self._first_change_seconds: float | None = None
         self._revision = 0  # The latest one that the API server is known to have.
         self._is_new_request = False  # Whether the last moment was a request with which kubectl starts afresh.
+        self._is_resumed = False  # Whether kubectl's latest watch has started from a resourceVersion.
         self._places = Places(PODS_MAX)
         self._changes: deque[HistoryEntry] = deque(maxlen=CHANGES_MAX)
         self._snapshots: dict[int, dict[str, Object]] = {}  # The Pods in each snapshot of etcd, by its revision.
@@ -124,15 +127,32 @@ class ListAndWatchFigure(Figure):
             self._has_records = True
             if self._restored is not None and source.event == LIST and self._cache.is_own(source):
                 self._revision = max(self._revision, source.fields["revision"])
-            if self._kubectl.is_own(source) and source.event in (LIST, WATCH):
-                self._is_new_request = source.event == LIST or self._client != KUBECTL
-                is_drawn = not is_of_system(f"Pod {self._kubectl.namespace}/")
-                self._client = KUBECTL if is_drawn else CONTROLLER_MANAGER
-                self._revision = max(self._revision, source.fields["revision"] if source.event == LIST else 0)
+            if self._kubectl.is_own(source):
+                self._follow_kubectl(source)
         elif isinstance(source, Line) and source.verb:
             self._client = next((end for end in (source.target, source.peer) if end in CLIENTS), self._client)
         elif isinstance(source, Write) and source.change.kind == "Pod" and not is_of_system(key := key_of(source)):
             self._follow_pod(key, source, moment.seconds)
+
+    def _follow_kubectl(self, record: Record) -> None:
+        revision = record.fields["revision"] if record.event != WATCH_ENDED else 0
+        if record.event in (LIST, WATCH):
+            self._is_new_request = record.event == LIST or self._client != KUBECTL
+            self._is_resumed = record.event == WATCH and bool(revision)
+            is_drawn = not is_of_system(f"Pod {self._kubectl.namespace}/")
+            self._client = KUBECTL if is_drawn else CONTROLLER_MANAGER
+            self._revision = max(self._revision, revision if record.event == LIST else 0)
+        elif record.event == WATCH_EVENT and self._is_resumed:
+            self._add_earlier_change(self._kubectl.key, revision, record.fields["type"])
+
+    def _add_earlier_change(self, key: str, revision: int, verb: str) -> None:
+        """A watch event can reveal a change from before the figure was opened."""
+        pod = self._kubectl.version_at(revision)
+        is_listed = any(each.revision == revision for each in self._changes)
+        if pod is None or verb == BOOKMARK or is_listed or is_of_system(key):
+            return
+        changes = [*self._changes, HistoryEntry(revision, verb, self.cluster.pod_view(key, pod))]
+        self._changes = deque(sorted(changes, key=lambda each: each.revision), maxlen=CHANGES_MAX)
 
     def _follow_pod(self, key: str, write: Write, now: float) -> None:
         change = write.change
@@ -218,8 +238,11 @@ class ListAndWatchFigure(Figure):
             return True
         return self.cluster.now < first + RECORD_DELAY_SECONDS
 
+    def _is_list_known(self) -> bool:
+        return self._client != KUBECTL or self._kubectl.is_known
+
     def _cached_pods(self) -> dict[str, Object]:
-        return self._cache.objects if self._is_recorded() else {}
+        return self._cache.objects if self._is_recorded() and self._is_list_known() else {}
 
     def _stale_pods(self) -> list[str]:
         """Returns the Pods that the cache lacks, has in another version, or still has after their deletion."""
@@ -258,6 +281,8 @@ class ListAndWatchFigure(Figure):
             is_informer,
             is_recorded,
             self._snapshot if "snapshot" in focus.shown else None,
+            self._is_list_known(),
+            focus.is_live and self._restored is None,
         )
 
     @override
@@ -295,7 +320,8 @@ class ListAndWatchFigure(Figure):
         if not state.is_recorded:
             return f"The API server stores {stored}. The cache of the {client} is not recorded."
         holder = f"The {client} has cached" if state.is_informer else "kubectl has received"
-        sentences = [f"The API server stores {stored}.", f"{holder} {cached}."]
+        received = f"{holder} {cached}." if state.is_list_known else "The earlier list of kubectl is not recorded."
+        sentences = [f"The API server stores {stored}.", received]
         sentences.append(f"Its watch is {state.watch}." if state.watch else "It has no watch.")
         if stale := self._stale_pods():
             copy = "The cache" if state.is_informer else "Its copy"

@@ -69,6 +69,23 @@ async def test_a_list_of_kubectl_is_stale_until_its_watch_delivers_the_missed_ev
     assert (await viewer.labels(), viewer.state["watch"]) == ([], "closed")
 
 
+async def test_a_list_from_before_the_figure_was_opened_is_not_drawn(cluster: SimCluster) -> None:
+    await view_two_pods(cluster)
+    version = (await cluster.client.list(PODS, "default")).revision
+    await cluster.kubectl.run("label pod shop seen=yes")
+    await cluster.run_for(1)
+    viewer = Viewer(cluster, "list-and-watch")
+    assert (viewer.state["changes"], viewer.state["beginsAtOpening"]) == ([], True)
+
+    stream = await cluster.client.watch(PODS, "default", Options(resource_version=str(version)))
+    (event,) = await stream.next()
+    revision = event.stored.revision
+    assert await viewer.labels() == [f"watch Pods from {version}", f"MODIFIED A, {revision}"]
+    assert (viewer.state["isListKnown"], viewer.letters("cached"), viewer.letters("isStale")) == (False, "", "")
+    assert [(each["revision"], each["type"]) for each in viewer.state["changes"]] == [(revision, "MODIFIED")]
+    stream.close()
+
+
 async def test_another_list_does_not_interrupt_kubectl_get_watch(cluster: SimCluster) -> None:
     viewer = await view_two_pods(cluster)
     watching = asyncio.ensure_future(cluster.kubectl.run("get pods --watch --request-timeout=10s"))

@@ -20,6 +20,8 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./symbols.js";
  * @property {{revision: number, type: string, pod: Pod}[]} changes
  * @property {false} [isInformer]
  * @property {false} [isRecorded]
+ * @property {false} [isListKnown]
+ * @property {true} [beginsAtOpening]
  * @property {import("./list_and_watch_snapshot.js").Snapshot} [snapshot]
  */
 /** @typedef {[x: number, y: number, width: number, height: number]} Area */
@@ -156,6 +158,7 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
   });
   const isEmpty = !count && !isOff && !state.slots.some((slot) => isCache && slot?.isStale);
   const isUnknown = isCache && state.isRecorded === false;
+  const placeholder = isUnknown || (isCache && state.isListKnown === false) ? "not recorded" : "empty";
   const isLong = String(revision).length > DIGITS_MAX;
   const version = {
     size: isLong ? Math.min(font, 15) : isNarrow ? 17 : 26,
@@ -172,7 +175,7 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
     }),
     pods,
     isEmpty &&
-      label(x + width / 2, y + (isNarrow ? grid.y : 184), isUnknown ? "not recorded" : "empty", {
+      label(x + width / 2, y + (isNarrow ? grid.y : 184), placeholder, {
         size: font + 3,
         ...MIDDLE,
       }),
@@ -187,7 +190,8 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
 }
 
 /** The latest changes, and how far the cache has followed them. @param {State} state @param {Layout} layout */
-function history({ changes, cacheRevision, watch, client, isInformer }, { areas, cells, font, padding, isNarrow }) {
+function history(state, { areas, cells, font, padding, isNarrow }) {
+  const { changes, cacheRevision, watch, client, isInformer, beginsAtOpening } = state;
   const [x, y, width] = areas.history;
   const shown = changes.slice(-cells.count);
   const step = (width - 2 * padding + 6) / cells.count;
@@ -205,6 +209,9 @@ function history({ changes, cacheRevision, watch, client, isInformer }, { areas,
   ];
   return [
     title(x + padding, y + cells.y / 2, "The API server's recent changes", { size: font + (isNarrow ? 1 : 3) }),
+    beginsAtOpening &&
+      shown.length === 0 &&
+      label(x + padding, y + cells.y + font, "None since this figure was opened", { size: font }),
     shown.map(({ revision, type, pod: view }, index) =>
       group(`change ${revision} ${type} ${view.key}`, middle(index), y + cells.y, [
         card("cell", 3 - step / 2, 0, step - 6, cells.height),
