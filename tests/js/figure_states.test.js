@@ -188,6 +188,15 @@ test("a deletion that a relist finds has the resourceVersion of the Pod's last c
   assert.match(draw("list-and-watch", { slots: [], changes }).words, /MODIFIED.*DELETED/);
 });
 
+test("a client that is behind all recent changes is drawn with its own resourceVersion", () => {
+  const state = { client: "kubectl", isInformer: false, slots: [], changes: [{ revision: 381, type: "", pod: POD }] };
+  for (const isNarrow of [false, true]) {
+    const { words } = draw("list-and-watch", { ...state, cacheRevision: 370 }, { isNarrow });
+    assert.match(words, /kubectl is at 370, before these changes/);
+  }
+  assert.match(draw("list-and-watch", { ...state, cacheRevision: 381 }).words, /kubectl is here/);
+});
+
 /** @param {object[]} trails */
 function twoRequests(trails, changes = {}) {
   const clients = [{ key: "shell" }];

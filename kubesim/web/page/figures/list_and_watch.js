@@ -199,14 +199,18 @@ function history(state, { areas, cells, font, padding, isNarrow }) {
   const reached = shown.findLastIndex(({ revision }) => revision <= (cacheRevision ?? 0));
   const colour = watch === "expired" ? "failed" : "text";
   const reader = isInformer === false ? client : "cache";
-  const cursor = [
-    path("tip", reached < 0 ? "M-9 7l15-8v16z" : "M0 0l9 13h-18z", { fill: colour, stroke: "none" }),
-    title(0, font + 11, reached < 0 || isNarrow ? reader : `${reader} is here`, {
-      size: font,
-      colour,
-      ...MIDDLE,
-    }),
+  const tip = { fill: colour, stroke: "none" };
+  const atChange = [
+    path("tip", "M0 0l9 13h-18z", tip),
+    title(0, font + 11, isNarrow ? reader : `${reader} is here`, { size: font, colour, ...MIDDLE }),
   ];
+  const edge = 3 - step / 2;
+  const earlier = `${reader} is at ${lastDigits(cacheRevision ?? 0)}, before these changes`;
+  const beforeChanges = [
+    path("tip", `M${edge} ${font}l15-8v16z`, tip),
+    title(edge + 22, font, earlier, { size: font, colour, fit: width - 2 * padding - 22 }),
+  ];
+  const cursor = reached < 0 ? beforeChanges : atChange;
   return [
     title(x + padding, y + cells.y / 2, "The API server's recent changes", { size: font + (isNarrow ? 1 : 3) }),
     beginsAtOpening &&
