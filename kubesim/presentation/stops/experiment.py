@@ -38,6 +38,7 @@ class ExperimentOutline(msgspec.Struct, frozen=True):
     selected: list[str] = []  # The types of the moments that it marks or measures.
     figures: list[str] = []  # The `figure` of each step, or "".
     shown: tuple[str, ...] = ()  # The `show` of its stops.
+    load_changes: list[float] = []  # The times at which the rate of its traffic begins to change.
 
     def with_figure(self, spec: StopSpec, step: int) -> StopSpec:
         """Gives an automatic stop the figure of its step, or of the latest step that has one."""
@@ -53,6 +54,11 @@ class ExperimentOutline(msgspec.Struct, frozen=True):
         sentence = SHORT_SENTENCE.match(spec.say)
         return sentence[1] if sentence else spec.title
 
+    def mark_of(self, spec: StopSpec, seconds: float) -> str:
+        """The part that a `say` highlights: the requests, if their rate is about to change."""
+        is_about_load = any(abs(each - seconds) <= INSTANT_SECONDS for each in self.load_changes)
+        return "requests" if is_about_load and "requests" in self.shown else spec.mark
+
 
 class ExperimentStops(AutomaticStops):
     """Leaves out the set-up, minor news and repetitions, adds the selected decisions, and gives a `say` a title."""
@@ -62,8 +68,10 @@ class ExperimentStops(AutomaticStops):
         self._outline = outline
         self._minor_types: tuple[str, ...] = MINOR_TYPES
         self._told: set[str] = set()  # The topics of the stops since the last action.
+        self._has_autoscaler = False
 
     def _news_of_decision(self, record: DecisionRecord, replaced: Rule | None) -> News | None:
+        self._has_autoscaler |= record.rule.id.startswith("hpa.")
         news = super()._news_of_decision(record, replaced)
         if news is None and record.rule.id in self._outline.selected and record.rule != replaced:
             return News(Rank.NOTABLE, record.rule.id, record.by, [record], group_of(record.subject))
@@ -89,13 +97,14 @@ class ExperimentStops(AutomaticStops):
         cue = super()._cue_of(news)
         if news.type == "say":
             title = self._outline.title_of(cue.spec, news.began)
-            return msgspec.structs.replace(cue, spec=msgspec.structs.replace(cue.spec, title=title))
+            mark = self._outline.mark_of(cue.spec, news.began)
+            return msgspec.structs.replace(cue, spec=msgspec.structs.replace(cue.spec, title=title, mark=mark))
         if news.rank is Rank.SCRIPT:
             self._told.clear()
             return cue
         if news.succeeded:
             self._told.add(_topic_of(news))
-        return msgspec.structs.replace(cue, spec=plain_spec(news) or cue.spec)
+        return msgspec.structs.replace(cue, spec=plain_spec(news, has_autoscaler=self._has_autoscaler) or cue.spec)
 
 
 def _topic_of(news: News) -> str:

@@ -69,9 +69,15 @@ DECISIONS = {
     ),
 }
 OUTAGE_LINE = "requests fail: "
+OVERLOADED = "refused (queue full)"
+UNEVEN_LOAD = (
+    "A Service normally picks a Pod at random for each request. So one Pod can be overloaded while the total load is "
+    "below the capacity of all Pods."
+)
+DELAYED_METRIC = "The autoscaler's metric is delayed, so it still shows an earlier load."
 # By the reason that follows in that line.
 OUTAGE_CAUSES = {
-    "refused (queue full)": "a Pod receives more than it can answer",
+    OVERLOADED: "at least one Pod receives more than it can answer",
     "refused": "their connections are refused",
     "reset": "their connections are reset",
     "unreachable": "their destination is unreachable",
@@ -86,13 +92,17 @@ def direction_of(record: DecisionRecord) -> str:
     return SCALE_UP if record.values.get("replicas", 0) > record.values.get("current", 0) else SCALE_DOWN
 
 
-def plain_spec(news: News) -> StopSpec | None:
+def _outage_spec(reason: str, *, has_autoscaler: bool) -> StopSpec:
+    cause = OUTAGE_CAUSES.get(reason, f"they get the error {code_span(reason)}")
+    note = f"{UNEVEN_LOAD} {DELAYED_METRIC}" if has_autoscaler else UNEVEN_LOAD
+    return StopSpec("Requests fail", f"Requests begin to fail, because {cause}.", note if reason == OVERLOADED else "")
+
+
+def plain_spec(news: News, *, has_autoscaler: bool) -> StopSpec | None:
     """The words for news; None if the usual ones apply."""
     first = news.sources[0]
     if isinstance(first, Line) and first.text.startswith(OUTAGE_LINE):
-        reason = first.text.removeprefix(OUTAGE_LINE)
-        cause = OUTAGE_CAUSES.get(reason, f"they get the error {code_span(reason)}")
-        return StopSpec("Requests fail", f"Requests begin to fail, because {cause}.")
+        return _outage_spec(first.text.removeprefix(OUTAGE_LINE), has_autoscaler=has_autoscaler)
     if not isinstance(first, DecisionRecord) or not news.succeeded or _is_of_recreate_strategy(first):
         return None
     if spec := DECISIONS.get(direction_of(first) or first.rule.id):

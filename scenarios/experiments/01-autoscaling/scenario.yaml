@@ -35,8 +35,10 @@ spec:
   until: 16m
   steps:
     - {at: 0s, kubectl: apply -f web.yaml, figure: chart, stops: []}
-    - {at: 2m, say: The load begins to rise from 2 to 16 requests a second. A Pod answers 4 of them.}
-    - {at: 8m, say: "After a quiet period, the second wave begins. The load rises to 16 requests a second within 10 s."}
+    - at: 2m
+      say: The load is 2 requests a second, and is about to rise to 16. A Pod answers up to 4 requests a second.
+    - at: 8m
+      say: The load is back at 2 requests a second. The second wave is about to raise it to 16 within 10 s.
   traffic:
     - name: users
       from: node-1
@@ -58,7 +60,7 @@ spec:
       - {title: Failed requests, failedRequests: users, atMost: 50}
       - {title: Cost in Pod-minutes, integral: {get: pods}, atMost: 100}
     marks:
-      - {label: load rises, at: 2m}
+      - {label: first wave, at: 2m}
       - {label: first scale-up, first: created pod}
       - {label: first scale-down, first: deleted pod}
       - {label: second wave, at: 8m}

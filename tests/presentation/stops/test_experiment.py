@@ -2,9 +2,19 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
+from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
+from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.experiment.outcomes import experiment_of
+from kubesim.lessons.scenario.experiment.outline import outline_of
+from kubesim.lessons.scenario.traffic import OVERLOADED
+from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
+from kubesim.presentation.stops.experiment_text import plain_spec
+from kubesim.presentation.stops.news import News, Rank
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.rows import decision, end, step, write
 
@@ -43,3 +53,24 @@ def test_only_a_rolling_update_promises_that_pods_stay_available(max_surge: int,
     meta = {"t": 0, "meta": {"experiment": {}}}
     (stop,), _ = stops_of([meta, step(0), *rows, write(1, 1, "ReplicaSet", decided=1), end(9)], draws=False)
     assert ("at least 3 must stay available" in stop.words.note) == has_limits
+
+
+def test_an_overloaded_pod_is_explained_by_the_random_choice_and_a_delayed_metric() -> None:
+    news = News(Rank.NOTABLE, "outage", "", [Line(1, "traffic/users", f"requests fail: {OVERLOADED}")])
+    alone = plain_spec(news, has_autoscaler=False)
+    scaled = plain_spec(news, has_autoscaler=True)
+    assert alone is not None
+    assert scaled is not None
+    assert "at random" in alone.note
+    assert "metric" not in alone.note
+    assert "metric is delayed" in scaled.note
+
+
+def test_the_remarks_before_both_waves_highlight_the_load() -> None:
+    loaded = load_scenario(Path(__file__).parents[3] / "scenarios/experiments/01-autoscaling/scenario.yaml")
+    spec = loaded.scenario.spec
+    outline = outline_of(experiment_of(loaded), spec, loaded.case)
+    stops = ExperimentStops(ExperimentOutline(**outline))
+    for index, seconds in enumerate((90, *(each.at for each in spec.steps if each.say))):
+        stops.add(index, Moment(seconds, Line(seconds, "", "A remark.", style="say")))
+    assert [cue.spec.mark for cue in stops.take(spec.until)] == ["", "requests", "requests"]

@@ -14,7 +14,7 @@ class TestAutoscaling(ExperimentTests):
 
     def test_the_autoscaler_reacts_only_after_the_load_has_risen(self):
         for outcome in self.runs.select().values():
-            assert time_of(outcome, "first scale-up") >= time_of(outcome, "load rises") + 15  # One sync period.
+            assert time_of(outcome, "first scale-up") >= time_of(outcome, "first wave") + 15  # One sync period.
 
     def test_a_slow_start_adds_to_the_delay(self):
         assert all(map(rises, self.runs.along("startup", FAILED)))
