@@ -19,7 +19,7 @@ spec:
     ```
 
     **Watch:** Three Pods start. The Deployment has created a *ReplicaSet*, an object that maintains this number of
-    Pods. The lines in the figure matter only in the next part.
+    Pods.
 
     ## Roll out a new image
 
@@ -33,8 +33,8 @@ spec:
     ```
 
     **Watch:** A second ReplicaSet appears. Each time one of its Pods is ready, an old Pod is deleted. In the end, the
-    new ReplicaSet has 3 Pods, and the old one has 0. The two lines in the figure are the limits of a rollout: one extra
-    Pod may exist (`maxSurge`), and none may be missing (`maxUnavailable`).
+    new ReplicaSet has 3 Pods, and the old one has 0. A rollout stays within two limits: here, one extra Pod may exist
+    (`maxSurge`), and none may be missing (`maxUnavailable`).
 
     ## Roll back
 

@@ -18,9 +18,8 @@ spec:
     ```
 
     **Watch:** There are two Pods. `hello` was created directly. The other belongs to the *Deployment* `frontend`, an
-    object that keeps a number of Pods running. The lower half of the figure shows the Pods on their *nodes*, the
-    machines of the cluster. The upper half shows the programs that manage them, and the Deployment, whose card repeats
-    the letter of its Pod.
+    object that keeps a number of Pods running. Pods run on *nodes*, the machines of the cluster. The Deployment itself
+    runs nowhere: the *API server* stores it, and other programs of Kubernetes act on it.
 
     ## Look inside a Pod
 

@@ -18,8 +18,8 @@ spec:
     kubectl get service web -o wide
     ```
 
-    **Watch:** CLUSTER-IP is the address of the Service. Its *selector*, `app=web`, says which Pods belong to it. In the
-    figure, a program on each node, *kube-proxy*, sets up rules that forward this address to the Pods.
+    **Watch:** CLUSTER-IP is the address of the Service. Its *selector*, `app=web`, says which Pods belong to it. A
+    program on each node, *kube-proxy*, sets up rules that forward this address to the Pods.
 
     ## Find its Pods
 
@@ -42,8 +42,8 @@ spec:
     kubectl exec visitor -- wget -qO- http://web
     ```
 
-    **Watch:** One of the three Pods responds with the page "Welcome to nginx!". The figure now enlarges the node of
-    `visitor`, because the rules of that node choose the Pod.
+    **Watch:** One of the three Pods responds with the page "Welcome to nginx!". The rules on the node of `visitor` have
+    chosen that Pod.
   steps:
     - figure: service
       kubectl: create deployment web --image=nginx:1.27 --replicas=3

@@ -60,8 +60,8 @@ spec:
         kubectl get pods -o wide
 
     **Your turn:** Cause a watch event for the kubelet of node-3, by adding the label `seen=yes` to the right Pod:
-    `kubectl label pod NAME seen=yes`. The figure shows the event among the recent changes, but not the kubelet. Your
-    own list has no watch, so it becomes out of date again (≠).
+    `kubectl label pod NAME seen=yes`. The API server adds it to its recent changes. Your own list has no watch, so it
+    becomes out of date again.
   steps:
     - figure: list-and-watch
       open: apiserver

@@ -37,6 +37,7 @@ from tests.serve.browser.page import Page, Start
 page = Page(pathlib.Path(sys.argv[1]), Start())
 page.type("kubectl create deployment web --image=nginx; kubectl expose deployment web --port=80")
 page.type("kubectl run broken --image=nginx:missing")
+page.ask("follow", place=page.ask("cluster")["place"])  # The figure gives the Pods their letters.
 page.wait(5)
 compiled = set(sys.modules)
 for form in sys.argv[2:]:
