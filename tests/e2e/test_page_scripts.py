@@ -36,7 +36,7 @@ STUBS = {
     "previews/practice/pod.json": json.dumps({"answers": {"about": {"text": []}, "do/exercise": TASK}}).encode(),
     "empty.html": b"""<link rel="stylesheet" href="style.css">
         <p id="bar"><p id="name"><p id="notice"><i id="notice-text"></i></p><main id="panels"></main>""",
-    "site/loading.js": b"""export const isRemembered = () => true, withCourse = (start) => start;
+    "site/loading.js": b"""export const SITE_CACHE = "", isRemembered = () => true, withCourse = (start) => start;
         const tab = { turn: () => '{"messages": [], "wait": 1}', kept: () => ({ toJs: () => "new", destroy() {} }) };
         export const loadKubesim = () => ({ openTab: () => tab, remember: async () => {} });""",
 }

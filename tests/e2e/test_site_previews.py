@@ -8,9 +8,9 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+import yaml
 
 from kubesim.lessons.course import files
-from kubesim.lessons.exercise import load_exercise
 from tests.e2e.browser import Browser
 from tests.e2e.built_site import address as address
 from tests.e2e.built_site import site as site
@@ -39,7 +39,7 @@ def requests() -> Iterator[Requests]:
 
 def first_words(file: Path) -> str:
     """The plain words at the start of a practice's first paragraph."""
-    paragraphs = load_exercise(file).spec.question.split("\n\n")
+    paragraphs = yaml.safe_load(file.read_text("utf-8"))["spec"]["question"].split("\n\n")
     first = next(paragraph for paragraph in paragraphs if not paragraph.startswith("#"))
     return " ".join(first.replace("`", "").replace("*", "").partition("[")[0].split())
 

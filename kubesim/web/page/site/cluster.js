@@ -43,7 +43,7 @@ export function prepare(started) {
   Object.assign($("again"), { hidden: false, onclick: startAgain });
   document.addEventListener("visibilitychange", () => document.hidden && keep()); // It may be discarded now.
   // The back/forward cache would keep the worker's memory. Back loads the page again, which restores the cluster.
-  left.then(() => worker.terminate());
+  addEventListener("pagehide", () => worker.terminate());
   addEventListener("pageshow", ({ persisted }) => persisted && location.reload());
 }
 
