@@ -11,6 +11,8 @@ import pkgutil
 import textwrap
 from collections.abc import Callable, Iterator
 
+from kubesim.api import resources
+
 INTRODUCTION = """\
 # Python API
 
@@ -74,13 +76,29 @@ def members(cls: type) -> Iterator[str]:
         yield f"- `{heading}`\n\n{description}\n"
 
 
+def fields(cls: type) -> str:
+    """The fields as they are written, with their types, defaults and comments."""
+    source = inspect.getsource(cls)
+    definition = ast.parse(source).body[0]
+    assert isinstance(definition, ast.ClassDef)
+    declared = [node for node in definition.body if isinstance(node, ast.AnnAssign)]
+    return textwrap.dedent("\n".join(source.splitlines()[declared[0].lineno - 1 : declared[-1].end_lineno]))
+
+
+def resource_constants() -> str:
+    """The section that lists the names of the built-in kinds."""
+    names = [f"`{name}`" for name, value in vars(resources).items() if isinstance(value, resources.Resource)]
+    text = f"`kubesim.api.resources` has a constant for each built-in kind: {', '.join(sorted(names))}."
+    return f"## Kinds\n\n{textwrap.fill(text, 120)}\n"
+
+
 def entry(path: str) -> Iterator[str]:
     """The section about one class or function."""
     value = pkgutil.resolve_name(path)
     name = path.rpartition(".")[2]
     yield f"### `{path}`\n"
-    if fields := getattr(value, "__struct_fields__", None):
-        yield f"Fields: {', '.join(f'`{field}`' for field in fields)}.\n"
+    if hasattr(value, "__struct_fields__"):
+        yield f"```text\n{fields(value)}\n```\n"
     else:
         yield f"`{signature(name, value.__init__ if inspect.isclass(value) else value)}`\n"
     yield f"{inspect.getdoc(value)}\n"
@@ -94,7 +112,7 @@ def render_page() -> str:
     for title, paths in SECTIONS.items():
         parts.append(f"## {title}\n")
         parts += [part for path in paths for part in entry(path)]
-    return "\n".join(parts)
+    return "\n".join([*parts, resource_constants()])
 
 
 if __name__ == "__main__":

@@ -48,6 +48,28 @@ If a built-in lesson has the name of your directory, write `./FOLDER`.
 
 This page is generated: `make reference`.
 
+## Example
+
+```yaml
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {name: scale-up}
+spec:
+  title: Scaling up
+  until: 1m
+  steps:
+    - kubectl: create deployment web --image=nginx --replicas=2
+    - at: 30s
+      kubectl: scale deployment/web --replicas=4
+  expect:
+    - say: there are at most two Pods at first
+      never: {get: pods, selector: app=web, count: {min: 3}}
+      by: 30s
+    - say: four Pods are ready within 15 s
+      eventually: {get: deployment/web, where: {status.readyReplicas: 4}}
+      by: 45s
+```
+
 ## Questions and stops
 
 [Stops](../stops.md) shows how to write a step's sentences and questions. Their fields are under [Stop](#stop) and

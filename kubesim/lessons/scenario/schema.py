@@ -353,7 +353,10 @@ class Timing(Model):
 class Expectation(Model):
     """A condition that must be met, or the run fails."""
 
-    eventually: Check | None = Field(None, description="Holds at some moment between `from` and `by`.")
+    eventually: Check | None = Field(
+        None,
+        description="Holds at some moment between `from` and `by`. It may also hold earlier; `never` excludes that.",
+    )
     always: Check | None = Field(None, description="Holds at every moment between `from` and `by`.")
     never: Check | None = Field(None, description="Holds at no moment between `from` and `by`.")
     stays: Check | None = Field(None, description="Holds from `by` at the latest, and then to the end.")

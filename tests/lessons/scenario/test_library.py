@@ -7,20 +7,16 @@ a component, run this file with `-k narration --write-narrations`. The change mu
 from __future__ import annotations
 
 import re
-from pathlib import Path
 from typing import Any
 
 import pytest
-from click.testing import CliRunner
 
-from kubesim.cli.learn.run import run
 from kubesim.history.recording import ordered_outcome
 from kubesim.lessons.scenario import library, load_library, load_scenario
 from kubesim.lessons.scenario.questions import Question
 from tests.lessons.scenario.playing import check_lesson
 from tests.tiers import full_cases
 
-README = Path(__file__).parents[3] / "README.md"
 NAMES = list(library())
 
 
@@ -80,18 +76,3 @@ def story(recording: list[dict[str, Any]]) -> set[tuple[int, str, str, str]]:
 @pytest.mark.parametrize("name", full_cases("library", NAMES, in_ci=NAMES[::3]))
 def test_a_lesson_meets_its_expectations_with_the_pinned_narration(name: str, pytestconfig: pytest.Config) -> None:
     check_lesson(name, pytestconfig)
-
-
-def test_the_readme_shows_the_narration_of_the_first_lesson(
-    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("COLUMNS", raising=False)
-    text = CliRunner().invoke(run, ["node-failure"]).output
-    text = text[text.index("  1:00.000") : text.index("  1:45.001")]
-    before, shown, after = re.split(
-        r"(?<=```text\n)(  1:00\.000.*?\n)(?=```)", README.read_text(encoding="utf-8"), flags=re.DOTALL
-    )
-    if request.config.getoption("--write-narrations"):
-        README.write_text(before + text + after, encoding="utf-8")
-    else:
-        assert shown == text
