@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Protocol
 
+from kubesim.api.image_names import is_valid_image
 from kubesim.api.views import Container
+from kubesim.containers.commands import SHELLS
 from kubesim.containers.entrypoint import main_process
 from kubesim.containers.known_images import known_image
-from kubesim.containers.listening import starts_unknown_server
+from kubesim.containers.listening import mounts_volumes, starts_unknown_server
 from kubesim.containers.profile import (
     BEHAVIOUR_ANNOTATION,
     PROFILES,
@@ -40,11 +42,15 @@ def is_unknown_server(cluster: Cluster, spec: Container, annotations: Mapping[st
     main = main_process(known_image(spec.image), spec.command, spec.args)
     if configured is not None or not starts_unknown_server(main, spec):
         return False
+    if main.name in SHELLS and (spec.env or spec.env_from or mounts_volumes(spec)):
+        return True  # Only the kubelet has the variables and files on which the script may depend.
     behaviour = behaviour_of(spec, main, profile)
     return not behaviour.start_error and behaviour.run_seconds is None
 
 
 def _image_exists(cluster: Cluster, image: str) -> bool:
+    if not is_valid_image(image):
+        return False
     registries = cluster.registries
     if registries.has(image) or registries.was_loaded(image):
         return True

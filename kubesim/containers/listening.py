@@ -112,7 +112,7 @@ def starts_unknown_server(main: MainProcess, spec: ContainerSpec) -> bool:
     if listener is None or listener.known is not None:
         return False
     if not main.is_own and not listener.words:  # Python, which can run only a file from a volume or from a script.
-        return not (_mounts_volumes(spec) or main.name in SHELLS)
+        return not (mounts_volumes(spec) or main.name in SHELLS)
     return SIMULATED_SERVERS.isdisjoint(listener.words)
 
 
@@ -191,7 +191,7 @@ def listens_at(container: Container, port: int, protocol: str = "TCP") -> bool:
         return True
     if port in numbers_in([text for name, text in options.items() if OF_PORT.search(name)]):
         return True
-    is_configured = _mounts_volumes(spec) and (known.name in CONFIGURED or not known.is_complete)
+    is_configured = mounts_volumes(spec) and (known.name in CONFIGURED or not known.is_complete)
     return is_wanted and (is_configured or port in named or bool(spec.env_from))
 
 
@@ -221,13 +221,14 @@ def is_unknown_without_ports(container: Container) -> bool:
 
 def serves_files(container: Container) -> bool:
     """Whether a server's responses depend on its environment: on mounted files, or on the Pod network for a proxy."""
-    if container.spec is None or not (_mounts_volumes(container.spec) or _has_proxy_pass(container.main)):
+    if container.spec is None or not (mounts_volumes(container.spec) or _has_proxy_pass(container.main)):
         return False
     listener = listener_of(container.main)
     return listener is not None and (listener.serves in READERS or bool({"httpd", "http.server"} & {*listener.words}))
 
 
-def _mounts_volumes(spec: ContainerSpec) -> bool:
+def mounts_volumes(spec: ContainerSpec) -> bool:
+    """Whether a container mounts a volume other than that of its ServiceAccount token."""
     return any(mount.mount_path != TOKEN_FOLDER for mount in spec.volume_mounts)
 
 

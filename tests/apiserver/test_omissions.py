@@ -174,6 +174,7 @@ async def test_a_container_that_fails_is_not_said_to_pass_its_probes(cluster: Si
     by_name = {"httpGet": {"port": "http"}}
     failing = [
         probed("misspelled", "ngnix:1.27"),
+        probed("invalid", "MyApp"),
         probed("no-program", "python:3.12", command=["flask", "run"]),
         probed("no-file", "python:3.12", command=["python", "app.py"]),
         probed("no-port", livenessProbe=by_name),
@@ -186,6 +187,7 @@ async def test_a_container_that_fails_is_not_said_to_pass_its_probes(cluster: Si
         probed("named", livenessProbe=by_name, ports=[{"name": "http", "containerPort": 8080}]),
         probed("anywhere", command=["uvicorn", "main:app", "--host=0.0.0.0", "--port=8080"]),
         probed("script", command=["sh", "-c", "./migrate && exec ./server"]),
+        probed("variable", command=["sh", "-c", "set -u; exec ./server $DB"], env=[{"name": "DB", "value": "db"}]),
         probed("inline", "node:22", command=["node", "-e", "require('http').createServer().listen(8080)"]),
     ]
     for obj in passing:

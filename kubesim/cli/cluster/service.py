@@ -92,7 +92,8 @@ def print_lasting_urls(profile: Profile, ports: list[ServicePort]) -> bool:
         backends = backends_of(profile, port)
         notices.print(*backends["notices"])
         if not backends["isReady"]:  # Later, no terminal shows why a connection fails.
-            why = f"kubesim why service/{port.name}" + f" -n {port.namespace}" * (port.namespace != "default")
+            option = "" if port.namespace == "default" else f" -n {port.namespace}"
+            why = f"kubesim why service/{port.name}{option}"
             notices.print(f"The Service {port.name} has no ready endpoints; `{why}` explains that.")
     click.echo("\n".join(urls))
     return True
