@@ -276,11 +276,12 @@ WRONG_PATH = {"httpGet": {"port": 80, "path": "/nosuch"}}
     ("container", "cause"),
     [
         (busybox("main", "cat /etc/app/extra.conf", volumeMounts=WRONG_KEY), "has no key extra.conf"),
+        (busybox("main", "test -f /etc/app/extra.conf", volumeMounts=WRONG_KEY), "has no key extra.conf"),
         (busybox("main", "echo DB_HOST is not set; exit 1", volumeMounts=WRONG_KEY), "DB_HOST is not set"),
         ({"livenessProbe": {"tcpSocket": {"port": 81}}, "readinessProbe": WRONG_PATH}, "the kubelet killed"),
         ({"readinessProbe": {"exec": {"command": ["curl", "localhost:8080"]}}}, "the Pod listens on port 80"),
     ],
-    ids=["subPath", "unused subPath", "liveness and readiness", "port of an exec probe"],
+    ids=["subPath", "no log", "unused subPath", "liveness and readiness", "port of an exec probe"],
 )
 async def test_the_overview_names_the_cause_in_a_container(cluster: SimCluster, container: dict, cause: str) -> None:
     await answer_after(cluster, [SITE, {"Pod/web": {"container": container, "pod": VOLUMES}}, 25], "pod/web")
@@ -295,6 +296,25 @@ async def test_a_proxy_is_followed_to_another_port_of_its_pod(cluster: SimCluste
     await answer_after(cluster, [*steps, "run client --image=nginx", 30, "exec client -- curl web"], "svc/web")
     [problem] = ask(cluster, "")["problems"]
     assert "no process listens on port 8080" in problem["cause"]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_request_to_localhost_does_not_hide_the_upstream_of_a_proxy(cluster: SimCluster) -> None:
+    site = {"ConfigMap/site": {"top": {"data": {"default.conf": PROXY.replace("127.0.0.1:8080", "api")}}}}
+    container = {"volumeMounts": [{"name": "site", "mountPath": "/etc/nginx/conf.d"}]}
+    steps = [site, "create service clusterip api --tcp=80", {"Pod/web": {"container": container, "pod": VOLUMES}}]
+    steps += ["expose pod web --port=80", "run client --image=nginx", 30, "exec client -- curl web"]
+    answer = await answer_after(cluster, [*steps, "exec web -- sh -c 'curl localhost:8080 || true'"], "svc/web")
+    assert "Service api had no ready endpoints" in answer["reasons"][0]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_an_exec_probe_of_a_server_that_starts_after_its_sidecar_is_no_problem(cluster: SimCluster) -> None:
+    redis = {"name": "main", "image": "redis", "command": ["sh", "-c", "sleep 20; exec redis-server"]}
+    redis["readinessProbe"] = {"exec": {"command": ["redis-cli", "ping"]}}
+    containers = [redis, {"name": "sidecar", "image": "nginx"}]
+    await answer_after(cluster, [{"Pod/db": {"pod": {"containers": containers}}}, 10], "pod/db")
+    assert affected(cluster) == []
 
 
 @pytest.mark.cluster(nodes=1)

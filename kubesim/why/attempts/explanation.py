@@ -125,7 +125,8 @@ def _onward_failure(past: History, case: Case) -> Case | None:
         return None
     proxies = backend_pods(past, case.attempt) if proxy.namespace == INGRESS_NAMESPACE else [proxy]
     senders = [each.key for each in proxies]
-    for other in recorded_cases(past):
+    # A failure within the Pod comes last, because it is often that of a probe or a sidecar.
+    for other in sorted(recorded_cases(past), key=lambda each: each.attempt.failure.pod == each.attempt.pod):
         is_recent = abs(case.time_ns - other.time_ns) <= PROXY_TIMEOUT_NS
         is_to_itself = (other.attempt.failure.pod, other.attempt.failure.port) == (other.attempt.pod, failure.port)
         is_onward = other.attempt.pod in senders and not is_to_itself

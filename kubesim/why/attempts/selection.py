@@ -107,9 +107,12 @@ def _holds_readiness(past: History, case: Case, pod: Stored, reasons: list[State
 
 def _is_probe(past: History, case: Case) -> bool:
     """Whether an exec probe, such as `redis-cli ping`, may have connected to its own Pod, and not to a wrong port."""
-    is_wrong_port = LISTENS_ON in case.attempt.failure.reason
-    pod = past.get("Pod", case.attempt.pod) if case.attempt.address == "127.0.0.1" and not is_wrong_port else None
-    return pod is not None and any(pod_fields(pod, "containers[].startupProbe|readinessProbe|livenessProbe.exec"))
+    pod = past.get("Pod", case.attempt.pod) if case.attempt.address == "127.0.0.1" else None
+    if pod is None:
+        return False
+    # With several containers, the open ports can be those of a sidecar while the server is still starting.
+    is_wrong_port = LISTENS_ON in case.attempt.failure.reason and len(pod.object["spec"]["containers"]) == 1
+    return not is_wrong_port and any(pod_fields(pod, "containers[].startupProbe|readinessProbe|livenessProbe.exec"))
 
 
 def _is_program_unready(statement: Statement) -> bool:

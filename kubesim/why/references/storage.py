@@ -74,10 +74,13 @@ def sub_path_references(past: History, stored: Stored) -> Iterator[Unresolved]:
 
 
 def _has_failed_at(past: History, pod: Stored, mount: Object) -> bool:
-    """Whether the last crash of a container with this mount mentions the file, or an unexpected directory."""
+    """Whether the command or the last crash of a container with this mount mentions the file, or a directory."""
     containers = (each.value for each in pod_fields(pod, "initContainers|containers[]"))
-    names = [each["name"] for each in containers if mount in (each.get("volumeMounts") or ())]
+    mounting = {each["name"]: each for each in containers if mount in (each.get("volumeMounts") or ())}
     crashes = (each for each in past.decisions(subject_name(pod)) if each.rule.id.startswith(CRASHES))
-    latest = {each.decision.part: each.values for each in crashes if each.decision.part in names}
+    latest = {each.decision.part: each.values for each in crashes if each.decision.part in mounting}
+    commands = (str(mounting[name].get(key)) for name in latest for key in ("command", "args"))
+    if any(mount["mountPath"] in each for each in commands):
+        return True
     evidence = " ".join(str(values.get(key)) for values in latest.values() for key in ("cause", "error", "log"))
     return "a directory" in evidence or mount["mountPath"].rstrip("/").rpartition("/")[2] in evidence
