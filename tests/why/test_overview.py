@@ -315,6 +315,7 @@ async def test_an_exec_probe_of_a_server_that_starts_after_its_sidecar_is_no_pro
     containers = [redis, {"name": "sidecar", "image": "nginx"}]
     await answer_after(cluster, [{"Pod/db": {"pod": {"containers": containers}}}, 10], "pod/db")
     assert affected(cluster) == []
+    assert "refused" not in str(await answer_after(cluster, [50], "pod/db"))
 
 
 @pytest.mark.cluster(nodes=1)

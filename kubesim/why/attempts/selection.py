@@ -9,6 +9,7 @@ from itertools import islice
 from msgspec.structs import replace
 
 from kubesim.api.attempts import LISTENS_ON
+from kubesim.api.conditions import condition
 from kubesim.api.meta import field
 from kubesim.api.ownership import WORKLOAD_DEPTH, controllers_of
 from kubesim.api.stored import Stored
@@ -61,7 +62,7 @@ def with_attempts(past: History, stored: Stored, reasons: list[Statement], block
         cases = [*own, *(each for each in cases if is_fine and each not in own)]
     for case in cases:
         is_sender = _is_sender(past, case, stored)
-        if not is_sender and not _is_target(past, case, stored):
+        if (not is_sender and not _is_target(past, case, stored)) or _is_probe_before_ready(past, case):
             continue
         found, persists = explain_attempt(past, case, blockers)
         is_recent = past.now_ns - case.time_ns < RECENT_NS
@@ -113,6 +114,15 @@ def _is_probe(past: History, case: Case) -> bool:
     # With several containers, the open ports can be those of a sidecar while the server is still starting.
     is_wrong_port = LISTENS_ON in case.attempt.failure.reason and len(pod.object["spec"]["containers"]) == 1
     return not is_wrong_port and any(pod_fields(pod, "containers[].startupProbe|readinessProbe|livenessProbe.exec"))
+
+
+def _is_probe_before_ready(past: History, case: Case) -> bool:
+    """Whether an attempt may be that of an exec probe while the Pod was starting, and the Pod is ready now."""
+    pod = past.get("Pod", case.attempt.pod) if _is_probe(past, case) else None
+    ready = condition(pod.object, "Ready") if pod is not None else {}
+    if ready.get("status") != "True":
+        return False
+    return past.began_unix_ns + case.time_ns < parse_timestamp_ns(ready["lastTransitionTime"])
 
 
 def _is_program_unready(statement: Statement) -> bool:
