@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from kubesim import KUBERNETES_VERSION
 from kubesim.client.kubeconfig import KubeconfigError, access_of, load
 from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.errors import RealClusterError
@@ -48,6 +49,14 @@ def target_of(config: pytest.Config) -> Target:
         raise pytest.UsageError(with_pytest_options(str(error))) from None
 
 
+def advice_on_difference(target: Target) -> str:
+    """Where to look for the cause if only one side fails."""
+    known = "`kubesim manual reference/differences` lists known differences."
+    if not target.other_version:
+        return known
+    return f"The cluster is {target.other_version}, and kubesim simulates {KUBERNETES_VERSION}. {known}"
+
+
 class Repeating:
     """Runs each test as usual, repeats one of its examples, and only then reports the test."""
 
@@ -66,7 +75,8 @@ class Repeating:
 
         async def connect(sim: Simulation) -> None:
             async with Session(sim, self._target.access, self._target.options, lambda _: None) as opened:
-                self._target = self._target._replace(loads=await read_loads(opened.client))
+                other_version = opened.version.text if opened.version.skew() else ""
+                self._target = self._target._replace(loads=await read_loads(opened.client), other_version=other_version)
 
         if session.items and not self._config.option.collectonly:
             try:
@@ -123,10 +133,13 @@ class Repeating:
                 judgement = repetition.run(recorded, None if failure is None else failure_of(failure))
                 counts = f"It fails in {judgement.simulated} in kubesim, and in {judgement.real} on {self._context}."
                 result = [counts, f"{judgement.verdict.value}: {judgement.sentence}"]
+                if judgement.verdict.is_difference:
+                    result.append(advice_on_difference(self._target))
                 is_plain_pass = failure is None and report.passed and not hasattr(report, "wasxfail")
                 if is_plain_pass and (judgement.simulated.failed or judgement.real.failed):
                     report.outcome = "failed"
-                    report.longrepr = "\n".join(["It fails when it is repeated.", *repetition.lines, *result])
+                    where = f"on the cluster {self._context}" if judgement.real.failed else "with another seed"
+                    report.longrepr = "\n".join([f"It fails {where}.", *repetition.lines, *result])
             except (NotRunError, UnsupportedVersionError) as reason:
                 place = getattr(reason, "place", "") or place_of(recorder.machine or item.function)
                 result = [f"NOT RUN on {self._context}: {place}: {reason}."]

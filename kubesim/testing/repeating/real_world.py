@@ -14,6 +14,8 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster.waiting import Waiter
+from kubesim.history.narration.narrator import narrate_moments
+from kubesim.history.recording.moments import Moment, follow
 from kubesim.interop.realcluster.drivers import Operation, choose
 from kubesim.interop.realcluster.errors import RealClusterError, RefusedWriteError
 from kubesim.interop.realcluster.fitting import seconds_until_start
@@ -26,6 +28,7 @@ from kubesim.testing.repeating.cluster import PortableCluster, Sent
 from kubesim.testing.repeating.limits import with_pytest_options
 from kubesim.testing.repeating.needs import SECONDS_MAX, Needs
 from kubesim.testing.repeating.portable_world import PortableWorld
+from kubesim.testing.story import as_text, last_lines
 
 Result = TypeVar("Result")
 PROGRESS_SECONDS = 30
@@ -50,6 +53,14 @@ class RealWorld(PortableWorld):
         self._is_over = asyncio.Event()
         self._holder: asyncio.Task[None] | None = None
         self._last_fault: asyncio.Task[None] | None = None
+        self._moments: list[Moment] = []
+        self._began_ns = 0
+
+    def last_events(self) -> list[str]:
+        """What the cluster did before the test ended."""
+        ended_ns = self._began_ns + (self.ending.seconds if self.ending else 0) * 1e9
+        lines = narrate_moments([each for each in self._moments if each.time_ns <= ended_ns], origin_ns=self._began_ns)
+        return [as_text(line) for line in last_lines(lines)]
 
     def read(self, resource: Resource) -> None:
         """The observer watches all kinds that the rehearsals have read."""
@@ -107,6 +118,8 @@ class RealWorld(PortableWorld):
         if seconds := seconds_until_start(self._needs.as_scenario().scenario.spec, stage.sim.clock.unix_ns() / 1e9):
             self._tell(f"waiting {seconds:.0f} s, so that CronJobs run at the same times as in kubesim")
             await asyncio.sleep(seconds)
+        self._began_ns = stage.sim.clock.now_ns()
+        follow(stage.observer, self._moments.append)
         self._waiter = Waiter(stage.sim, stage.observer)
         connect = partial(self._session.connection, stage.transport)
         needs = self._needs

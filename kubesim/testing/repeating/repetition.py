@@ -42,6 +42,7 @@ class Target(NamedTuple):
     seeds: int
     runs: int | None  # The most runs on the real cluster, if the user has chosen.
     loads: Sequence[NodeLoad] = ()
+    other_version: str = ""  # The cluster's version, if kubesim simulates another release.
 
 
 class NotRunError(Exception):
@@ -154,7 +155,8 @@ class Repetition:
             number = len(real) + 1
             self._tell(f"run {number} of at most {runs_max} on {context}; it takes about {duration(seconds)}")
             began = wall_seconds()
-            run = self._run(chosen.example, connect, chosen.printed)[0]
+            run, world, _ = self._run(chosen.example, connect, chosen.printed)
+            assert isinstance(world, RealWorld)
             seconds = wall_seconds() - began
             real.append(run)
             judgement = judge(found, chosen.runs, real)
@@ -162,6 +164,8 @@ class Repetition:
             self._tell(self.lines[-1])
             if judgement.exclusions[-1]:
                 self.lines.append(f"  not counted: {judgement.exclusions[-1]}")
+            if judgement.verdict.is_difference:
+                self.lines += ["  its last events:", *(f"  {line}" for line in world.last_events())]
             if judgement.is_final or number == runs_max:
                 return judgement
 

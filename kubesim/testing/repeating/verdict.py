@@ -27,6 +27,11 @@ class Verdict(Enum):
     ONLY_REAL = "FAILS ONLY ON THE REAL CLUSTER"
     NO_FAILURE = "NO FAILURE SEEN"
 
+    @property
+    def is_difference(self) -> bool:
+        """Whether only one side fails."""
+        return self in (Verdict.DIFFERS, Verdict.ONLY_REAL)
+
 
 class Failure(NamedTuple):
     """How a run failed. Two failures are the same if their `identity` is."""
@@ -185,7 +190,7 @@ def _after_failure(run: Run, reference: Sequence[Ending], *, is_known: bool) -> 
         caveat = " Both clusters were still changing then, so slower containers may be the cause."
     if is_known:
         return Verdict.CONFIRMED, f"the real cluster fails in the same way.{caveat}"
-    return Verdict.ONLY_REAL, f"kubesim lacks something, or the test depends on timing.{caveat}"
+    return Verdict.ONLY_REAL, f"kubesim differs from this cluster, or the test depends on timing.{caveat}"
 
 
 def _after_passes(ours: Tally, real: Sequence[Run], reference: Sequence[Ending]) -> tuple[Verdict, str]:

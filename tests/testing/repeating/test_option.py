@@ -79,6 +79,8 @@ def test_a_test_cannot_leave_its_plan_and_its_faults_are_undone(served):
     assert "may not delete an object that it did not create" in parts["test_foreign_object"]
     for name in ("test_only_real", "test_teardown", "test_expected_failure"):
         assert "FAILS ONLY ON THE REAL CLUSTER" in parts[name]
+        assert "lists known differences" in parts[name]
+    assert "Pod web is Running and ready" in parts["test_only_real"].partition("its last events:")[2]
     assert not leftovers(served)
     served.kubesim("kubectl", "-p", "real", "--", "delete", "priorityclass", "precious")
     assert "NotReady" not in served.kubesim("kubectl", "-p", "real", "--", "get", "nodes")

@@ -36,6 +36,8 @@ async def test_foreign_object(cluster):
 
 
 async def test_only_real(cluster):
+    await cluster.kubectl("run web --image=nginx")
+    await cluster.run_for(10)
     assert not await is_real(cluster), "this is the real cluster"
 
 
