@@ -499,7 +499,7 @@ class StagedRun:
             self._lines_at_failure = list(self._lines)
 
     def _told(self, line: Line) -> None:
-        if line.ask is None:
+        if line.ask is None and line.type != What.OUTPUT:
             self._lines = [*self._lines[-50:], line]
         if self._writer is not None:
             sim = self.stage.sim

@@ -125,7 +125,8 @@ def test_stopped_and_resumed_heartbeats_are_narrated(tmp_path: Path) -> None:
 
 
 def test_the_result_keeps_the_last_lines_before_a_failure(tmp_path: Path) -> None:
-    spec = "  steps: [{at: 1s, kubectl: run a --image=nginx}, {at: 50s, say: later}]\n"
+    spec = "  steps: [{at: 1s, kubectl: run a --image=nginx}, {at: 15s, kubectl: get pod a -o json},"
+    spec += " {at: 50s, say: later}]\n"
     spec += "  expect: [{eventually: {get: pod/b}, by: 20s, say: b is there}]\n"
     result, lines = played(tmp_path, spec)
     assert not result.ok
