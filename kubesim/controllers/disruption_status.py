@@ -98,11 +98,22 @@ def decide_budget(
         setting = f"maxUnavailable: {spec.max_unavailable}"
     healthy = pods - len(unhealthy)
     values: Object = {"setting": setting, "expected": expected.pods, "required": expected.healthy, "healthy": healthy}
+    values["rounding"] = _describe_rounding(spec, expected.pods)
     if allowed := allowed_disruptions(expected, healthy):
         return ALLOWS(allowed=allowed, **values)
     if expected.healthy >= expected.pods:
         return NO_SLACK(**values)
     return TOO_FEW_HEALTHY(waits_for=blocker_names(unhealthy), **values)
+
+
+def _describe_rounding(spec: PodDisruptionBudgetSpec, pods: int) -> str:
+    """A sentence about a percentage that is no whole number of Pods, or ""."""
+    value = spec.min_available if spec.max_unavailable is None else spec.max_unavailable
+    if not isinstance(value, str):
+        return ""
+    rounded = get_scaled_value(value, pods, round_up=True)
+    is_exact = rounded == get_scaled_value(value, pods, round_up=False)
+    return "" if is_exact else f" {value} of {pods} is rounded up to {rounded}."
 
 
 def new_status(
@@ -155,8 +166,8 @@ ALLOWS = Rule(
     Effect.SETTLED,
     brief="needs {required:#healthy Pod} and has {healthy}, so it allows {allowed:#eviction}",
     text="PodDisruptionBudget {name} allows {allowed:#disruption}: `{setting}` requires {required} of "
-    "{expected:#Pod} to be healthy, and {healthy} {healthy:?is|are}. A PDB limits only evictions, not rollouts, "
-    "scaling or direct deletions.",
+    "{expected:#Pod} to be healthy, and {healthy} {healthy:?is|are}.{rounding} A PDB limits only evictions, not "
+    "rollouts, scaling or direct deletions.",
     controlled_by="spec.minAvailable, spec.maxUnavailable",
 )
 NO_SLACK = Rule(
@@ -164,7 +175,8 @@ NO_SLACK = Rule(
     Effect.REFUSES,
     brief="needs {required} of {expected:#Pod}, so it allows no eviction",
     text="PodDisruptionBudget {name} allows no disruptions, because `{setting}` requires {required:#healthy Pod} "
-    "out of an expected total of {expected}. With that total, it blocks a drain even when all of them are healthy.",
+    "out of an expected total of {expected}.{rounding} With that total, it blocks a drain even when all of them are "
+    "healthy.",
     remedy="Lower `minAvailable` or raise `maxUnavailable`. If `minAvailable` is a number, more replicas also help.",
     controlled_by="spec.minAvailable, spec.maxUnavailable",
 )
@@ -173,7 +185,7 @@ TOO_FEW_HEALTHY = Rule(
     Effect.WAITS,
     brief="needs {required:#healthy Pod} and has {healthy}, so it allows no eviction",
     text="PodDisruptionBudget {name} allows no disruptions, because `{setting}` requires {required} of "
-    "{expected:#Pod} to be healthy, and only {healthy} {healthy:?is|are}. Pods that are not ready or are "
+    "{expected:#Pod} to be healthy, and only {healthy} {healthy:?is|are}.{rounding} Pods that are not ready or are "
     "terminating do not count.",
     remedy="Evictions of healthy Pods resume when more than {required} are ready. `unhealthyPodEvictionPolicy: "
     "AlwaysAllow` lets a drain evict the unhealthy ones.",

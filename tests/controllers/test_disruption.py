@@ -53,6 +53,12 @@ def test_percentages_are_rounded_up_and_refer_to_the_scale(spec, expected, needs
     assert status.needs_scale(spec) == needs_scale
 
 
+@pytest.mark.parametrize(("value", "sentence"), [("30%", " 30% of 2 is rounded up to 1."), ("50%", ""), (1, "")])
+def test_the_decision_says_if_a_percentage_was_rounded(value, sentence):
+    decision = status.decide_budget(Spec(max_unavailable=value), ExpectedPodCount(2, 1), 2, [])
+    assert decision.values["rounding"] == sentence
+
+
 @pytest.mark.parametrize(("expected", "healthy", "allowed"), [((3, 1), 3, 2), ((3, 2), 1, 0), ((0, 0), 2, 0)])
 def test_allowed_disruptions(expected, healthy, allowed):
     assert status.allowed_disruptions(ExpectedPodCount(*expected), healthy) == allowed

@@ -98,6 +98,7 @@ async def test_a_pdb_rejects_an_eviction(cluster: SimCluster) -> None:
     await cluster.kubectl.run(f"cordon {node}")
     assert stated(ask(cluster, f"node/{node}"), "eviction.check.blocked")["object"] == "Pod default/web"
     assert refused in said(cluster, "pdb/web")
+    assert ask(cluster, "pdb/web")["summary"]["headline"].count("allows no disruptions") == 1
 
 
 async def test_a_workload_is_not_scaled(cluster: SimCluster) -> None:

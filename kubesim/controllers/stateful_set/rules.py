@@ -115,8 +115,9 @@ PARTITION = Rule(
     "statefulset.partition",
     Effect.WAITS,
     brief="partition {partition} keeps {outdated:#Pod} at an old revision",
-    text="StatefulSet {name} leaves {outdated:#Pod} at an old revision, because its partition is {partition}. The "
-    "first {partition:#Pod} {partition:?is|are} not updated, even after a deletion.",
+    text="StatefulSet {name} leaves {outdated:#Pod} at an old revision, because its partition is {partition}. "
+    "Its ordinals start at {start}, so a Pod with an ordinal below {first_updated} is not updated, even after a "
+    "deletion.",
     remedy="Lower spec.updateStrategy.rollingUpdate.partition; 0 updates all Pods.",
     controlled_by="spec.updateStrategy.rollingUpdate.partition",
 )

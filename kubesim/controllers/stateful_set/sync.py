@@ -358,7 +358,10 @@ class StatefulSetSync:
                 unavailable=len(unavailable), replicas=replicas, waits_for=blocker_names(unavailable)
             )
         if outdated:
-            return rules.PARTITION(outdated=outdated, partition=self._partition)
+            start = self.ordinals.start
+            return rules.PARTITION(
+                outdated=outdated, partition=self._partition, start=start, first_updated=start + self._partition
+            )
         return rules.IN_SYNC(replicas=replicas, revision=self.revisions.update)
 
     # -- reading --------------------------------------------------------------------------------------

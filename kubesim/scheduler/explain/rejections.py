@@ -409,8 +409,10 @@ def _existing_anti_affinity(rejection: Rejection, plugin: affinity.InterPodAffin
         return ""
     key = why.topology_key
     where = "on this node" if key == HOSTNAME else f"in {_domain_name(key, labels[key])}"
-    verb = "has" if len(found) == 1 else "have"
-    return f"{join_names(sorted(found))} {where} {verb} anti-affinity to {_selected_pods(why.selector)}"
+    noun, verb = ("Pod", "has") if len(found) == 1 else ("Pods", "have")
+    own_namespace = rejection.pod.key.partition("/")[0]
+    names = sorted(each.removeprefix(f"{own_namespace}/") for each in found)
+    return f"{noun} {join_names(names)} {where} {verb} anti-affinity to {_selected_pods(why.selector)}"
 
 
 def _blocking_term(

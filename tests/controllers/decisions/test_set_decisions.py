@@ -80,7 +80,7 @@ async def test_the_update_strategy_of_a_stateful_set_holds_pods_back(sim):
         deciding(sim, STATEFUL, "statefulset.on-delete", outdated=3)
         await change(world, STATEFUL_SETS, updateStrategy={"type": "RollingUpdate", "rollingUpdate": {"partition": 2}})
         decided(sim, "Pod default/web-2", "statefulset.update-pod")
-        deciding(sim, STATEFUL, "statefulset.partition", outdated=2, partition=2)
+        deciding(sim, STATEFUL, "statefulset.partition", outdated=2, partition=2, first_updated=2)
         await change(world, STATEFUL_SETS, "broken", updateStrategy={"rollingUpdate": {"partition": 0}})
         deciding(sim, STATEFUL, "statefulset.update-waits", pod="web-2", outdated=2)
 

@@ -133,7 +133,7 @@ def test_inter_pod_affinity_names_the_missing_or_conflicting_pods(world: Any, no
         "a": "the Pod has anti-affinity to Pods with app=db, and zone east has 1 such Pod"
     }
     assert words(one, pod("new", labels={"app": "web"})) == {
-        "b": "default/shy in zone west has anti-affinity to Pods with app=web"
+        "b": "Pod shy in zone west has anti-affinity to Pods with app=web"
     }
 
 
@@ -283,7 +283,7 @@ def test_existing_pods_are_named_only_with_their_own_anti_affinity(world: Any, n
     local = pod("local", node="a", affinity={"podAntiAffinity": near("app=web")})
     zonal = pod("zonal", node="b", affinity={"podAntiAffinity": near("app=web", ZONE)})
     one = world([node(name, labels={ZONE: "east"}) for name in "ab"], [local, zonal])
-    assert words(one, pod(labels={"app": "web"}))["a"].startswith("default/local on this node has anti-affinity")
+    assert words(one, pod(labels={"app": "web"}))["a"].startswith("Pod local on this node has anti-affinity")
 
 
 def test_an_assigned_pod_does_not_conflict_with_itself(world: Any, node: Make, pod: Make) -> None:
