@@ -430,7 +430,8 @@ def _check_figure(loaded: Loaded, index: int, name: str) -> None:
 
 def _check_stop(loaded: Loaded, index: int, place: int, stop: Stop, figure: str, *, is_needed: bool) -> None:
     if problem := problem_with_stop(stop, figure):
-        where = loaded.locate("spec", "steps", index, "stops", place)
+        field = problem.partition(":")[0]
+        where = loaded.locate("spec", "steps", index, "stops", place, *field.split("."))
         message = f"{where}: steps.{index}.stops.{place}.{problem}"
         if is_needed:
             raise ScenarioError(message)

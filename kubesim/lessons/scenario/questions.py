@@ -24,7 +24,10 @@ class Choice(Model):
     right: bool = Field(False, description="Whether it is correct. If no choice is, the question is a poll.")
     say: str = Field("", description="Feedback for a student who chooses it.")
     mark: str = Field(
-        default="", description="At a stop: the [part of the figure](figures.md) that also selects this choice."
+        default="",
+        description="At a stop: the [part of the figure](figures.md) that also selects this choice. Each choice needs "
+        "a different part. It cannot be an object such as `node/node-1`; to let the student select a node for a Pod, "
+        "use [`decide: scheduler`](#stopquestion).",
     )
 
     @model_validator(mode="before")

@@ -101,7 +101,7 @@ def problem_with_figure(name: str) -> str:
 
 
 def problem_with_stop(stop: Stop, figure: str) -> str:
-    """Returns what is wrong with a stop's selector, figure or mark, or "". `figure` is the figure that it shows."""
+    """Returns what is wrong with a stop, as `FIELD: problem`, or "". `figure` is the figure that it shows."""
     # Imported here, because most scenarios have no stops.
     from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
     from kubesim.presentation.figures.targets import is_target
@@ -118,9 +118,8 @@ def problem_with_stop(stop: Stop, figure: str) -> str:
     if stop.mark and stop.mark not in marks and not is_target(stop.mark):
         problem = unknown(f"part {stop.mark!r}", stop.mark, marks)
         return f"mark: {problem} ({figure} has {', '.join(marks)}; write an object as KIND/NAME)"
-    chosen = [choice.mark for choice in stop.ask.choices if choice.mark] if stop.ask else []
-    if (part := next((each for each in chosen if each not in marks), None)) is not None:
-        return f"ask: {unknown(f'part {part!r}', part, marks)} ({figure} has {', '.join(marks)})"
+    if stop.ask and (problem := _problem_with_choices(stop.ask, figure, marks)):
+        return problem
     panels = [each for each in stop.show or () if not is_target(each)]
     if (panel := next((each for each in panels if each not in known), None)) is not None:
         return f"show: {unknown(f'panel {panel!r}', panel, known)} (write KIND/NAME, or one of {', '.join(known)})"
@@ -131,4 +130,22 @@ def problem_with_stop(stop: Stop, figure: str) -> str:
             Selector(stop.see, stop.where).check_type()
     except CheckError as error:
         return str(error)
+    return ""
+
+
+def _problem_with_choices(question: Question, figure: str, marks: Sequence[str]) -> str:
+    used = set[str]()
+    for index, choice in enumerate(question.choices):
+        if not choice.mark:
+            continue
+        field = f"ask.choices.{index}.mark"
+        if choice.mark not in marks:
+            return (
+                f"{field}: {unknown(f'part {choice.mark!r}', choice.mark, marks)} ({figure} has {', '.join(marks)})\n"
+                "A choice marks a part of the figure, not an object. "
+                "To let the student select a node for a Pod, write `decide: scheduler` instead of `choices`."
+            )
+        if choice.mark in used:
+            return f"{field}: an earlier choice also marks {choice.mark!r}; a part can select only one choice"
+        used.add(choice.mark)
     return ""

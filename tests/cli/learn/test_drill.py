@@ -89,7 +89,13 @@ def test_course_check_names_an_unfair_round_and_a_fixed_answer(call, course):
         (ROUND_1, "{used: 1}", "line 28: levels.0.rounds.0: unknown parameter 'used'"),
         ("decide: scheduler", "decide: scheduler\n            choices: [a, b]", "the decision supplies the choices"),
         ("  levels:\n", "  levels: []\n  expect:\n", "levels: a drill needs at least one level"),
-        ("decide: scheduler", "choices: [a, {text: b, mark: nothing}]", "ask: unknown part 'nothing'"),
+        (
+            "decide: scheduler",
+            "choices:\n            - a\n            - {text: b, mark: nothing}",
+            "line 23: steps.1.stops.0.ask.choices.1.mark: unknown part 'nothing'",
+        ),
+        ("decide: scheduler", "choices: [a, {text: b, mark: node/node-1}]", "a part of the figure, not an object"),
+        ("decide: scheduler", "choices: [{text: a, mark: etcd}, {text: b, mark: etcd}]", "choice also marks 'etcd'"),
     ],
 )
 def test_a_mistake_in_a_drill_is_reported_when_it_is_loaded(tmp_path, old, new, problem):
