@@ -111,10 +111,11 @@ class StopQuestion(Question):
 
     @model_validator(mode="after")
     def _one_source(self) -> Self:
-        if self.decide and (self.choices or self.accept or "after" in self.model_fields_set):
-            raise ValueError(
-                "the decision supplies the choices, so a question with decide has no choices, accept or after"
-            )
+        if self.decide and (self.choices or self.accept):
+            field = "choices" if self.choices else "accept"
+            raise ValueError(f"the decision supplies the choices; remove either decide or {field}")
+        if self.decide and "after" in self.model_fields_set:
+            raise ValueError("a question with decide is asked at its stop; remove after, or move it to the stop")
         if not self.decide and (self.skip or self.all):
             raise ValueError("skip and all require decide")
         return self

@@ -87,7 +87,8 @@ def test_course_check_names_an_unfair_round_and_a_fixed_answer(call, course):
     ("old", "new", "problem"),
     [
         (ROUND_1, "{used: 1}", "line 28: levels.0.rounds.0: unknown parameter 'used'"),
-        ("decide: scheduler", "decide: scheduler\n            choices: [a, b]", "the decision supplies the choices"),
+        ("decide: scheduler", "decide: scheduler\n            choices: [a, b]", "remove either decide or choices"),
+        ("decide: scheduler", "decide: scheduler\n            after: 1s", "remove after, or move it to the stop"),
         ("  levels:\n", "  levels: []\n  expect:\n", "levels: a drill needs at least one level"),
         (
             "decide: scheduler",
