@@ -421,6 +421,11 @@ class StagedRun:
                     self._report_missing_refusal(line, how)
                 return
             message = f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}'
+            if self.loaded.experiment is None and not step.refused and not isinstance(error, ManifestError):
+                message += (
+                    "\nIf it must fail, add `refused: TEXT` to the step, with a part of this error as TEXT. "
+                    "If it may fail, add `mayFail: true`."
+                )
             if is_rejection(line, error):
                 raise RejectedError(message, without_folder(str(error), self.loaded.folder)) from error
             if self.loaded.experiment is not None:
