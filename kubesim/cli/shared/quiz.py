@@ -20,6 +20,7 @@ CORRECT = "correct"
 MISSED = "missed"
 SKIPPED = "skipped"
 SHOW_ANSWER = ("\r", "\n")
+SKIP_ALL = "skip all questions"
 
 
 class Quiz:
@@ -47,8 +48,8 @@ class Quiz:
             given = self._chosen(question) if question.choices else self._typed()
             right, text = question.reply(given)
             result = CORRECT if given.strip() and right is not False else MISSED
-            if right is not None:
-                self.judged.append(right)
+            if question.accept or any(choice.right for choice in question.choices):
+                self.judged.append(result == CORRECT)
             if text or right is not None:
                 mark, word, style = REPLIES[right]
                 self._print(word + text, style, mark)
@@ -64,7 +65,7 @@ class Quiz:
         if not self._is_wanted:
             return result
         try:
-            results = [play_turn(self._timeline, question, turn) for turn in turns]
+            results = [play_turn(self._timeline, question, turn, effect_of_q=SKIP_ALL) for turn in turns]
             self.judged.append(all(results))
             result = CORRECT if all(results) else MISSED
             self._print(answer, mark=" ")
@@ -77,7 +78,7 @@ class Quiz:
         letters = list(question.lettered)
         keys = {"\r": "", "\n": "", " ": ""}
         keys |= {key: letter for number, letter in enumerate(letters, 1) for key in (letter, str(number))}
-        while (key := read_key(f"{', '.join(letters)}? Enter: show the answer. q: skip all questions.")) not in keys:
+        while (key := read_key(f"{', '.join(letters)}? Enter: show the answer. q: {SKIP_ALL}.")) not in keys:
             pass
         if keys[key]:
             self._print(keys[key], mark=">")
@@ -93,14 +94,14 @@ class Quiz:
             signal.signal(signal.SIGINT, handler)
 
 
-def play_turn(timeline: Timeline, question: str, turn: Turn) -> bool:
+def play_turn(timeline: Timeline, question: str, turn: Turn, *, effect_of_q: str = "quit") -> bool:
     """Asks until the answer is found or shown. Returns whether the first try was correct.
 
-    Raises EOFError if the student quits.
+    Raises EOFError if the student presses q.
     """
     remaining = print_turn(timeline, question, turn)
     while True:
-        key = read_key(f"{', '.join(remaining)}? Enter: show the answer. q: quit.")
+        key = read_key(f"{', '.join(remaining)}? Enter: show the answer. q: {effect_of_q}.")
         if key in SHOW_ANSWER:
             print_answer(timeline, turn)
             return False

@@ -55,6 +55,7 @@ def test_a_single_round_asks_its_question_before_the_later_output(call, course, 
     text = call("run", "free-cpu", "--set", "used1=3.5").out
     assert text.index("Only node-2 passes") < text.index("kubectl get pod new")
     assert "Correct answers: 0 of 1." in text
+    assert "q: skip all questions." in text
 
 
 def test_tell_runs_one_round_on_a_terminal_too(call, course, press):

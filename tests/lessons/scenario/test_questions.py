@@ -58,7 +58,7 @@ def test_on_a_terminal_the_run_waits_for_each_answer_and_stores_its_result(tmp_p
             assert "Correct." in until("Press any key", "q")
             end = until("expectations met")
             assert "The bug is in the selector" in end
-            assert "Correct answers: 1 of 1." in end
+            assert "Correct answers: 1 of 2." in end
             assert "How do you fix it" not in end
             assert process.wait() == 0
             assert [each.value for each in results_in(tmp_path)][:3] == ["missed", "correct", "skipped"]
