@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -139,8 +139,11 @@ def start(
 @click.option("--url", "only_url", is_flag=True, help="Print the URL instead of opening a browser.")
 @click.option("--port", type=click.IntRange(1024, 65535), help="The port on 127.0.0.1 [default: a free one].")
 @click.option("--untrusted", is_flag=True, help="Reject a course that uses Python or files outside its directory.")
+@click.option("--review", is_flag=True, help="Open the course's last page, which asks missed questions again.")
 @exercise.exercise_options
-def open_(name: str, port: int | None, profile_name: str, home: Path, *, only_url: bool, untrusted: bool) -> int:
+def open_(
+    name: str, port: int | None, profile_name: str, home: Path, *, only_url: bool, untrusted: bool, review: bool
+) -> int:
     """Open the home page, or a course, in a browser. The pages are served on this machine until Ctrl-C.
 
     Practices, exercises and the sandbox run in the profile's cluster. As with `kubesim course start`, kubectl is then
@@ -157,8 +160,11 @@ def open_(name: str, port: int | None, profile_name: str, home: Path, *, only_ur
     from kubesim.cli.learn.course_pages import open_in_foreground
     from kubesim.lessons.course import CourseProgress
 
+    if review and not name:
+        raise click.UsageError("--review requires the name or the directory of a course")
     learned = with_consent(progress_in(home, name), refuses=untrusted) if name else CourseProgress()
-    query = f"course={learned.course}&start" if name else ""
+    page = "end" if review else "start"
+    query = f"course={learned.course}&{page}" if name else ""
     profile = Profile(home, profile_name)
     exercise.refuse_other_clusters(profile)
     with suppress(KeyboardInterrupt):  # It is the regular way to stop the server, and needs no message.
@@ -224,10 +230,25 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
             mark_skipped(profile)
         start_step(profile, learned.going("", step), replace=True)
         return 0
-    left = len(set(steps) - set(load_progress(home, catalog).done))
-    back = f" Steps left: {left}; `{start_command}` opens the first one." if left else ""
-    click.echo(f"\nThat was the last step of {learned.course}.{back or ' You have completed all steps.'}")
+    print_end(profile, learned, steps)
     return 0
+
+
+def print_end(profile: Profile, learned: CourseProgress, steps: Sequence[str]) -> None:
+    """Says what remains after the last step: unfinished steps, and questions to review."""
+    from kubesim.cli.shared.quiz import MISSED, SKIPPED
+    from kubesim.serve.courses.progress import load_progress
+    from kubesim.serve.profiles.results import results_in
+
+    argument = learned.catalog.argument_for(learned.course)
+    left = len(set(steps) - set(load_progress(profile.home, learned.catalog).done))
+    back = f" Steps left: {left}; `kubesim course start {argument}` opens the first one." if left else ""
+    click.echo(f"\nThat was the last step of {learned.course}.{back or ' You have completed all steps.'}")
+    lessons = {step for step in steps if step.startswith("lesson/")}
+    results = results_in(progress_folder(profile.home, learned.catalog.name))
+    if any(each.step in lessons and each.value in (MISSED, SKIPPED) for each in results):
+        command = f"kubesim course open {argument} --review"
+        exercise.print_for_profile(profile, f"`{command}` asks your missed and skipped questions again, in a browser.")
 
 
 def has_shown_solution(home: Path, learned: CourseProgress) -> bool:

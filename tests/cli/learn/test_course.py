@@ -182,6 +182,22 @@ def test_a_lesson_of_a_course_needs_no_cluster(call: Call) -> None:
     assert "That was the last step of first-class. Steps left: 17;" in call("course", "next").out
 
 
+def test_the_end_of_a_course_points_to_its_missed_questions(
+    call: Call, home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    save_position(home, CourseProgress().going("first-class", "8"))
+    save_result(home, Result("lesson/of-another-course", "question A: B?", "missed"))
+    assert "--review" not in call("course", "next", "--skip").out
+    save_result(home, Result("lesson/find-the-bug", "question A: B?", "missed"))
+    assert "`kubesim course open first-class --review`" in call("course", "next", "--skip").out
+
+    open_page = Mock()
+    monkeypatch.setattr("kubesim.cli.learn.course_pages.open_in_foreground", open_page)
+    call("course", "open", "first-class", "--review")
+    assert open_page.call_args.args[2] == "course=first-class&end"
+    assert call("course", "open", "--review").code == 2
+
+
 def test_bad_input_is_one_sentence(call: Call, home: Path) -> None:
     assert 'did you mean "first-class"' in call("course", "first-clas").err
     assert 'cka has no step "99"; `kubesim course cka` lists them' in call("course", "start", "cka", "99").err
