@@ -25,6 +25,7 @@ class Focus(msgspec.Struct, frozen=True):
     is_refusal: bool = False  # It is an automatic stop about a refused request.
     is_live: bool = False  # It is no stop: the reader explores a running cluster.
     actor: str = ""  # What acts at its moment, such as `scheduler` or `kubelet/node-1`.
+    choices: tuple[str, ...] = ()  # The marks of its question's choices. The reader answers by selecting one.
 
 
 class Message(View, frozen=True):

@@ -41,6 +41,11 @@ class StopSpec(msgspec.Struct, frozen=True):
     output: bool = False
     ask: dict[str, Any] | None = None
 
+    @property
+    def choice_marks(self) -> tuple[str, ...]:
+        """The parts of the figure that answer its question."""
+        return tuple(each["mark"] for each in (self.ask or {}).get("choices", ()) if each.get("mark"))
+
 
 class Cue(msgspec.Struct, frozen=True):
     """A stop with its place among the moments of its step."""

@@ -440,7 +440,10 @@ class Storyboard:
         spec = cue.spec
         actor = cue.selected[-1].by if cue.selected else ""
         explains_refusal = cue.place is None and any(is_refusal(each.type) for each in cue.selected[:1])
-        focus = Focus((), spec.mark, spec.ask is not None, spec.show or (), explains_refusal, actor=actor)
+        choices = spec.choice_marks
+        focus = Focus(
+            (), spec.mark, spec.ask is not None, spec.show or (), explains_refusal, actor=actor, choices=choices
+        )
         if is_target(spec.mark):
             exists = dict.fromkeys(self._cluster.keys(), True)
             writes = (each.source for each in moments if isinstance(each.source, Write))

@@ -328,3 +328,9 @@ def test_the_objects_of_an_add_on_take_no_cards(stops):
     (stop,) = stops((CREATE, {}), addons=["ingress"])
     assert ([card.name for card in final_state(stop).objects], final_state(stop).other_objects) == (["web"], "")
     assert {"kube-system", *ADD_ON_NAMESPACES} == SYSTEM_NAMESPACES
+
+
+def test_the_components_that_choices_mark_are_drawn(stops):
+    choices = [{"text": "a", "mark": "scheduler", "right": True}, {"text": "b", "mark": "etcd"}, {"text": "c"}]
+    [stop] = stops(("create configmap a", {"ask": {"question": "Which?", "choices": choices}}))
+    assert final_state(stop).plan.components == ["clients", "scheduler", "etcd"]

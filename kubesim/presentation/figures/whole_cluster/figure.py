@@ -140,7 +140,7 @@ class ClusterFigure(Figure):
         if APISERVER in (focus.mark, *faulty):
             return COMPONENTS
         is_about_object = any(map(self.cluster.get, focus.objects))
-        return [focus.mark if is_about_object else named_component(focus), *faulty]
+        return [focus.mark if is_about_object else named_component(focus), *focus.choices, *faulty]
 
     @override
     def with_common_layout(self, states: Sequence[WholeCluster]) -> Sequence[WholeCluster]:
