@@ -101,7 +101,17 @@ class RequestFigure(Figure):
         if focus.mark or focus.objects or not self._requests:
             return self._shown  # The requests before the selected one are not drawn.
         number, fields = self._selected(focus)
-        return replace(self._state_at(number, fields, END), reply=_reply(fields), check=self._check(focus, fields))
+        mark = self._furthest_mark(number, focus)
+        state = replace(self._state_at(number, fields, mark), check=self._check(focus, fields, mark))
+        return replace(state, reply=_reply(fields)) if state.outcome else state
+
+    def _furthest_mark(self, number: int, focus: Focus) -> int:
+        """Returns how far a request may get. While the stages are a question's choices, it does not advance."""
+        if focus.mark in MARKS:
+            return MARKS.index(focus.mark)
+        if focus.choices:
+            return self._reached[1] if self._reached[0] == number else 0
+        return END
 
     def _check(self, focus: Focus, fields: Fields, mark: int = END) -> AdmissionCheck | None:
         recent = (each for _, each in self._requests if _is_of_user(each))
@@ -114,7 +124,7 @@ class RequestFigure(Figure):
         number, fields = self._selected(focus)
         if not number:
             return []
-        last = min(MARKS.index(focus.mark) if focus.mark in MARKS else END, _last_mark(fields))
+        last = min(self._furthest_mark(number, focus), _last_mark(fields))
         first = min(self._reached[1] + 1, last) if self._reached[0] == number else 0
         states = [
             replace(self._state_at(number, fields, mark), check=self._check(focus, fields, mark))

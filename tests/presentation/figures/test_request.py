@@ -44,6 +44,16 @@ def test_a_question_shows_no_result():
         assert (set(state.gates), state.heading, list(state.added)) == ({"closed"}, "", [])
 
 
+@pytest.mark.parametrize("selection", [{"see": "request pod"}, {"see": "", "after": "1s"}])
+def test_a_request_waits_while_its_stages_are_the_choices_of_a_question(tmp_path, selection):
+    choices = [{"text": "a", "mark": "authorization", "right": True}, {"text": "b", "mark": "etcd"}]
+    ask = {"question": "Where?", "choices": choices}
+    stop = last_stop(tmp_path, ["get pods"], "run a --image=nginx --as=joe", "forbidden", mark="", ask=ask, **selection)
+    state = final_state(stop)
+    assert (state.client, set(state.gates), state.heading, state.reply) == ("joe", {"closed"}, "", None)
+    assert (labels_of(stop), list(stop.highlighted)) == ([], ["client"])
+
+
 def test_the_error_is_sent_after_the_gate_has_refused():
     *_, refusal, reply = lesson_stops(LESSON)[0]["Forbidden"].frames
     assert (refusal.state.gates[:3], refusal.messages) == (["passed", "refused", "closed"], ())
