@@ -46,6 +46,7 @@ from kubesim.scheduler.explain.text import join_names
 from kubesim.sim import Record
 
 NO_NODE = "no node"  # No node's name has a space.
+ROUNDING_POINTS = 1.5  # NodeResourcesFit rounds down the score of each resource, and then their mean.
 
 
 class SchedulerRole(Role):
@@ -87,8 +88,7 @@ class SchedulerRole(Role):
         attempt.check_fairness()
         state = draw_choice(self.cluster, key, facts, list(map(attempt.verdict, facts.candidates)))
         options = [attempt.option(each, row) for each, row in zip(facts.candidates, state.nodes, strict=True)]
-        chosen = fields.get("chosen", NO_NODE)
-        return Turn("node-choice", describe_pod(state), state, [*options, attempt.no_node()], chosen)
+        return Turn("node-choice", describe_pod(state), state, [*options, attempt.no_node()], attempt.chosen)
 
     def _candidate(self, node: str, subject: str) -> Candidate:
         pods = {
@@ -104,6 +104,7 @@ class Attempt:
 
     def __init__(self, cluster: ClusterState, pod: str, facts: SchedulingFacts, fields: Object) -> None:
         table = fields["table"]
+        self.chosen: str = fields.get("chosen", NO_NODE)
         self._cluster = cluster
         self._pod = pod
         self._facts = facts
@@ -145,7 +146,7 @@ class Attempt:
         points = self._points[candidate.name]
         if points is None:
             return Verdict("Feasible", "passes all filters", is_feasible=True)
-        return Verdict(f"{points} points", self._describe_left(candidate), is_feasible=True, points=points)
+        return Verdict(f"{points} points", self._describe_left(candidate, points), is_feasible=True, points=points)
 
     def option(self, candidate: Candidate, row: NodeRow) -> Option:
         """The choice of a node."""
@@ -158,14 +159,14 @@ class Attempt:
             reason = f"Only {name} passes all filters, so {self._pod} is bound to it."
             return Option(name, text, True, "The scheduler does the same.", reason)
         score = f"{name} gets {row.verdict.heading}, because it would have {row.verdict.detail}."
-        if abs(row.verdict.points - 100 * self._facts.share_left(candidate)) > 1:
+        if not self._is_share_left(row.verdict.points, candidate):
             score = (
                 f"{name} would have {row.verdict.detail}. Its mean score for CPU and memory is {row.verdict.heading}."
             )
         if name not in self._best:
             return Option(name, text, False, "Another node scores higher.", f"{score} It does pass all filters.")
         if len(self._best) > 1:
-            reason = f"{score} The scheduler selects one of the best nodes at random."
+            reason = f"{score} The scheduler selects one of the best nodes at random: in this run, {self.chosen}."
             return Option(name, text, True, f"{join_names(self._best)} have the best score.", reason)
         return Option(name, text, True, "The scheduler does the same.", f"{score} No other node gets more.")
 
@@ -178,10 +179,15 @@ class Attempt:
         reason = "Every node fails a filter. The scheduler tries again when the cluster changes."
         return Option(NO_NODE, text, True, f"{self._pod} stays Pending.", reason, self._message.partition(". ")[0])
 
-    def _describe_left(self, candidate: Candidate) -> str:
+    def _is_share_left(self, points: int, candidate: Candidate) -> bool:
+        """Whether a score is the percentage that the figure shows as left, apart from the scheduler's rounding."""
+        return abs(points - 100 * self._facts.share_left(candidate)) < ROUNDING_POINTS
+
+    def _describe_left(self, candidate: Candidate, points: int) -> str:
         facts = self._facts
         if len(facts.resources) > 1:
-            return f"{float(facts.share_left(candidate)):.0%} left on average"
+            percent = points if self._is_share_left(points, candidate) else round(100 * facts.share_left(candidate))
+            return f"{percent}% left on average"
         [resource] = facts.resources
         left = format_amount(candidate.free(resource) - facts.request(resource), resource)
         size = format_amount(allocatable_of(candidate.node, resource), resource)

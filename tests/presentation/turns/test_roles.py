@@ -55,11 +55,24 @@ def test_all_nodes_of_a_tie_are_correct_and_a_rejected_node_has_its_reason(tmp_p
     [tie] = turns_of(path)
     assert right_keys(tie) == ["node-1", "node-2"]
     assert tie.options[0].reason.startswith("node-1 would have 2 of 4 CPUs left. Its mean score for CPU and memory is")
+    assert all(each.reason.endswith(f"in this run, {tie.chosen}.") for each in tie.options[:2])
     [turn] = turns_of(path, used1=3.5)
     assert right_keys(turn) == [turn.chosen] == ["node-2"]
     rejected = turn.options[0]
     assert (rejected.text, rejected.quote) == ("node-1: 0.5 CPU free", "Insufficient cpu")
     assert rejected.reason == "node-1 has 0.5 CPU free, but Pod C requests 1 CPU."
+
+
+def test_the_share_that_is_left_is_rounded_like_the_score(tmp_path):
+    path = write_drill(
+        tmp_path,
+        (NODE_1, "{name: node-1, cpu: 4, allocatable: {memory: 4000Mi}}"),
+        ('cpu: "${request}"', "cpu: 10m, memory: 10Mi"),
+        ('cpu: "${used1}"', "cpu: 1, memory: 1000Mi"),
+        ('cpu: "${used2}"', "cpu: 2, memory: 1000Mi"),
+    )
+    [turn] = turns_of(path)
+    assert turn.options[0].reason.startswith("node-1 gets 74 points, because it would have 74% left")
 
 
 @pytest.mark.parametrize(

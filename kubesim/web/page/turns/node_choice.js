@@ -93,8 +93,8 @@ export function drawNodeChoice(state, scene) {
   return { width, height: bottom + font * 1.4 * footnote.length, shapes };
 }
 
-/** The node on which the Pod is drawn in the end. @param {State} state */
-const boundNode = ({ isSolved, tried }) => (isSolved && tried.at(-1) !== NO_NODE ? tried.at(-1) : undefined);
+/** The node on which the Pod is drawn in the end. After a tie, it need not be the student's. @param {State} state */
+const boundNode = ({ isSolved, chosen }) => (isSolved && chosen !== NO_NODE ? chosen : undefined);
 
 /** @param {string} key @param {Pod} view @param {number} left @param {number} y @param {number} width @param {number} size */
 function newPod(key, view, left, y, width, size) {
