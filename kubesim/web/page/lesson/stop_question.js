@@ -3,6 +3,7 @@
 
 /** @import { Sequence, Stop } from "../figures/types.js" */
 /** @import { Question, Result } from "../shared/question.js" */
+/** @import { Try } from "../turns/turn_question.js" */
 
 import { make } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
@@ -57,15 +58,17 @@ function written(stop, { onChange, onResult, onSkip }) {
 }
 
 /** @param {Stop} stop @param {Handlers} handlers @returns {StopQuestion} */
-function decision({ ask, turns = [] }, { onChange, onResult, onSkip }) {
+function decision({ ask, seconds, turns = [] }, { onChange, onResult, onSkip }) {
   let isMissed = false;
-  const question = new TurnQuestion(turns, ({ isRight }) => {
+  const onTry = (/** @type {Try} */ { isRight }) => {
+    card.querySelector(".prompt")?.replaceChildren();
     if (question.isSolved) actions.replaceWith(make("p", {}, ...proseElements(ask.prose.answer)));
     if (!isMissed && (question.isSolved || !isRight)) onResult(isRight ? "correct" : "missed");
     isMissed ||= !isRight;
     question.reply.scrollIntoView({ block: "nearest" });
     onChange();
-  });
+  };
+  const question = new TurnQuestion(turns, onTry, seconds);
   const show = make("button", { type: "button", class: "act-on", onclick: () => question.showAnswer() }, "Show answer");
   const actions = make("p", { class: "acts" }, show);
   const heading = make("h4", {}, ...proseElements(ask.prose.question));

@@ -15,9 +15,14 @@ export class TurnQuestion {
   #index = 0;
   /** @type {string[]} */ #tried = [];
   #onTry;
+  #seconds;
 
-  /** @param {Turn[]} turns @param {(result: Try) => void} onTry Called when the question has changed. */
-  constructor(turns, onTry) {
+  /**
+   * @param {Turn[]} turns @param {(result: Try) => void} onTry Called when the question has changed.
+   * @param {number} seconds The time of its stop, for a page with a clock.
+   */
+  constructor(turns, onTry, seconds = 0) {
+    this.#seconds = seconds;
     this.#turns = turns;
     this.#onTry = onTry;
   }
@@ -29,7 +34,7 @@ export class TurnQuestion {
     const earlier = isSeries ? this.#turns.slice(0, this.#index).map((turn) => turn.state) : undefined;
     /** @type {Progress} */
     const progress = { options, chosen, tried: this.#tried, isSolved: this.isSolved, earlier };
-    const frames = [{ now: 0, state: { ...state, ...progress } }];
+    const frames = [{ now: this.#seconds, state: { ...state, ...progress } }];
     return { figure, description: facts, frames, highlighted: [], namesPods: false };
   }
 
