@@ -20,6 +20,8 @@ class FakeElement extends EventTarget {
   removeAttribute = (name = "") => this.attributes.delete(name);
   toggleAttribute = (name = "", isSet = false) => (isSet ? this.setAttribute(name) : this.removeAttribute(name));
   replaceChildren = (/** @type {FakeElement[]} */ ...children) => this.childNodes.splice(0, Infinity, ...children);
+  replaceWith() {}
+  scrollIntoView() {}
   contains = () => false;
   querySelector = () => null;
   querySelectorAll = () => [];

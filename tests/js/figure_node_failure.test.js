@@ -33,3 +33,12 @@ test("a force-deleted Pod and its replacement with the same name have separate c
   const keys = allShapes(shapes).map(({ key }) => String(key));
   assert.equal(new Set(keys.filter((key) => key.startsWith("container"))).size, 2);
 });
+
+test("each Node is a part that a choice can mark", () => {
+  const node = { status: "Ready", taint: "", machine: "running", renewed: 0, pods: [], containers: [] };
+  const nodes = ["a", "b"].map((name) => ({ ...node, key: `Node ${name}`, name }));
+  const empty = { otherNodes: [], endpoints: [], endpointCount: null, unscheduled: [], controllers: [], outage: null };
+  const state = /** @type {any} */ ({ ...empty, nodes, grace: 50, overdue: 11, workload: "Pods" });
+  const { shapes } = drawNodeFailure(state, /** @type {any} */ ({ now: 0, messages: [], isNarrow: false }));
+  assert.equal(allShapes(shapes).filter(({ part }) => [part].flat().includes("node")).length, 2);
+});

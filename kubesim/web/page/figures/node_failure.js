@@ -221,7 +221,11 @@ function nodeObject(node, nodes, x, { column, padding, font, heading, taintY, is
   const fit = isNarrow ? inner : 116;
   const name = distinctName(node.name, nodes, fit, heading);
   return [
-    card(key, x, column.y, column.width, column.height, { part: key, object: key, name: `Node ${node.name}` }),
+    card(key, x, column.y, column.width, column.height, {
+      part: ["node", key],
+      object: key,
+      name: `Node ${node.name}`,
+    }),
     title(x + padding, column.y + heading + (isNarrow ? 0 : 4), name, { size: heading, fit }),
     isNarrow
       ? text(x + padding, column.y + 34, status, statusOptions)

@@ -189,6 +189,7 @@ function member({ name, role, term, timeout, due, votes }, index, isAtSide, radi
   const caption = votes ? `${votes} ${votes === 1 ? "vote" : "votes"}` : due ? `election in ${left.toFixed(1)} s` : "";
   const captionOptions = { size: font, bold: true, colour: votes ? "text" : "waiting", key: "caption" };
   const part = ["members", `Member ${name}`, ...(timeout ? ["timers"] : [])];
+  if (role === "leader") part.push("leader");
   const halo = radius * 1.14 + 8;
   const roleOptions = { size: font, bold: role !== "follower", colour: isStopped ? "failed" : colour, ...MIDDLE };
   const captionY = (halo + font * 0.8) * (isAtSide && font < 16 ? -1 : 1);

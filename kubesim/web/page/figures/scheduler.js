@@ -228,7 +228,7 @@ function headings(state, bottom, { rows, bar, result: column, font, isNarrow }) 
 /** The shapes of a row are relative to its middle. @param {Row} node @param {State} state @param {number} height @param {Layout} layout */
 function nodeRow(node, state, height, layout) {
   const { rows, bar, font, heading, isNarrow } = layout;
-  const part = [node.key, node.verdict ?? "", node.scores?.length ? "free-resources" : ""].filter(
+  const part = [node.key, node.verdict ?? "", ...(node.scores?.length ? ["free-resources", "score"] : [])].filter(
     (each) => each !== "filter",
   );
   const letters = node.small.filter(({ key }) => key !== state.subject?.pod.key).map((view) => view.letter);

@@ -272,7 +272,7 @@ function ruleRow(
   const height = Math.min(60, step - 4);
   const width = rules.width - 2 * padding;
   const podX = isNarrow ? 60 : 82;
-  const outline = { radius: 8, part: `dnat ${ip}`, ...(isChosen && { stroke: "text", weight: 2.5 }) };
+  const outline = { radius: 8, part: ["dnat", `dnat ${ip}`], ...(isChosen && { stroke: "text", weight: 2.5 }) };
   const share = ruleCount > 100 ? "<1%" : `${Math.round(100 / ruleCount)}%`;
   return group(`rule ${ip}`, rules.x + padding, y, [
     box("row", 0, -height / 2, width, height, outline),
@@ -325,7 +325,7 @@ function backend(
   const second = isUnselected ? "not selected" : result || caption;
   const colour = result ? (isFailed ? "failed" : "running") : "quiet";
   return [
-    pod(view.key, x, y, view, { size: podSize, part: [view.key, `target ${ip}`] }),
+    pod(view.key, x, y, view, { size: podSize, part: [view.key, "target", `target ${ip}`] }),
     group(`address ${view.key}`, x, y, [
       label(left, second ? -font * 0.62 : 0, first, { ...options, key: "ip" }),
       second && text(left, font * 0.62, second, { ...options, bold: Boolean(result), colour }),

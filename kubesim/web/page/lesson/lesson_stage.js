@@ -2,13 +2,14 @@
 // Shows a figure, and animates its frames.
 
 /** @import { FIGURES } from "../figures/catalog.js" */
-/** @import { Sequence, Shapes } from "../figures/types.js" */
+/** @import { Sequence } from "../figures/types.js" */
 /** @import { Past } from "../time/time_types.js" */
 
 import { $, isStill } from "../shared/dom.js";
 import { FigureCanvas } from "../figures/render.js";
 import { allShapes } from "../figures/shapes.js";
 import { phasesOf, sceneAt } from "../figures/timing.js";
+import { makeSelectable } from "./figure_choices.js";
 import { legendOf, podNamesOf } from "./lesson_legend.js";
 
 const NARROW = matchMedia("(max-width: 40rem), (max-width: 56rem) and (max-height: 32rem)");
@@ -22,15 +23,6 @@ const ROOM_STEP = 8; // Pixels. A smaller change of the room does not move anyth
  * @property {(seconds: number) => void} onTime Called with the time of each drawing.
  * @property {boolean} [fitsRoom] The figure may adapt its layout to the size of its element.
  */
-
-/** Turns the first box of each part into a button. @param {Shapes} shapes @param {Record<string, string>} choices */
-function makeSelectable(shapes, choices) {
-  const boxes = allShapes(shapes).filter(({ tag }) => tag === "rect");
-  for (const [part, name] of Object.entries(choices)) {
-    const shape = boxes.find((each) => [each.part].flat().includes(part));
-    if (shape) Object.assign(shape, { object: part, name, attributes: { ...shape.attributes, class: "is-choice" } });
-  }
-}
 
 export class Stage {
   pace = 1; // How many times faster than normal a movement runs.
