@@ -3,7 +3,7 @@ kind: Exercise
 metadata:
   name: impatient-probe
 spec:
-  title: A healthy container restarts every 30 seconds
+  title: A healthy container keeps restarting
   tags: [liveness probe, startup probe, Unhealthy, CrashLoopBackOff]
   question: |
     "On my laptop, the recommendation engine loads its model for 45 seconds and then runs for weeks. In the cluster it

@@ -97,7 +97,7 @@ spec:
           title: The next step
           say: >-
             The controller sets the old ReplicaSet's replicas to {old_replicas}, and the new one's to {new_replicas}.
-            The Pods change only afterwards.
+            The ReplicaSet controller then deletes and creates the Pods.
           ask:
             question: What happens to the old ReplicaSet in the end?
             choices:

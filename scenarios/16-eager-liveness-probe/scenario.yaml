@@ -79,7 +79,7 @@ spec:
                 say: The container does not run during the back-off. Each run still gets the same time.
               - text: Starting the liveness probe later
                 right: true
-                say: The probe must wait until the application has loaded. The next step shows how.
+                say: The probe must wait until the application has loaded. The next stop shows how.
               - text: Deleting the Pod
                 say: The new Pod has the same probe, so it fails in the same way.
     - at: 3m

@@ -120,7 +120,7 @@ spec:
           mark: logs
           title: Writes continue
           say: >-
-            {leader} commits an empty entry for its term, and sends heartbeats. etcd was without a leader for only
+            {leader} commits an empty entry for its term, and then new writes. etcd was without a leader for only
             **{leaderless:.1f} s**.
           ask:
             question: What happens to your write to {stopped}?

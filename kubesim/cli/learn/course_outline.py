@@ -72,6 +72,9 @@ def print_open_command(catalog: Catalog) -> None:
 
 def print_position(learned: CourseProgress) -> None:
     """Says where the student is in the current course."""
+    if set(learned.catalog.read_course(learned.course).steps) <= set(learned.done):
+        click.echo(f"\nYou have completed all steps of {learned.course}.")
+        return
     position = f"You are at {learned.at} in" if learned.at else "Your last step is no longer part of"
     click.echo(f"\n{position} {learned.course}. `kubesim course next` continues.")
 

@@ -125,6 +125,7 @@ def test_an_own_experiment_is_done_when_a_run_meets_its_goals(call):
     assert "`kubesim run './Class 8/count'`" in refused.out
     call("run", "./Class 8/count", "--set", "replicas=3")
     assert "You have completed all steps" in call("course", "next").out
+    assert "You have completed all steps" in call("course").out
 
 
 def test_a_built_in_name_gets_a_note_if_a_directory_has_that_name(call):
