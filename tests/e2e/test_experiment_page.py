@@ -105,7 +105,7 @@ def test_a_phone_shows_invalid_settings_a_rejection_the_hint_and_a_solution(brow
     browser.push("Hint")
     choose(browser, "grace", "50s")
     choose(browser, "toleration", "300")
-    assert "A solution that is shown to you does not mark the step as done." in browser.text()
+    assert "one setting at a time. The button “Show a solution” does not mark the step as done." in browser.text()
     browser.push("Show a solution")
     assert browser.run("document.getAnimations().length") == 0
     assert browser.out_of_view(".is-summary li") == []

@@ -75,9 +75,9 @@ export class StatusView {
   /** @param {(string | Node)[]} hint */
   #advice(hint) {
     const { offersSolution, canComplete } = this.trials;
-    if (offersSolution && canComplete)
-      return [...hint, "A solution that is shown to you does not mark the step as done."];
-    return hint.length ? hint : ["Change one setting at a time."];
+    const advice = hint.length ? hint : ["Change one setting at a time."];
+    if (!offersSolution || !canComplete) return advice;
+    return [...advice, " The button “Show a solution” does not mark the step as done."];
   }
 
   #sentences() {
