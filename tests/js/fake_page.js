@@ -21,6 +21,7 @@ class FakeElement extends EventTarget {
   toggleAttribute = (name = "", isSet = false) => (isSet ? this.setAttribute(name) : this.removeAttribute(name));
   replaceChildren = (/** @type {FakeElement[]} */ ...children) => this.childNodes.splice(0, Infinity, ...children);
   replaceWith() {}
+  focus() {}
   scrollIntoView() {}
   contains = () => false;
   querySelector = () => null;

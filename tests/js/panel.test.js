@@ -247,6 +247,15 @@ test("the Enter that ends an input method's composition does not submit the answ
   assert.equal(enter.defaultPrevented, false);
 });
 
+test("an empty answer is not submitted", ({ mock }) => {
+  const onResult = mock.fn();
+  const question = { question: "", choices: [], accept: ["10"], prose: { question: [], answer: ["Ten."] } };
+  const [, field, reply] = questionCard(question, undefined, onResult).childNodes;
+  field.dispatchEvent(Object.assign(new Event("keydown"), { key: "Enter" }));
+  assert.equal(reply.textContent, "Type an answer first.");
+  assert.equal(onResult.mock.callCount(), 0);
+});
+
 test("a line is not a cause merely because it precedes a write that has no line", () => {
   const causeWithOwner = (uid = "") => {
     const pod = created(POD, { metadata: { ownerReferences: [{ uid }] } });

@@ -69,8 +69,13 @@ export function questionCard(question, onContinue, onResult) {
   const hasAnswered = (/** @type {Choice | undefined} */ chosen) =>
     Boolean(chosen) || (!accept.length && field.value.trim() !== "");
   const submit = () => {
-    const canBeChecked = accept.length > 0 && field.value.trim() !== "";
-    reveal(canBeChecked ? accept.some((word) => containsWord(field.value, word)) : undefined);
+    if (field.value.trim() === "") {
+      reply.replaceChildren("Type an answer first.");
+      field.focus();
+      actions.scrollIntoView({ block: "nearest" });
+      return;
+    }
+    reveal(accept.length ? accept.some((word) => containsWord(field.value, word)) : undefined);
   };
   const submitOnEnter = (/** @type {KeyboardEvent} */ event) => {
     if (event.key !== "Enter" || event.isComposing) return;
