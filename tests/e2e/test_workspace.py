@@ -71,7 +71,7 @@ def test_an_exercise_has_16_rows_and_its_goals_are_checked_off(
     file.write_text(file.read_text().replace("has too few", "has <b>too</b> few"))
     unstarted.kubesim("exercise", "start", str(folder))
     student = open_workspace(browser, unstarted, "-p", "exercise")
-    student.sees("A Deployment has <b>too</b> few replicas 1 of 2")
+    student.sees("A Deployment has <b>too</b> few replicas goals met: 1 of 2")
     assert student.until("document.querySelectorAll('.xterm-rows > div').length") >= 16
     assert serious_violations(browser) == []
     browser.run("document.querySelector('#text').focus()")
@@ -82,7 +82,7 @@ def test_an_exercise_has_16_rows_and_its_goals_are_checked_off(
     unstarted.kubectl("scale", "deployment/web", "--replicas=4")
     student.sees("Solved.")
     unstarted.kubesim("exercise", "reset")
-    student.sees("few replicas 1 of 2")
+    student.sees("few replicas goals met: 1 of 2")
     assert browser.pale_texts() == []
 
 

@@ -230,7 +230,8 @@ function drawExercise(pane, sheet, refresh) {
   const isAtEnd = practice?.isAtEnd ?? true;
   const isFinished = practice?.isFinished(solved) ?? solved;
 
-  const progress = practice ? "" : `${goals.filter((goal) => goal.holds).length} of ${goals.length}`;
+  const metCount = goals.filter((goal) => goal.holds).length;
+  const progress = practice ? "" : `goals met: ${metCount} of ${goals.length}`;
   const status = isFinished ? "solved" : progress;
   pane.put("title", status, () => [title, " ", make("small", { class: isFinished && "is-solved" }, status)]);
   if (!practice) pane.put("prose", prose.question, () => proseElements(prose.question));
