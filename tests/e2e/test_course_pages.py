@@ -77,6 +77,7 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     browser.open(f"{root}?exercise=impatient-probe&course=control-plane")
     student.until("document.querySelector('.next') && (window.confirm = () => true, true)")
     student.click("Finish the course")
+    student.sees("steps are still open. The first: ")
     student.sees("Skipped in Desired and actual state, stop")
     student.click("Show answer", FRAME)
     student.click("Next question")

@@ -35,7 +35,7 @@ def test_the_first_class_runs_from_its_first_step_to_its_last(address: str, stud
         student.click("Finish" if step == steps[-1] else "Next")
     student.sees("You have completed every step.")
     student.sees("A Service gives the ready Pods")
-    student.sees("Questions to review")
+    student.sees("Questions to review from the lessons")
     student.click("Go to the labs")
     student.sees("kubesim lab start scheduler")
 

@@ -150,8 +150,9 @@ function summary(course) {
   const shown = stepsOf(course).filter(isShown).length;
   const except = shown === 1 ? "one experiment whose solution was" : `${shown} experiments whose solutions were`;
   const resume = open.length ? make("a", { href: stepAddress(open[0].id, course.name) }, open[0].title) : "";
+  const stillOpen = open.length === 1 ? "One step is still open: " : `${open.length} steps are still open. The first: `;
   const status = resume
-    ? [`Steps that are still open: ${open.length}. The first is `, resume, "."]
+    ? [stillOpen, resume]
     : [shown ? `You have completed every step, except ${except} shown.` : "You have completed every step."];
   const ofChapters = course.chapters.filter(isComplete).flatMap(({ outcome }) => outcome || []);
   const unearned = course.chapters.filter(({ steps }) => steps.some(isShown)).map(({ outcome }) => outcome);

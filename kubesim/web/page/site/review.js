@@ -34,7 +34,7 @@ export function reviewSection(course) {
 /** Leads to the section, which can be far down the page. It is shown only while there is a question. */
 export function reviewButton() {
   const onclick = () => document.querySelector(".review")?.scrollIntoView();
-  return make("button", { type: "button", class: "act-on to-review", onclick }, "Review missed and skipped questions");
+  return make("button", { type: "button", class: "act-on to-review", onclick }, "Review the lessons' questions");
 }
 
 /** @param {Step} step @returns {Promise<Question[]>} */
@@ -51,7 +51,7 @@ class Review {
   #next = make("button", { type: "button", class: "act-on", onclick: () => this.#advance() });
   #stage = make("div", {});
   parts = [
-    make("h2", {}, "Questions to review"),
+    make("h2", {}, "Questions to review from the lessons"),
     this.#status,
     make("header", {}, this.#source, this.#next),
     this.#stage,
