@@ -133,6 +133,8 @@ def test_the_plain_terminal_and_editor_work_without_npm(
     browser.reads("#screen.is-plain", "configmap/mine created")
     assert not browser.run(ASKS_BEFORE_LEAVING)
     student.sees("Shift-Tab leaves the terminal")
+    hint, screen = (f"document.querySelector('{each}').getBoundingClientRect()" for each in ("#leave-hint", "#screen"))
+    assert browser.run(f"{hint}.bottom <= {screen}.top")
     browser.type("clear\n")
     student.until("document.querySelector('#screen').innerText.trim() === '~ $'")
     state = browser.run("fetch('others/state.json').then((response) => response.json())")["state"]
