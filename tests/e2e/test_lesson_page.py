@@ -201,7 +201,7 @@ def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, brow
     browser.push("kubesim pause")
     student.sees("The result differs from your prediction. It still shows as Ready.")
     browser.push("Continue")
-    student.sees("kubelet stopped", FRAME)
+    student.sees("node-2 kubelet stopped", FRAME)
     student.until(rf"/Lease: [34]\d s old/.test({LIVE_TEXT})")
     run_part(browser)
     student.sees("until eviction", FRAME)

@@ -308,6 +308,9 @@ function nodeMachine({ key, name, machine: state }, x, { machine, column, paddin
   const isRunning = state === "running";
   const options = { size: font, bold: !isRunning, colour: isRunning ? "quiet" : "failed" };
   const outline = { ...(state === "powered off" && OFF), part: ["machine", `machine ${key}`] };
+  const isTooLongForOneLine = ["kubelet stopped", "shutting down"].includes(state);
+  const lines = isTooLongForOneLine ? state.split(" ") : [state];
+  const firstLineY = machine.y + (isTooLongForOneLine ? 15 : 20);
   return [
     {
       ...box(`machine ${key}`, x, machine.y, column.width, machine.height, outline),
@@ -318,9 +321,10 @@ function nodeMachine({ key, name, machine: state }, x, { machine, column, paddin
     isNarrow
       ? text(x + column.width / 2, machine.y + 14, state.replace("stopped", "down"), { ...options, ...MIDDLE })
       : [
-          !["kubelet stopped", "shutting down"].includes(state) &&
-            title(x + padding, machine.y + 20, name, { size: 17, fit: isRunning ? 130 : 80 }),
-          text(x + column.width - padding, machine.y + 20, state, { ...options, ...END }),
+          title(x + padding, machine.y + 20, name, { size: 17, fit: isRunning ? 130 : 80 }),
+          lines.map((line, index) =>
+            text(x + column.width - padding, firstLineY + 18 * index, line, { ...options, ...END }),
+          ),
         ],
   ];
 }
