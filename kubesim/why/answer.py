@@ -103,9 +103,7 @@ class Answer(msgspec.Struct, kw_only=True):
         is_request = self.object.startswith(("Ingress ", "NetworkPolicy ")) and any(
             each.is_cause and each.time_ns for each in self.reasons[:1]
         )
-        state = self.now.partition(" (")[0]
-        is_restated = state != self.now and any(each.text.startswith(state) for each in self.reasons[:1])
-        omits_state = is_request or is_restated or self.now == f"{short_name(self.object)} {EXISTS}."
+        omits_state = is_request or self.now == f"{short_name(self.object)} {EXISTS}."
         summary = summarize(
             "" if omits_state else self.now, self.reasons, self.changes, self.lines, round(self.seconds * 1e9)
         )

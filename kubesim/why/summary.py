@@ -52,6 +52,8 @@ def summarize(
         state = "" if kept[0].rule in (*ROUTINE, "endpoints.all-ready") else state  # These rules begin with it.
     first, *others = [*_replacement(kept, lines, now_ns), *(short_text(each, now_ns) for each in kept)] or [""]
     cause, _, quotation = first.partition("\n")
+    if " (" in state and cause.startswith(state.partition(" (")[0]):  # The cause repeats it, with more details.
+        state = ""
     changed = [each for each in changes if each.rule not in BACKGROUND and (each.decision or not _is_start(each))]
     return Summary(
         headline=f"{state} {cause}".strip(),

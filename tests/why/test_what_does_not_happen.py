@@ -99,6 +99,10 @@ async def test_a_pdb_rejects_an_eviction(cluster: SimCluster) -> None:
     assert stated(ask(cluster, f"node/{node}"), "eviction.check.blocked")["object"] == "Pod default/web"
     assert refused in said(cluster, "pdb/web")
     assert ask(cluster, "pdb/web")["summary"]["headline"].count("allows no disruptions") == 1
+    await cluster.apply(pod("pending", {"resources": {"requests": {"cpu": "100"}}}))
+    await cluster.kubectl.run("label pod pending app=web --overwrite")
+    await cluster.run_for(20)
+    assert ask(cluster, "pdb/web")["summary"]["headline"].startswith(refused)
 
 
 async def test_a_workload_is_not_scaled(cluster: SimCluster) -> None:
