@@ -504,7 +504,8 @@ class StagedRun:
             self._lines_at_failure = list(self._lines)
 
     def _told(self, line: Line) -> None:
-        if line.ask is None and line.type != What.OUTPUT:
+        is_kubectl_output = line.type == What.OUTPUT and not line.actor
+        if line.ask is None and not is_kubectl_output:
             self._lines = [*self._lines[-50:], line]
         if self._writer is not None:
             sim = self.stage.sim

@@ -42,7 +42,8 @@ def scenario(folder: Path, packet: str) -> Path:
 
 async def lines_of(path: Path) -> list[str]:
     told: list[Line] = []
-    await run_scenario(load_scenario(path), told.append)
+    result = await run_scenario(load_scenario(path), told.append)
+    assert any(line.actor == "packet" for line in result.last_lines)
     return [line.text for line in told if line.actor == "packet"]
 
 
