@@ -77,6 +77,18 @@ test("every shape of a marked part selects its choice, and no other shape takes 
   assert.deepEqual(selectedWith("members", "taint"), ["members", "members", undefined]);
 });
 
+test("a shape's choice replaces its part", () => {
+  const shapes = [
+    box("scheduler", 0, 0, 9, 9, { part: "queue", choice: "" }),
+    box("word", 0, 0, 3, 3, { choice: "filter" }),
+  ];
+  makeSelectable(shapes, { queue: "The queue", filter: "The filter" });
+  assert.deepEqual(
+    shapes.map(({ object }) => object),
+    [undefined, "filter"],
+  );
+});
+
 test("a shape in two marked parts selects the smaller one, or none if they are equal", () => {
   assert.deepEqual(selectedWith("members", "leader"), ["members", "leader", undefined]);
   assert.deepEqual(selectedWith("members", "timers"), [undefined, undefined, undefined]);

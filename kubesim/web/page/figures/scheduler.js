@@ -164,13 +164,15 @@ function scheduler(state, layout) {
   const left = queue.x + queuedWidth(state, layout) + font;
   const lines = shownLines(state.lines);
   const slot = { fill: "none", stroke: "wire" };
+  const stageWidth = stages.step - font;
   return [
-    box("scheduler", area.x, area.y, area.width, area.height, { part: "queue" }),
+    box("scheduler", area.x, area.y, area.width, area.height, { part: "queue", choice: "" }),
     title(queue.x, y, "Scheduler", { size: heading }),
     STAGES.map((stage, index) => {
       const x = stages.x + index * stages.step;
       const isCurrent = stage === state.stage;
       return [
+        region(`stage ${stage}`, x - stageWidth / 2, y - font, stageWidth, 2 * font, { choice: stage.toLowerCase() }),
         text(x, y, stage, { size: font + 1, bold: isCurrent, colour: isCurrent ? "accent" : "quiet", ...MIDDLE }),
         index > 0 && label(x - stages.step / 2, y, "›", { size: font, ...MIDDLE }),
       ];

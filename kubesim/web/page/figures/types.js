@@ -26,6 +26,7 @@
  * @property {Shapes | string} children
  * @property {string} [style]
  * @property {string | string[]} [part] It is outlined while a stop highlights this part.
+ * @property {string} [choice] The mark of the choice that it selects, if that is not its part.
  * @property {string} [object] The key of the object that a click selects; "" opens the details of all objects.
  * @property {string} [name] The accessible name of that object.
  * @property {boolean} [isCopy] The keyboard skips it, because another shape selects the same object.

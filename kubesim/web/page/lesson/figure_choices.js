@@ -14,7 +14,7 @@ export function makeSelectable(shapes, choices) {
   const all = allShapes(shapes);
   const parts = Object.keys(choices).map((mark) => ({
     mark,
-    shapes: all.filter(({ part }) => [part].flat().includes(mark)),
+    shapes: all.filter(({ part, choice }) => [choice ?? part].flat().includes(mark)),
   }));
   if (!parts.some((part) => part.shapes.length)) return;
   const reached = new Set();
