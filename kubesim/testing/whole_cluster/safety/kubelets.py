@@ -101,8 +101,11 @@ def restarts(write: Write) -> Iterator[str]:
     last = main["lastState"].get("terminated")
     if last and "running" in main["state"] and is_undisturbed(write):
         waited = parse_timestamp(main["state"]["running"]["startedAt"]) - parse_timestamp(last["finishedAt"])
+        # As in Kubernetes, a resize or a new image resets the back-off.
+        is_changed = pod.metadata["generation"] > 1
         if (
             count > 1
+            and not is_changed
             and "Probe" not in flaw_of(pod.spec)
             and waited < min(BACK_OFF_SECONDS * 2 ** (count - 2), 300) - 1
         ):
