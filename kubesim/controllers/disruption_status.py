@@ -177,7 +177,8 @@ NO_SLACK = Rule(
     text="PodDisruptionBudget {name} allows no disruptions, because `{setting}` requires {required:#healthy Pod} "
     "out of an expected total of {expected}.{rounding} With that total, it blocks a drain even when all of them are "
     "healthy.",
-    remedy="Lower `minAvailable` or raise `maxUnavailable`. If `minAvailable` is a number, more replicas also help.",
+    remedy="Lower `minAvailable` or raise `maxUnavailable`. More replicas also help, except with "
+    "`minAvailable: 100%` or `maxUnavailable: 0`.",
     controlled_by="spec.minAvailable, spec.maxUnavailable",
 )
 TOO_FEW_HEALTHY = Rule(

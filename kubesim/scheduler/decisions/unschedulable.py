@@ -344,8 +344,8 @@ POD_ANTI_AFFINITY = Rule(
     Effect.WAITS,
     brief="no node fits: Pod anti-affinity excludes {count:#node}",
     text=NO_NODE_FITS + "Required Pod anti-affinity excluded {count} of {nodes:#node}" + EXAMPLE,
-    remedy="Add a node in a topology domain without such a Pod, or make the anti-affinity term preferred. In a rolling "
-    "update the old Pods count too, so maxUnavailable must be at least 1. {retry}",
+    remedy="Add a node in a topology domain without such a Pod, or make the anti-affinity term preferred. If it "
+    "matches the old Pods of a rolling update, maxUnavailable must be at least 1. {retry}",
     controlled_by="spec.affinity.podAntiAffinity",
 )
 TOPOLOGY_SPREAD = Rule(
