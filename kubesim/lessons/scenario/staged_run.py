@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Protocol
 import msgspec
 
 from kubesim import KUBERNETES_VERSION
-from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.errors import ApiError, ForbiddenError, TransportError
 from kubesim.api.resources import LEASES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.traffic import SERVICE_TRAFFIC
@@ -421,7 +421,9 @@ class StagedRun:
                     self._report_missing_refusal(line, how)
                 return
             message = f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}'
-            if self.loaded.experiment is None and not step.refused and not isinstance(error, ManifestError):
+            # Other errors are usually mistakes in a manifest or a command.
+            is_forbidden = any(isinstance(each, ForbiddenError) for each in (error, error.__cause__))
+            if is_forbidden and self.loaded.experiment is None and not step.refused:
                 message += (
                     "\nIf it must fail, add `refused: TEXT` to the step, with a part of this error as TEXT. "
                     "If it may fail, add `mayFail: true`."

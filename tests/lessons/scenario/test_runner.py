@@ -98,8 +98,8 @@ def test_a_step_can_expect_its_command_to_be_rejected(tmp_path: Path) -> None:
         played(tmp_path, "  steps: [{kubectl: delete pod a}]\n")
 
 
-@pytest.mark.parametrize("line", ["delete pod a", "create namespace Invalid"])
-def test_the_error_of_a_refused_command_names_the_fields_that_allow_it(tmp_path: Path, line: str) -> None:
+@pytest.mark.parametrize("line", ["run a --image=nginx --as=jane", "delete namespace default"])
+def test_the_error_of_a_forbidden_command_names_the_fields_that_allow_it(tmp_path: Path, line: str) -> None:
     with pytest.raises(ScenarioError, match=r"\n.*`refused: TEXT`.*`mayFail: true`"):
         played(tmp_path, f"  steps: [{{kubectl: {line}}}]\n")
 
