@@ -60,6 +60,10 @@ def test_every_course_step_fails_at_first_and_passes_with_its_solution(
         answered.append(any(question.reply(given).right for given in (*question.lettered, *question.accept)))
 
     monkeypatch.setattr(Quiz, "ask", answer)
+    monkeypatch.setattr("kubesim.cli.learn.drill.read_key", lambda _: " ")
+    monkeypatch.setattr(
+        "kubesim.cli.learn.drill.play_turn", lambda _, __, turn: any(each.is_right for each in turn.options)
+    )
     for stream in (sys.stdin, sys.stdout):
         monkeypatch.setattr(stream, "isatty", lambda: True)
     steps, told = read_course(name).steps, call("course", "start", name)
@@ -67,6 +71,8 @@ def test_every_course_step_fails_at_first_and_passes_with_its_solution(
         if step.startswith("lesson/"):
             assert "expectations met" in told.out, step
             assert "✘" not in told.out, step
+        elif step.startswith("drill/"):
+            assert "You have completed all levels." in told.out, step
         elif step.startswith("experiment/"):
             assert call("course", "next").code == 1, step
             key = next(key for key, outcome in all_outcomes(file_of(step)).items() if outcome.is_solution)
@@ -85,6 +91,8 @@ def test_every_course_step_fails_at_first_and_passes_with_its_solution(
 
 
 def questions_in(step: str) -> int:
+    if step.startswith("drill/"):
+        return 0
     if not is_scenario(step):
         return file_of(step).read_text().count("question:") - 1
     steps = load_scenario(file_of(step)).scenario.spec.steps
