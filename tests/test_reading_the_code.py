@@ -7,8 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.tiers import full_cases
-
 ROOT = Path(__file__).parents[1]
 PAGE = (ROOT / "docs" / "reading-the-code.md").read_text(encoding="utf-8")
 COMMANDS = re.findall(r"^python (-m tools\.debug .*)$", PAGE, re.MULTILINE)
@@ -22,7 +20,7 @@ def test_each_file_of_a_tour_has_the_functions_that_its_row_names():
             assert f"def {name}(" in (ROOT / path).read_text(encoding="utf-8"), (path, name)
 
 
-@pytest.mark.parametrize("command", full_cases("library", COMMANDS, in_ci=COMMANDS[:1]))
+@pytest.mark.parametrize("command", COMMANDS)
 def test_the_command_of_a_tour_stops_at_its_function(command):
     words = command.split()
     done = subprocess.run([sys.executable, *words], input="ll\nq\ny\n", cwd=ROOT, capture_output=True, text=True)

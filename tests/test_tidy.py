@@ -94,7 +94,6 @@ def test_only_one_package_uses_private_names_of_libraries() -> None:
     assert sorted(found) == []
 
 
-@pytest.mark.full("programs")
 def test_no_class_uses_a_private_name_that_it_inherits_from_a_library() -> None:
     classes = [
         each

@@ -20,7 +20,6 @@ from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
-from tests.tiers import full_cases
 
 pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.
 
@@ -272,7 +271,7 @@ CASES: dict[str, tuple[list[Object], str]] = {
 }
 
 
-@pytest.mark.parametrize("case", full_cases("searches", CASES, in_ci=list(CASES)[::6]))
+@pytest.mark.parametrize("case", CASES)
 async def test_a_started_application_has_exactly_these_findings_and_warnings(case: str) -> None:
     objects, expected = CASES[case]
     async with SimCluster(behavior="healthy") as cluster:
@@ -372,7 +371,6 @@ def test_a_blocked_port_need_not_be_declared() -> None:
 
 
 @pytest.mark.cluster(nodes=1, behavior="healthy")
-@pytest.mark.full("searches")
 async def test_a_stateful_set_may_start_for_as_long_as_it_makes_progress(cluster: SimCluster) -> None:
     slow = WEB | {"readinessProbe": PROBE | {"initialDelaySeconds": 700, "periodSeconds": 100}}
     await start(cluster, [deployment(slow, replicas=7) | {"kind": "StatefulSet"}])
@@ -428,7 +426,6 @@ def test_findings_without_a_disruption_are_replayed(tmp_path: Path) -> None:
     ]
 
 
-@pytest.mark.full("searches")
 def test_a_pdb_that_selects_a_cron_job_blocks_the_drain_of_the_other_nodes(tmp_path: Path) -> None:
     (finding,) = search(tmp_path, [deployment(replicas=3), budget(), cron_job()]).findings
     assert (finding.kind, finding.fix.object) == ("blocked-drain", "PodDisruptionBudget default/shop")
@@ -436,7 +433,6 @@ def test_a_pdb_that_selects_a_cron_job_blocks_the_drain_of_the_other_nodes(tmp_p
     assert "PodDisruptionBudget shop also selects the Pods of CronJob default/report." in finding.cause
 
 
-@pytest.mark.full("searches")
 def test_a_hook_that_helm_deletes_does_not_block_a_drain(tmp_path: Path) -> None:
     deleted = job(
         **{"helm.sh/hook": "pre-install", "helm.sh/hook-delete-policy": "before-hook-creation,hook-succeeded"}
@@ -467,7 +463,6 @@ def test_the_only_node_is_not_drained(tmp_path: Path) -> None:
     assert search(tmp_path, [deployment(), service(8080)], nodes=1).findings == []
 
 
-@pytest.mark.full("searches")
 def test_a_port_with_a_single_replica_counts_although_the_other_ports_answer(tmp_path: Path) -> None:
     api = deployment(WEB | {"ports": [HTTP | {"name": "grpc"}]}, name="api")
     objects = [deployment(replicas=3), api, service("http", "grpc")]

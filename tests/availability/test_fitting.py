@@ -17,7 +17,7 @@ from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
 # On a busy machine, a search can exceed the default.
-pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
+pytestmark = pytest.mark.timeout(600)
 
 WEB = """
 apiVersion: apps/v1

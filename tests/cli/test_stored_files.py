@@ -179,7 +179,6 @@ def test_a_stored_counterexample_recording_ends_with_its_property() -> None:
     assert "This does not hold: **No Pod exists**." in stops[-1].words.say
 
 
-@pytest.mark.full("programs")
 def test_stored_parameters_change_a_manifest_a_flag_and_an_expectation(call: Call) -> None:
     command = ("run", str(STORED / "0.4.0/parameters"), "--no-ask")
     assert "2 of 2 expectations met" in call(*command).out
@@ -191,7 +190,6 @@ def test_stored_parameters_change_a_manifest_a_flag_and_an_expectation(call: Cal
     assert 'where it checks "node-1 is marked Ready=Unknown" Same result as the lesson in 1 of 2 checks' in text
 
 
-@pytest.mark.full("programs")
 def test_a_stored_course_passes_its_check(call: Call) -> None:
     done = call("course", "check", str(STORED / "0.4.0/class-8"))
     assert done.code == 0
@@ -199,7 +197,6 @@ def test_a_stored_course_passes_its_check(call: Call) -> None:
         assert f"✔ {step}" in done.out
 
 
-@pytest.mark.full("programs")
 def test_a_stored_download_solves_the_exercise_of_its_course(call: Call) -> None:
     done = call("run", str(STORED / "0.4.0/too-few-replicas.tab.json"), "--course", str(STORED / "0.4.0/class-8"))
     assert (done.code, done.err) == (0, "")

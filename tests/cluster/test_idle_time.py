@@ -20,6 +20,8 @@ from kubesim.lessons.scenario import library, load_scenario, staged_run
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
+pytestmark = pytest.mark.slow  # The tests also simulate every heartbeat of days.
+
 DAY = 86400
 VERSIONS = re.compile(rb'"resourceVersion":"\d+"')
 HEARTBEAT_TIMES = re.compile(rb'"lastHeartbeatTime":"[^"]*"')
@@ -95,7 +97,6 @@ def resource_metric(name, average):
     return {"type": "Resource", "resource": {"name": name, "target": {"type": "AverageValue", "averageValue": average}}}
 
 
-@pytest.mark.full("library")
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", list(library()))
 def test_a_lesson_is_the_same_with_and_without_skipping(name, monkeypatch):
@@ -234,7 +235,6 @@ def test_probes_are_not_skipped_if_the_responses_of_an_image_change(image, port)
     assert any(b'"restartCount":1' in value for _, _, value in writes)
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize(
     ("behavior", "metric", "skipped_min"),
     [
@@ -263,7 +263,6 @@ def test_an_autoscaler_sees_usage_that_changes_without_a_timer(behavior, metric,
     assert skipped >= skipped_min
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize(
     "behavior",
     [
@@ -417,7 +416,6 @@ def test_a_scenario_can_span_a_week_and_its_recording_has_only_real_gaps(tmp_pat
     assert [line.nodes for line in lines if line.type == "heartbeat_missed"] == [("node-2",)]
 
 
-@pytest.mark.full("library")
 def test_the_example_of_a_week_with_daily_load_is_mostly_skipped():
     async def main():
         lesson = ScenarioRun(load_scenario(Path(__file__).parents[2] / "examples/week/scenario.yaml"), lambda _: None)

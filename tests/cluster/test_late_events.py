@@ -123,7 +123,7 @@ def played(lag: float, seed: int, *, crashes: bool) -> tuple[Counter[str], Count
     return run(main), made_of
 
 
-@pytest.mark.full("searches")
+@pytest.mark.slow
 @settings(max_examples=6, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.sampled_from([0.01, 0.5, 2.0]), st.integers(1, 50), st.booleans())
 def test_late_events_change_neither_the_final_state_nor_the_number_of_creations(

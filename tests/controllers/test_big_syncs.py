@@ -39,7 +39,7 @@ async def test_a_daemon_set_batches_status_updates_for_many_pods() -> None:
         assert writes[DAEMON_SETS] < PODS // 5
 
 
-@pytest.mark.full("searches")
+@pytest.mark.slow
 async def test_a_parallel_stateful_set_batches_status_updates_for_many_pods() -> None:
     async with SimCluster(4, behavior="hollow") as cluster:
         writes = await start(cluster, STATEFUL_SETS, replicas=PODS, podManagementPolicy="Parallel")
@@ -47,7 +47,7 @@ async def test_a_parallel_stateful_set_batches_status_updates_for_many_pods() ->
         assert writes[STATEFUL_SETS] < PODS // 5
 
 
-@pytest.mark.full("searches")
+@pytest.mark.slow
 async def test_a_new_volume_does_not_cause_a_scheduling_attempt_for_every_waiting_pod() -> None:
     """A new volume requeues all of them, but while many Pods back off, an early attempt takes a millisecond."""
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
@@ -64,7 +64,7 @@ async def test_a_new_volume_does_not_cause_a_scheduling_attempt_for_every_waitin
         assert sum(record.event == "scheduling_attempt" for record in records) < 15 * PODS  # Else 28 for each.
 
 
-@pytest.mark.full("searches")
+@pytest.mark.slow
 async def test_a_pdb_batches_status_updates_for_many_pods() -> None:
     """The final count is still correct, because a change during the pause triggers one more sync."""
     async with SimCluster(4, behavior="hollow") as cluster:
@@ -74,7 +74,7 @@ async def test_a_pdb_batches_status_updates_for_many_pods() -> None:
         assert writes[POD_DISRUPTION_BUDGETS] < PODS * 3 // 4  # The first hundred are counted one by one.
 
 
-@pytest.mark.full("searches")
+@pytest.mark.slow
 async def test_large_endpoints_are_written_at_most_once_per_sync_duration() -> None:
     async with SimCluster(4) as cluster:
         await cluster.kubectl.run("create service clusterip web --tcp=80")

@@ -9,7 +9,7 @@ import pytest
 
 from tests.e2e.conftest import Served
 
-pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
+pytestmark = pytest.mark.e2e
 
 FILE = Path(__file__).parents[2] / "examples" / "compose" / "docker-compose.yml"
 

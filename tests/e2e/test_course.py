@@ -15,7 +15,7 @@ from kubesim.cli.learn.exercise_cluster import resume_cluster
 from kubesim.cli.shared.quiz import Quiz
 from kubesim.lessons.course import CourseProgress, courses, file_of, is_scenario, read_course
 from kubesim.lessons.exercise import exercises, load_exercise
-from kubesim.lessons.exercise.schema import Mistake
+from kubesim.lessons.exercise.schema import Mistake, Repair
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.settings import combinations
 from kubesim.lessons.scenario.questions import Question
@@ -180,6 +180,8 @@ def test_submitted_solutions_are_graded_correctly(name: str, student: Served, ca
     """Each fix is submitted as one student. One more student submits a script that does nothing."""
     exercise = load_exercise(exercises()[name])
     repairs = [*exercise.spec.other_solutions, *exercise.spec.mistakes]
+    if exercise.spec.needs:  # A trial in virtual time cannot run its solution.
+        repairs.append(Repair(say="The solution", run=exercise.spec.scripts))
     for number, scripts in enumerate([*(repair.run for repair in repairs), ["true"]]):
         folder = student.home / "class" / str(number) / name
         folder.mkdir(parents=True)

@@ -16,7 +16,7 @@ from tests.e2e.experiment_pages import served_pages
 from tests.e2e.lesson_pages import CHECKS
 from tests.e2e.picture_pages import serious_violations
 
-pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
+pytestmark = pytest.mark.e2e
 
 PLAYER = (Path(__file__).parent / "drill_checks.js").read_text("utf-8")
 SHORTENED = "document.querySelector('#figure').textContent.match(/.{9}…/g) ?? []"

@@ -27,7 +27,7 @@ def window(chromium: Browser) -> Iterator[Browser]:
         yield chromium
 
 
-@pytest.mark.parametrize("name", full_cases("browser", library(), in_ci=["drain"]))
+@pytest.mark.parametrize("name", full_cases("browser", library(), in_ci=["node-failure", "drain"]))
 def test_every_stop_is_readable_and_its_movement_can_be_drawn(window: Browser, tmp_path: Path, name: str) -> None:
     page = tmp_path / "lesson.html"
     page.write_text(report_of(lesson_rows(name)), encoding="utf-8")

@@ -95,7 +95,6 @@ def test_a_question_hides_what_would_answer_it(browser: Browser, report: Report)
     assert browser.run(STOP) == 4
 
 
-@pytest.mark.full("browser")
 def test_enter_follows_a_link_in_an_answer(browser: Browser, report: Report) -> None:
     open_lesson(browser, report("node-failure"), "stop=3")
     browser.push("Within a few seconds")
@@ -105,7 +104,6 @@ def test_enter_follows_a_link_in_an_answer(browser: Browser, report: Report) -> 
     browser.until(f"{STOP} === 9")
 
 
-@pytest.mark.full("browser")
 def test_an_exported_sentence_is_wrapped_also_without_spaces(browser: Browser, report: Report) -> None:
     open_lesson(browser, report("node-failure"))
     browser.run("document.querySelector('.say').innerHTML = 'one<br>two ' + '节点'.repeat(150)")
@@ -217,7 +215,6 @@ def test_a_practice_shows_the_figure_of_its_live_cluster(unstarted: Served, brow
     assert browser.complaints == []
 
 
-@pytest.mark.full("browser")
 def test_a_practice_draws_the_list_and_the_watch_of_the_student(unstarted: Served, browser: Browser) -> None:
     share_packages(unstarted)
     unstarted.kubesim("course", "start", "control-plane", "watch-events")

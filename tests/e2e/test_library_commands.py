@@ -40,7 +40,7 @@ from kubesim_fidelity.kubectl.comparison import AGE
 from tests.e2e.conftest import GO_RUNTIME
 from tests.kubectl.recorded import masked
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600), pytest.mark.full("library")]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600), pytest.mark.full("programs")]
 SHOWN = re.compile(r"^    (?:\$ )?(kubectl (?:.*<<'?EOF'?(?:\n.*)*?\n *EOF|.*))$", re.MULTILINE)
 WITHOUT_DRY_RUN = ("rollout pause", "rollout resume", "rollout restart", "certificate", "debug", "exec", "cp", "attach")
 BETWEEN_SECONDS, PATIENCE_SECONDS, SPEED = 20, 120, 5

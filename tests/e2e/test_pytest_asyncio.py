@@ -46,7 +46,7 @@ TESTS = """
 def test_clusters_work_beside_pytest_asyncio(pytester: pytest.Pytester, mode: str) -> None:
     """Only tests that use a cluster run in virtual time. pytest-asyncio runs all other coroutine tests."""
     if importlib.util.find_spec("pytest_asyncio") is None:
-        without("pytest-asyncio is not installed; `make e2e` installs it")
+        without("pytest-asyncio is not installed; `make test` installs it")
     pytester.makepyfile(TESTS)
     result = pytester.runpytest_subprocess("-p", "no:cacheprovider", "-o", f"asyncio_mode={mode}")
     result.assert_outcomes(passed=5)

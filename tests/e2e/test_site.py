@@ -61,7 +61,6 @@ def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp
         assert browser.complaints == []
 
 
-@pytest.mark.full("browser")
 def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment_shown(
     site: Path, student: Student
 ) -> None:
@@ -88,7 +87,6 @@ def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment
         student.sees("Back to live", FRAME)
 
 
-@pytest.mark.full("browser")
 def test_a_database_runs_sql(address: str, student: Student) -> None:
     student.open(f"{address}?sandbox")
     student.type("kubesim pause; kubectl run db --image=mysql:8 --env=MYSQL_ALLOW_EMPTY_PASSWORD=1", "pod/db created")

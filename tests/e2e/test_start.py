@@ -109,7 +109,6 @@ def test_a_stopped_cluster_resumes_with_its_state(shell: Shell) -> None:
     shell.kubectl("wait", "--for=condition=Ready", "node/gpu", "--timeout=30s")
 
 
-@pytest.mark.full("programs")
 def test_modules_in_the_working_directory_are_not_imported(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
     """`python -m` puts the working directory before the standard library, and it may contain a random.py."""
     folder = shell.kubeconfig.parent / "exercises"
@@ -122,7 +121,6 @@ def test_modules_in_the_working_directory_are_not_imported(shell: Shell, monkeyp
     shell.run(program, "delete")
 
 
-@pytest.mark.full("programs")
 def test_two_profiles_run_side_by_side(shell: Shell) -> None:
     shell.kubesim("start", "-p", "one", "--nodes", "1")
     shell.kubesim("start", "-p", "two", "--nodes", "2")
@@ -134,7 +132,6 @@ def test_two_profiles_run_side_by_side(shell: Shell) -> None:
     assert len(shell.kubectl("--context", "one", "get", "nodes", "--no-headers").splitlines()) == 1
 
 
-@pytest.mark.full("programs")
 def test_a_paused_cluster_serves_requests_but_does_not_reconcile(shell: Shell) -> None:
     shell.kubesim("start")
     shell.kubesim("pause")
@@ -154,7 +151,6 @@ def test_a_paused_cluster_serves_requests_but_does_not_reconcile(shell: Shell) -
     shell.kubesim("stop")  # A cluster whose time stands still can be ended, too.
 
 
-@pytest.mark.full("programs")
 def test_a_paused_cluster_is_stepped_write_by_write_from_a_deployment_to_a_bound_pod(shell: Shell) -> None:
     shell.kubesim("start")
     shell.kubesim("pause")
@@ -191,7 +187,6 @@ def test_ages_are_correct_when_the_cluster_clock_is_ahead(shell: Shell) -> None:
         assert re.search(r"\b(4m5\ds|5m|5m\ds)\b", told), told
 
 
-@pytest.mark.full("programs")
 def test_a_service_is_opened_through_the_simulated_network(shell: Shell, tmp_path: Path) -> None:
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("kubectl", "--", "create", "deployment", "web", "--image=nginx")
@@ -219,7 +214,6 @@ def test_a_service_is_opened_through_the_simulated_network(shell: Shell, tmp_pat
     assert "not found" in shell.kubesim("service", "nope", expect=2)
 
 
-@pytest.mark.full("programs")
 def test_ssh_runs_a_shell_on_a_node_and_passes_on_input_and_exit_code(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     shell.kubesim("pause")
@@ -238,7 +232,6 @@ def test_ssh_runs_a_shell_on_a_node_and_passes_on_input_and_exit_code(shell: She
     assert typed.returncode == 5
 
 
-@pytest.mark.full("programs")
 def test_a_stopped_node_becomes_not_ready_and_recovers_when_started(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "2")
     shell.kubesim("node", "stop", "node-2")
@@ -253,7 +246,6 @@ def test_a_stopped_node_becomes_not_ready_and_recovers_when_started(shell: Shell
     assert "there is no node" in shell.kubesim("node", "stop", "node-2", expect=2)
 
 
-@pytest.mark.full("programs")
 def test_unrelated_kubeconfig_entries_are_preserved(shell: Shell) -> None:
     shell.kubeconfig.write_text(THEIRS)
     shell.kubeconfig.chmod(0o640)
@@ -268,7 +260,6 @@ def test_unrelated_kubeconfig_entries_are_preserved(shell: Shell) -> None:
     assert after == before | {"current-context": ""}
 
 
-@pytest.mark.full("programs")
 def test_start_succeeds_after_the_previous_process_was_killed(shell: Shell) -> None:
     shell.kubesim("start", "--nodes", "1")
     pid = shell.state()["pid"]
@@ -279,7 +270,6 @@ def test_start_succeeds_after_the_previous_process_was_killed(shell: Shell) -> N
     assert shell.state()["pid"] != pid
 
 
-@pytest.mark.full("programs")
 def test_ctrl_c_ends_the_foreground_with_130(shell: Shell) -> None:
     command = [sys.executable, "-m", "kubesim.cli.main", "start", "--nodes", "1", "--foreground"]
     with subprocess.Popen(
@@ -296,7 +286,6 @@ def test_ctrl_c_ends_the_foreground_with_130(shell: Shell) -> None:
             process.kill()
 
 
-@pytest.mark.full("programs")
 def test_a_client_without_a_certificate_is_rejected(shell: Shell) -> None:
     import http.client
     import ssl

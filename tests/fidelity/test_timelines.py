@@ -44,7 +44,6 @@ async def test_the_ordered_outcome_is_that_of_the_real_control_plane(name: str) 
     assert await differences(name, 1) == []
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("seed", [2, 3])
 @pytest.mark.parametrize("name", ["node-crash", "node-deleted", "statefulset", "hpa-no-metrics", "daemonset-new-node"])
 async def test_the_phase_of_heartbeats_and_loops_does_not_matter(name: str, seed: int) -> None:
@@ -52,7 +51,6 @@ async def test_the_phase_of_heartbeats_and_loops_does_not_matter(name: str, seed
     assert await differences(name, seed) == []
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("seed", [1, 2, 3])
 @pytest.mark.parametrize("name", SHORT)
 async def test_the_outcome_does_not_depend_on_random_names_uids_or_tie_breaks(name: str, seed: int) -> None:

@@ -172,15 +172,13 @@ EFFECTS = {
     "kubelet.nodeStatusReportFrequency": ("20s", partial(writes, NODES, "node-1"), 2, 4),
     "kubelet.nodeLeaseDurationSeconds": (8, partial(writes, LEASES, "node-1"), 28, 30),
 }
-QUICK = (f"{MANAGER}.node-monitor-grace-period", "scheduler.leader-elect", "kubelet.nodeLeaseDurationSeconds")
-SLOW = [pytest.param(key, marks=pytest.mark.full("library")) for key in EFFECTS if key not in QUICK]
 
 
 def test_every_flag_has_a_measurement():
     assert EFFECTS.keys() == FLAGS.keys()
 
 
-@pytest.mark.parametrize("key", [*QUICK, *SLOW])
+@pytest.mark.parametrize("key", EFFECTS)
 def test_the_flag_has_its_effect(key):
     value, measure, lowest, highest = EFFECTS[key]
     assert lowest <= run(partial(measure, {key: value})) <= highest
@@ -204,7 +202,6 @@ async def test_skipped_heartbeats_do_not_count_as_missing(flags):
         assert not [rule for rule in rules if rule.startswith("node.heartbeat")]
 
 
-@pytest.mark.full("library")
 @pytest.mark.cluster(settle=False, extra_config={f"{MANAGER}.node-monitor-grace-period": "10s"})
 async def test_a_grace_period_that_rarely_expires_between_heartbeats_is_not_skipped(cluster):
     rules = rules_of(cluster)

@@ -75,7 +75,6 @@ def test_an_edited_flag_takes_effect_and_survives_a_restart(tmp_path):
     run(partial(second, run(first)))
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize(
     ("program", "flag", "valid", "endpoint"),
     [
@@ -103,7 +102,6 @@ def test_an_invalid_flag_stops_the_component_until_it_is_corrected(tmp_path, pro
     run(partial(second, run(first)))
 
 
-@pytest.mark.full("library")
 async def test_the_scheduler_and_the_etcd_members_restart_with_an_edited_flag(tmp_path):
     async with served(tmp_path, etcd_members=3) as (cluster, _):
         await add_flag(cluster, "etcd", "--election-timeout=3000")

@@ -67,7 +67,6 @@ def test_a_student_advances_stage_by_stage(call: Call) -> None:
     ]
 
 
-@pytest.mark.full("searches")
 @pytest.mark.usefixtures("started")
 def test_watch_checks_the_failed_stage_first_after_each_change(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     versions = iter([SOLVES_FIRST_STAGE, SOLVES_FIRST_STAGE + "\n", SOLVES_BOTH_STAGES])
@@ -86,7 +85,6 @@ def test_watch_checks_the_failed_stage_first_after_each_change(call: Call, monke
     assert code == 130
 
 
-@pytest.mark.full("searches")
 def test_a_teachers_lab_runs_only_with_consent(
     lab_directory: Path, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -100,14 +98,12 @@ def test_a_teachers_lab_runs_only_with_consent(
         assert "runs Python on this machine (lab.py), and you do not trust it" in err
 
 
-@pytest.mark.full("searches")
 def test_a_missing_client_library_is_named_with_its_extra(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(checker, "find_spec", lambda _: None)
     code, _, err = call("lab", "start", "scheduler")
     assert (code, install_advice("labs") in err) == (2, True)
 
 
-@pytest.mark.full("searches")
 @pytest.mark.parametrize(
     ("config", "arguments", "message"),
     [
@@ -130,7 +126,6 @@ def test_bad_input_is_explained(config: str, arguments: tuple[str, ...], message
     assert message in err
 
 
-@pytest.mark.full("searches")
 @pytest.mark.usefixtures("started")
 def test_the_whole_output_and_traceback_are_in_a_file_that_the_failure_names(call: Call) -> None:
     code = "for number in range(20): print('line', number)\nprint('x' * 900)\nbreakpoint()\ndef fail(): 1 / 0\nfail()"
@@ -152,7 +147,6 @@ def test_the_whole_output_and_traceback_are_in_a_file_that_the_failure_names(cal
     ]
 
 
-@pytest.mark.full("searches")
 @pytest.mark.usefixtures("started")
 def test_a_program_that_ends_the_process_fails_its_stage(call: Call) -> None:
     Path("main.py").write_text("import posix\nprint('last words')\nposix._exit(0)")
@@ -184,7 +178,6 @@ LAB = Lab(programs=LAB.programs, cluster=LAB.cluster, stages=[Stage(crashes), St
 """
 
 
-@pytest.mark.full("searches")
 @pytest.mark.usefixtures("started")
 def test_a_seed_selects_the_workload_and_the_program_does_not_get_it(call: Call, lab_directory: Path) -> None:
     with (lab_directory / "lab.py").open("a") as file:
@@ -199,7 +192,6 @@ def test_a_seed_selects_the_workload_and_the_program_does_not_get_it(call: Call,
     assert ("KUBECONFIG" in output, "987654321" in output) == (True, False)
 
 
-@pytest.mark.full("searches")
 @pytest.mark.usefixtures("started")
 def test_a_stage_that_passes_lists_the_crashes_after_its_faults(call: Call, lab_directory: Path) -> None:
     with (lab_directory / "lab.py").open("a") as file:

@@ -205,7 +205,6 @@ def test_only_commands_that_run_submitted_code_are_used(tmp_path: Path, config: 
     assert (bool(used.commands), bool(submission.notes)) == (is_used, not is_used)
 
 
-@pytest.mark.full("programs")
 def test_a_lack_of_memory_is_not_blamed_on_the_lab(call: Call, lab_directory: Path, tmp_path: Path) -> None:
     file = lab_directory / "lab.py"
     file.write_text(file.read_text().replace('await expect(run, "one")', "raise MemoryError"))

@@ -47,7 +47,6 @@ def failure_of(directory: Path, stage: int, old: str, new: str) -> Failure:
     return result.failure
 
 
-@pytest.mark.full("searches")
 @pytest.mark.parametrize(("stage", "rule", "old", "new"), MISTAKES.values(), ids=MISTAKES)
 def test_a_mistake_breaks_a_rule_that_has_hints(tmp_path: Path, stage: int, rule: str, old: str, new: str) -> None:
     assert failure_of(tmp_path, stage, old, new).rule == rule

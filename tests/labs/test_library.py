@@ -17,16 +17,12 @@ from kubesim.labs import load_lab
 from kubesim.labs.checker import check_lab
 from kubesim.labs.errors import CRASH
 from kubesim.labs.library import library
-from tests.tiers import full_cases
 
 SOLUTIONS = Path(__file__).with_name("solutions")
 LABS = list(library())
 MISTAKES = {lab: yaml.safe_load((SOLUTIONS / lab / "wrong.yaml").read_text()) for lab in LABS}
-IN_CI = SOLUTIONS / "scheduler" / "reference"
 CORRECT = [
-    pytest.param(
-        lab, directory, id=f"{lab}-{directory.name}", marks=() if directory == IN_CI else pytest.mark.full("searches")
-    )
+    pytest.param(lab, directory, id=f"{lab}-{directory.name}")
     for lab in LABS
     for directory in (SOLUTIONS / lab / "reference", *sorted((SOLUTIONS / lab).glob("other/*/")))
 ]
@@ -42,7 +38,7 @@ def test_every_stage_has_a_wrong_solution_whose_rule_has_hints(name: str) -> Non
     assert [mistake["rule"] for mistake in MISTAKES[name] if not lab.hints(mistake["rule"])] == []
 
 
-@pytest.mark.parametrize("name", full_cases("searches", LABS, in_ci=["scheduler"]))
+@pytest.mark.parametrize("name", LABS)
 def test_the_starter_fails_the_first_stage_without_crashing(name: str) -> None:
     lab = load_lab(name)
     [stage] = check_lab(lab, lab.directory / "starter").stages
@@ -66,7 +62,6 @@ def test_a_correct_solution_passes_every_stage(name: str, directory: Path, tmp_p
     assert bool(result.score) == (lab.definition.score is not None)
 
 
-@pytest.mark.full("searches")
 @pytest.mark.parametrize(("name", "mistake"), WRONG)
 def test_a_wrong_solution_fails_first_at_its_stage(name: str, mistake: dict[str, Any], tmp_path: Path) -> None:
     # All solutions are copied, because one may refer to the files of another lab.

@@ -17,8 +17,6 @@ from kubesim.sim import run
 from kubesim.testing import checked_cluster, eventually
 from kubesim.web.run_data import heading_of
 
-pytestmark = pytest.mark.full("programs")
-
 HOSTNAME = "kubernetes.io/hostname"
 ZONE = "topology.kubernetes.io/zone"
 SAVED = Path(".kubesim/test_counterexample_stops/belief")

@@ -229,7 +229,6 @@ def test_a_condition_that_fails_within_an_instant_is_saved():
     assert stops[-1].frames[-1].state.unscheduled_count == 2, "the figure has the state that the test saw"
 
 
-@pytest.mark.full("searches")
 def test_a_shrunk_run_keeps_its_faults_and_its_failed_and_interrupted_commands():
     @settings(stateful_step_count=3)
     class Web(ClusterMachine):

@@ -221,7 +221,6 @@ def test_anyio_tests_and_virtual_time_tests_can_be_mixed(pytester: pytest.Pytest
     assert outcomes(pytester, text)[0] == {"passed": 2}
 
 
-@pytest.mark.full("programs")
 def test_workers_of_xdist_have_clusters(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("async def test_it(cluster):\n    await cluster.run_for(1)\n")
     pytester.runpytest_subprocess("-n", "1", "-p", "no:cacheprovider").assert_outcomes(passed=1)

@@ -18,8 +18,6 @@ from kubesim.testing.faults import Exploration
 from tests.testing import history
 from tests.testing.operators import DEFINITION
 
-pytestmark = pytest.mark.full("searches")
-
 SITE = crd(DEFINITION)
 RUNS = 40
 

@@ -202,7 +202,6 @@ async def test_checked_cluster_takes_addons():
         await bind_claim(cluster)
 
 
-@pytest.mark.full("programs")
 def test_the_server_takes_addons(tmp_path):
     server = Server(tmp_path, nodes=1, addons=STORAGE)
     server.start()
@@ -212,7 +211,6 @@ def test_the_server_takes_addons(tmp_path):
         server.stop()
 
 
-@pytest.mark.full("library")
 def test_every_addon_passes_the_invariants():
     from kubesim.addons import ADDONS
 
@@ -238,7 +236,6 @@ TestSmall = Small.TestCase
 """
 
 
-@pytest.mark.full("programs")
 def test_the_repeat_command_of_a_sweep_saves_the_counterexample(tmp_path):
     def shell(command):
         line = f"PATH={Path(sys.executable).parent}:$PATH; {command}"

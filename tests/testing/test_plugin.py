@@ -201,7 +201,6 @@ def test_the_plugin_imports_the_cluster_only_when_a_test_needs_it(pytester: pyte
     assert outcomes(pytester, text)[0] == {"passed": 1}
 
 
-@pytest.mark.full("programs")
 def test_each_failure_under_given_gets_a_separate_counterexample(pytester: pytest.Pytester) -> None:
     text = """
         import pytest

@@ -55,7 +55,6 @@ async def live(cluster: SimCluster) -> None:
     await cluster.run_for(660)  # kopf, when it is cancelled, sets a timer that kills its process after ten minutes.
 
 
-@pytest.mark.full("searches")
 def test_an_operator_catches_up_after_downtime_at_the_same_time_in_every_run() -> None:
     async def main() -> list[tuple[int, str]]:
         async with checked_cluster(seed=3, behavior="hollow") as cluster:
@@ -67,7 +66,6 @@ def test_an_operator_catches_up_after_downtime_at_the_same_time_in_every_run() -
     assert run(main) == first
 
 
-@pytest.mark.full("searches")
 def test_kopf_works_whichever_wake_up_is_delayed() -> None:
     async def one_site(cluster: SimCluster) -> None:
         await cluster.apply(SITE.object("blog", text="hello"))
@@ -77,7 +75,6 @@ def test_kopf_works_whichever_wake_up_is_delayed() -> None:
     simulate(operator=operator, explore=faults.each_delay(), runs=40, kinds=[SITE])(one_site)()
 
 
-@pytest.mark.full("searches")
 @pytest.mark.filterwarnings("default")  # Those of the clients.
 @pytest.mark.parametrize("client", CLIENTS.split())
 def test_any_client_reaches_the_apiserver_and_is_affected_by_faults(client, capsys):
@@ -92,7 +89,6 @@ def test_any_client_reaches_the_apiserver_and_is_affected_by_faults(client, caps
     gc.collect()  # A crashed client leaves sockets open; their warnings belong to this test, not to a later one.
 
 
-@pytest.mark.full("searches")
 def test_a_program_that_exits_on_any_error_passes():
     """It is restarted, as a kubelet would restart it."""
 
@@ -187,7 +183,6 @@ async def test_a_program_never_reads_the_kubeconfig_of_its_user(cluster, tmp_pat
     assert real.read_text() == "production"
 
 
-@pytest.mark.full("searches")
 def test_threads_of_an_operator_take_no_time_and_end_in_order():
     seen, before = [], (time.sleep, threading.Lock, open)
 
@@ -222,7 +217,6 @@ def test_a_handler_that_always_raises_fails_the_test():
     simulate(operator=operator(2), kinds=[DEFINITION])(nothing)()
 
 
-@pytest.mark.full("searches")
 def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
     """This is a bug in kopf (docs/known-controller-bugs.md). Check whether it is fixed when upgrading kopf."""
     assert kopf.__version__ == "1.45.2"
@@ -240,7 +234,6 @@ def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
         )()
 
 
-@pytest.mark.full("searches")
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_the_search_continues_after_the_known_bug_of_kopf(has_bug, capsys):
     registry = kopf.OperatorRegistry()
@@ -265,7 +258,6 @@ def test_the_search_continues_after_the_known_bug_of_kopf(has_bug, capsys):
         assert "Known bug in kopf 1.45.2, not in your handlers" in capsys.readouterr().out
 
 
-@pytest.mark.full("searches")
 def test_a_verdict_does_not_depend_on_when_python_collects_garbage():
     """A crashed program must leave no task behind, because asyncio reports it when it is collected."""
 
@@ -279,7 +271,6 @@ def test_a_verdict_does_not_depend_on_when_python_collects_garbage():
     simulate(operator=kopf_operator(EXAMPLES / "kopf_sites.py"), explore=explore, runs=6, kinds=[SITE])(collecting)()
 
 
-@pytest.mark.full("searches")
 def test_a_program_that_polls_without_sleeping_gets_an_error_that_names_its_request(monkeypatch) -> None:
     """Time does advance after a thread's first turns, but far too slowly for such a loop to end."""
     monkeypatch.setattr("kubesim.sim.threads.POLLS_MAX", 10)

@@ -17,7 +17,7 @@ from kubesim.testing.final_state import plain
 from tests.testing.operators import DEFINITION, site
 
 # On a busy machine, a search can exceed the default.
-pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
+pytestmark = pytest.mark.timeout(600)
 
 # The start of a program that needs only the standard library.
 CLIENT = """

@@ -24,7 +24,7 @@ from kubesim.testing.fault_search.search_workers import requested_workers
 from kubesim.testing.fault_search.side_effects import EffectGuard, fingerprint
 from tests.testing.operators import DEFINITION, SiteController, site
 
-pytestmark = [pytest.mark.timeout(600), pytest.mark.full("searches")]
+pytestmark = pytest.mark.timeout(600)
 
 ROOT = Path(__file__).parents[2]
 KOPF_SITE = crd(ROOT / "examples" / "sites-crd.yaml")

@@ -164,7 +164,6 @@ MISTAKES = {
 }
 
 
-@pytest.mark.full("searches")
 @pytest.mark.parametrize("operator", MISTAKES, ids=lambda operator: operator.__name__)
 def test_a_bug_is_found_without_any_test_code(operator: Any) -> None:
     said = found(operator)
@@ -172,12 +171,10 @@ def test_a_bug_is_found_without_any_test_code(operator: Any) -> None:
     assert "\nto replay: kubesim test replay .kubesim/" in said
 
 
-@pytest.mark.full("searches")
 def test_a_correct_operator_passes() -> None:
     simulate(operator=SiteController, explore="all", runs=40, kinds=[SITE])(nothing)()
 
 
-@pytest.mark.full("searches")
 @simulate(
     operator=SiteController,
     explore=faults.crash_after_each_write() | faults.late_events(2) | faults.any_order(),
@@ -213,7 +210,6 @@ def test_a_failure_is_shrunk_and_can_be_replayed(
     assert " is created with " in capsys.readouterr().out, "and all of it is told"
 
 
-@pytest.mark.full("searches")
 def test_a_request_that_the_operators_cluster_role_forbids_is_found() -> None:
     everything = {"apiGroups": ["example.com", "apps"], "resources": ["*"], "verbs": ["*"]}
     said = found(SiteController, rules=[everything], explore=None)
@@ -222,7 +218,6 @@ def test_a_request_that_the_operators_cluster_role_forbids_is_found() -> None:
     simulate(operator=SiteController, rules=[everything, services], kinds=[SITE])(nothing)()
 
 
-@pytest.mark.full("searches")
 def test_an_error_of_the_operator_keeps_its_traceback() -> None:
     class Raises(SiteController):
         async def reconcile(self, key: str) -> None:
@@ -253,14 +248,12 @@ class WaitsForTheEvent(SiteController):
             await self.create(CONFIG_MAPS, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
 
 
-@pytest.mark.full("searches")
 def test_an_operator_that_depends_on_a_lost_watch_event_is_found() -> None:
     """A relist shows only that an object is gone, not the events that led to it."""
     said = found(WaitsForTheEvent, explore=faults.missed_events())
     assert re.search(r"leaves behind ConfigMap default/dns-.*\nwith missed watch events at test step \d", said), said
 
 
-@pytest.mark.full("searches")
 def test_a_correct_operator_survives_node_failures() -> None:
     simulate(operator=SiteController, explore=faults.node_failures(), runs=4, kinds=[SITE])(nothing)()
 
@@ -273,12 +266,10 @@ class StartsSlowly(SiteController):
         await super().run()
 
 
-@pytest.mark.full("searches")
 def test_an_operator_gets_time_to_restart_after_a_crash() -> None:
     simulate(operator=StartsSlowly, explore=faults.crash_after_each_write(), runs=30, kinds=[SITE])(nothing)()
 
 
-@pytest.mark.full("searches")
 def test_an_exceeded_quota_is_not_reported_as_missing_permissions() -> None:
     """Admission also returns 403, whatever the operator's ClusterRole allows."""
 
@@ -304,7 +295,6 @@ class LooksOnlyAtSites(SiteController):
         return
 
 
-@pytest.mark.full("searches")
 def test_each_remaining_object_is_reconciled_after_a_deletion_fault() -> None:
     """An operator need not watch what it creates, even if the test itself has deleted another object."""
 
@@ -324,6 +314,5 @@ class OneAfterTheOther(Exploration):
         yield Fault(fault.REPLICA, 6, 60), Fault(fault.GONE, 10)
 
 
-@pytest.mark.full("searches")
 def test_the_replica_that_writes_is_the_one_that_crashes() -> None:
     simulate(operator=StepsDown, explore=OneAfterTheOther(), runs=4, kinds=[SITE])(nothing)()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import find, given, settings
 from hypothesis import strategies as st
 
@@ -39,7 +38,6 @@ async def test_both_containers_of_a_pod_keep_running(cluster: SimCluster) -> Non
     assert [(each["ready"], each["restartCount"]) for each in statuses] == [(True, 0)] * 2
 
 
-@pytest.mark.full("searches")
 @quickly
 @given(st.lists(deployments(), min_size=1, max_size=5))
 def test_every_deployment_is_accepted(made: list[Object]) -> None:
@@ -75,7 +73,6 @@ async def carried_out(schedule: list[FaultAt]) -> None:
         assert all(process.is_running for host in cluster.faults.hosts.values() for process in host.processes.values())
 
 
-@pytest.mark.full("searches")
 @settings(quickly, max_examples=10)
 @given(fault_schedules(nodes=2, processes=("scheduler",)))
 def test_a_fault_schedule_can_be_injected(schedule: list[FaultAt]) -> None:

@@ -36,7 +36,6 @@ def runner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> CliRunner:
     return CliRunner()
 
 
-@pytest.mark.full("searches")
 def test_a_seed_gives_the_same_result_on_every_worker() -> None:
     runs = list(plan(range(1, 4), {"cluster.nodes": ["3", "4"]}))
     work = partial(play, "node-failure")
@@ -57,7 +56,6 @@ def dies(folder: Path, runs: Sequence[Planned]) -> list[Outcome]:
     return [Outcome(seed=each.seed, settings={}) for each in runs]
 
 
-@pytest.mark.full("searches")
 def test_a_worker_that_dies_loses_no_result(tmp_path: Path) -> None:
     """Its runs are repeated. Only a run that kills every worker counts as failed."""
     chunks = chunks_of(plan(range(25), {}))
@@ -112,7 +110,6 @@ def test_failures_with_one_cause_are_counted_together() -> None:
         plot(outcomes, "t")
 
 
-@pytest.mark.full("searches")
 def test_a_dask_worker_imports_the_users_modules_again(runner):
     Path("test_it.py").write_text("import my_operator\ndef test_it():\n    assert my_operator.WORKS\n")
     for works in (True, False):

@@ -247,7 +247,6 @@ def test_a_deployment_that_switches_to_recreate_while_it_is_scaled_converges_aft
         assert len(machine.cluster.pods()) == 5
 
 
-@pytest.mark.full("searches")
 def test_pods_converge_after_the_remedies_if_their_nodes_register_again_with_other_pod_cidrs():
     service = manifest("v1", "Service", "agent", spec={"selector": {"app": "agent"}, "ports": [{"port": 80}]})
     service["metadata"]["labels"] = {GENERATED: "true"}
@@ -262,7 +261,6 @@ def test_pods_converge_after_the_remedies_if_their_nodes_register_again_with_oth
         assert machine._history.state.get("Node", "node-2").spec["podCIDR"] != "10.244.2.0/24"
 
 
-@pytest.mark.full("searches")
 def test_a_daemon_set_counts_a_node_that_has_registered_again_after_the_remedy(monkeypatch):
     monkeypatch.setattr(WholeClusterMachine, "finish", lambda self: recovery.Recovery(self, self._history).converge())
     with started() as machine:
@@ -281,7 +279,6 @@ def run_daemon_set():
         machine.wait(10)
 
 
-@pytest.mark.full("searches")
 def test_a_pod_may_stay_ready_on_a_lost_node_that_had_reported_not_ready(monkeypatch):
     def finish(self):
         self.fault("partition", "node-2", "apiserver")
@@ -296,7 +293,6 @@ def test_a_pod_may_stay_ready_on_a_lost_node_that_had_reported_not_ready(monkeyp
         machine.wait(60)
 
 
-@pytest.mark.full("searches")
 def test_a_pod_may_not_stay_ready_on_a_node_that_was_lost_while_it_was_ready(monkeypatch):
     async def skip(*_):
         return True
@@ -311,7 +307,6 @@ def test_a_pod_may_not_stay_ready_on_a_node_that_was_lost_while_it_was_ready(mon
         run_daemon_set()
 
 
-@pytest.mark.full("searches")
 def test_a_rejection_for_pressure_breaks_a_property_in_a_run_without_a_tenant(monkeypatch):
     monkeypatch.setattr(EvictionManager, "conditions", ("DiskPressure",))
     monkeypatch.setattr(WholeClusterMachine, "finish", lambda _: None)

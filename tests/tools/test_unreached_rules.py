@@ -1,12 +1,9 @@
 """The report of the rules that a sweep did not reach."""
 
-import pytest
-
 from kubesim.history.rule_catalog import all_rules
 from tools.unreached_rules import report
 
 
-@pytest.mark.full("searches")
 def test_the_report_lists_the_rules_that_no_process_has_recorded(tmp_path):
     first, second, *others = all_rules()
     (tmp_path / "one").write_text(f"{second.id}\ncustom.rule", encoding="utf-8")

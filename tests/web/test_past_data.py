@@ -4,8 +4,6 @@ import gzip
 from pathlib import Path
 from types import SimpleNamespace
 
-import pytest
-
 import kubesim_fidelity
 from kubesim.history.narration.narrator import fault_line
 from kubesim.history.recording import decode_lines
@@ -24,7 +22,6 @@ def past_of(rows):
     return storyboard.draw_past(storyboard.take(is_complete=True))
 
 
-@pytest.mark.full("library")
 def test_a_mark_has_a_true_frame_even_if_all_others_are_left_out(monkeypatch):
     monkeypatch.setattr(recorded, "FRAMES_MAX", 0)
     frames, (command, fault) = past_of(lesson_rows("node-failure"))

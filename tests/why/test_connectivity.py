@@ -53,22 +53,15 @@ async def causes(cluster):
     return [each["cause"] for each in (await explain_object(cluster, {}))["problems"]]
 
 
-@pytest.mark.parametrize(
-    "names",
-    [
-        pytest.param(["target-port", "ingress-port", "policy-blocks-dns", "plain", "unknown-program"], id="some"),
-        pytest.param(list(CASES), id="all", marks=pytest.mark.full("library")),
-    ],
-)
-async def test_a_broken_network_is_one_problem_and_a_healthy_one_is_none(cluster, names):
-    for name in names:
+async def test_a_broken_network_is_one_problem_and_a_healthy_one_is_none(cluster):
+    for name in CASES:
         await cluster.kubectl.run(f"create namespace {name}")
     await prepare(cluster)
-    for name in names:
+    for name in CASES:
         await apply(cluster, (*BASE, *CASES[name]["steps"]), name)
     await cluster.run_for(180)
     wrong = []
-    for name in names:
+    for name in CASES:
         case = CASES[name]
         answer = await explain_object(cluster, {"namespace": name})
         listed = [each["objects"] for each in answer["problems"]]
@@ -166,7 +159,6 @@ async def test_the_answer_says_where_it_did_not_look(cluster):
     assert limit.startswith("connections to Services")
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("name", exercises())
 def test_a_solved_exercise_has_no_problems(name):
     exercise = load_exercise(find_exercise(name))

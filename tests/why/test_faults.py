@@ -27,8 +27,6 @@ BLOCKING = [
     (PLAIN, "partition: [scheduler, apiserver]", "partition between scheduler and apiserver"),
     (PLAIN, "crash: control-plane", "host control-plane crashed"),
     (REDUNDANT, "fill: etcd-1", "etcd-1 has raised the NOSPACE alarm"),
-]
-MORE_BLOCKING = [
     (PLAIN, "pause: control-plane", "control-plane was paused"),
     (PLAIN, "stop: scheduler", "scheduler was stopped"),
     (PLAIN, "pause: scheduler; restart: scheduler", "scheduler was paused"),
@@ -95,10 +93,7 @@ async def scale_up(cluster, faults):
     await inject_all(cluster, faults)
 
 
-@pytest.mark.parametrize(
-    ("options", "faults", "cause"),
-    [*BLOCKING, *(pytest.param(*row, marks=pytest.mark.full("searches")) for row in MORE_BLOCKING)],
-)
+@pytest.mark.parametrize(("options", "faults", "cause"), BLOCKING)
 async def test_a_blocking_fault_is_named_with_a_remedy_that_works(options, faults, cause):
     async with SimCluster(nodes=3, **options) as cluster:
         explanations = Explanations(cluster)

@@ -4,7 +4,6 @@ import pytest
 
 from kubesim.cluster import SimCluster
 from tests.seeding import seeds
-from tests.tiers import full_cases
 from tests.why.generated.judge import Judge
 from tests.why.generated.mistakes import MISTAKES, Case
 
@@ -12,7 +11,7 @@ SEEDS = seeds(len(MISTAKES))
 
 
 @pytest.mark.property
-@pytest.mark.parametrize("seed", full_cases("library", SEEDS, in_ci=(SEEDS[2], SEEDS[4], SEEDS[-1])))
+@pytest.mark.parametrize("seed", SEEDS)
 async def test_every_path_names_the_planted_mistake_and_a_healthy_application_has_no_problem(seed):
     case = Case(seed)
     async with SimCluster(case.app.nodes, seed=seed) as cluster:

@@ -3,7 +3,6 @@
 import asyncio
 from contextlib import suppress
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -14,8 +13,6 @@ from kubesim.kubectl import KubectlError
 from kubesim.sim import run
 from kubesim.why import ClusterHistory, why
 from tests.decided import assert_describable, deciding
-
-pytestmark = pytest.mark.full("searches")
 
 KINDS = {resource.kind: resource for resource in reversed(resources.RESOURCES)}
 ASKED = (

@@ -132,7 +132,6 @@ def object_of(cluster: SimCluster, question: Question) -> str:
     return f"pod/{key.partition('/')[2]}"
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("question", load_questions())
 async def test_why_gives_the_answer_of_the_thread(cluster: SimCluster, question: Question) -> None:
     cluster.registries.is_strict = True

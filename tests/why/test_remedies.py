@@ -119,7 +119,6 @@ async def test_an_hpa_names_a_foreign_pod_and_an_assumed_cost(cluster):
         assert "requestCpu" in remedy
 
 
-@pytest.mark.full("programs")
 @pytest.mark.parametrize("image", ["shop:1", "nginx"])
 async def test_one_wget_loop_scales_an_hpa(cluster, image):
     await Addons(cluster).enable("metrics-server")

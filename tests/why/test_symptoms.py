@@ -13,7 +13,6 @@ from kubesim.proxy.attempt_log import RECORDS_MAX
 from kubesim.serve.control.why import explain_object
 from kubesim.why.packet import trace_packet
 from tests.explained import ask, stated
-from tests.tiers import full_cases
 from tests.why.test_references import answer_after
 
 CASES = yaml.safe_load(Path(__file__).with_name("symptoms.yaml").read_text(encoding="utf-8"))
@@ -58,7 +57,7 @@ def headline(cluster, wanted):
     return ask(cluster, wanted)["summary"]["headline"]
 
 
-@pytest.mark.parametrize("name", full_cases("library", CASES, in_ci=list(CASES)[::5]))
+@pytest.mark.parametrize("name", CASES)
 async def test_the_headline_has_the_cause_of_a_request_that_curl_cannot_make(cluster, name):
     case = CASES[name]
     source = case.get("source", "client")

@@ -60,7 +60,6 @@ async def found_in(lesson: str) -> tuple[dict[str, Any], list[str]]:
     }, [line["text"] for line in page["lines"] if line.get("revisions") or line.get("verb") or line.get("due")]
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("lesson", ["node-failure", "rolling-update", "eager-liveness-probe"])
 def test_rewording_the_narration_changes_only_its_text(lesson: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The narration can be reworded or translated by changing only words.py."""

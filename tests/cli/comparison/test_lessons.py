@@ -69,7 +69,7 @@ def test_every_output_names_the_expectations_that_were_not_checked(call: Call, t
     assert result["unchecked"][0] == "in step 1, shop answers 0 of 5 connections from customer"
 
 
-@pytest.mark.parametrize(("grace", "toleration"), [(20, 30), pytest.param(120, 90, marks=pytest.mark.full("library"))])
+@pytest.mark.parametrize(("grace", "toleration"), [(20, 30), (120, 90)])
 def test_node_failure_agrees_at_other_settings(call: Call, grace: int, toleration: int) -> None:
     settings = (f"--set=toleration={toleration}", f"--set=grace={grace // 60}m{grace % 60}s")
     done = call("compare", "scenario", "node-failure", "--recorded", *settings, "--output", "json")
@@ -108,7 +108,6 @@ def test_the_recordings_are_small_and_do_not_identify_their_machine() -> None:
         )
 
 
-@pytest.mark.full("library")
 @pytest.mark.timeout(600)
 def test_the_documented_results_are_those_of_the_recordings(call: Call) -> None:
     lessons = json.loads(call("compare", "--all-lessons", "--recorded", "--output", "json").out)["lessons"]

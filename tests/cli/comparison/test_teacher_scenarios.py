@@ -13,7 +13,6 @@ from kubesim.history.compare.runs import Report
 from kubesim.interop.comparison.simulating import compare_with_simulation
 from kubesim.lessons.scenario import load_scenario
 from tests.cli.comparison.planting import GRACE, flag, result, returns, value
-from tests.tiers import full_cases
 
 RECORDED = Path(__file__).parents[2] / "golden" / "recorded-scenarios"
 
@@ -52,7 +51,7 @@ def compared(name: str, simulated: Path) -> Report:
     )
 
 
-@pytest.mark.parametrize("name", full_cases("searches", FAULTS, in_ci={"statefulset-ordered-scaling"}))
+@pytest.mark.parametrize("name", FAULTS)
 def test_a_scenario_differs_only_with_its_fault(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     plant, words = FAULTS[name]
     correct = compared(name, tmp_path / "correct")
@@ -63,7 +62,6 @@ def test_a_scenario_differs_only_with_its_fault(name: str, tmp_path: Path, monke
     assert [row.status for row in faulty.expectations or () if words in row.text] == ["differs"]
 
 
-@pytest.mark.full("searches")
 def test_a_loop_differs_only_if_it_ends_on_one_side(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     correct = compared("taint-loop", tmp_path / "correct")
     assert (correct.status, correct.looping) == ("agrees", ("Deployment/web",))

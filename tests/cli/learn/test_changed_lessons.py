@@ -7,7 +7,6 @@ import pytest
 
 from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.parameters import as_text
-from tests.tiers import full_cases
 
 # A pattern for the output of each "Try" line with --set. tests/e2e/test_documentation.py runs the other lines.
 EFFECTS = {
@@ -77,7 +76,7 @@ def test_every_suggested_change_has_a_tested_effect():
     assert {line.replace("--set ", "").strip() for line in lines} == set(EFFECTS)
 
 
-@pytest.mark.parametrize("line", full_cases("library", EFFECTS, in_ci=["drain maxUnavailable=0"]))
+@pytest.mark.parametrize("line", EFFECTS)
 def test_a_suggested_change_succeeds_and_shows_its_effect(run, line):
     done = run(line)
     assert (done.code, done.err) == (0, "")
@@ -85,7 +84,6 @@ def test_a_suggested_change_succeeds_and_shows_its_effect(run, line):
     assert not set("✔✘") & set(done.out)
 
 
-@pytest.mark.full("library")
 @pytest.mark.timeout(600)
 def test_written_stops_resolve_for_all_values_that_keep_them(run):
     lines = []
@@ -111,7 +109,6 @@ def test_a_changed_field_gets_automatic_stops_and_keeps_its_exit_code(run):
     assert "victim" not in done.out
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize(
     ("line", "pattern"),
     [

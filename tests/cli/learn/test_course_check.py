@@ -36,7 +36,6 @@ def place_of(file: str, text: str) -> str:
     return next(f"{file}, line {number}" for number, line in enumerate(lines, 1) if text in line)
 
 
-@pytest.mark.full("library")
 def test_a_new_course_passes_and_no_step_is_marked_as_done(call: Call, course: Files) -> None:
     outcome = call("course", "check")
     assert (outcome.code, outcome.err) == (0, "")
@@ -151,7 +150,6 @@ def test_placeholders_are_found_in_prose_but_not_in_code(course: Files) -> None:
     assert in_page.startswith("drain-budget/lesson.md, line 7: {pods} is not filled in")
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize(
     ("file", "old", "new", "field", "message"),
     [

@@ -9,10 +9,7 @@ import sys
 from pathlib import Path
 from subprocess import PIPE
 
-import pytest
 
-
-@pytest.mark.full("programs")
 def test_a_port_must_be_valid_and_free_and_ctrl_c_prints_nothing(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "kubesim.cli.main", "course", "open", "--url", f"--data-dir={tmp_path}", "--port"]
     with socket.create_server(("127.0.0.1", 0)) as taken:

@@ -35,7 +35,6 @@ def press(monkeypatch):
     return set_keys
 
 
-@pytest.mark.full("library")
 def test_only_three_correct_first_tries_in_a_row_complete_a_drill(call, course, press):
     press(" " + "a" + "ab" + "\r" + "aa" + "q")
     text = " ".join(click.unstyle(call("course", "start", ".").out).split())
@@ -69,7 +68,6 @@ def test_the_copy_of_a_drill_comes_with_advice_for_a_drill(call, course):
     assert "drill/copy" in text
 
 
-@pytest.mark.full("library")
 def test_course_check_names_an_unfair_round_and_a_fixed_answer(call, course):
     def check():
         [step] = json.loads(call("course", "check", "-o", "json").out)["steps"]

@@ -90,13 +90,11 @@ def test_a_sweep_tabulates_and_plots_every_combination_and_goes_on_after_a_rejec
     assert [each.get("fill") for each in plot.findall(".//{*}circle")] == ["#369", "#c33"]
 
 
-@pytest.mark.full("library")
 def test_the_example_of_the_manual_has_one_solution(call):
     Path("scenario.yaml").write_text(re.search(r"```yaml\n(.*?)```", MANUAL.read_text("utf-8"), re.DOTALL)[1])
     assert "with every seed: 1 of 9." in call("sweep", "scenario.yaml", "--jobs", "1", "--seeds", "4").out
 
 
-@pytest.mark.full("library")
 def test_only_a_solution_completes_the_step(call):
     call("run", "rollout-limits", "--quiet")
     assert not steps_done(home_of_environment())
@@ -104,7 +102,6 @@ def test_only_a_solution_completes_the_step(call):
     assert list(steps_done(home_of_environment())) == ["experiment/rollout-limits"]
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("name", experiments())
 def test_a_recorded_run_and_a_sweep_give_the_numbers_of_the_page(call, name):
     loaded = load_scenario(experiments()[name])

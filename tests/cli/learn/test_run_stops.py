@@ -17,7 +17,6 @@ from kubesim.presentation.stops.selection import Selector
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
 from tests.presentation.stops.lessons import COURSE, lesson_rows
-from tests.tiers import full_cases
 
 HEAD = """\
 apiVersion: kubesim.dev/v1alpha1
@@ -124,7 +123,7 @@ def test_a_run_without_written_stops_needs_no_details_and_encodes_nothing(call, 
     assert call("run", str(scenario())).code == 0
 
 
-@pytest.mark.parametrize("name", full_cases("library", [*COURSE, "drain"], in_ci=["drain"]))
+@pytest.mark.parametrize("name", [*COURSE, "drain"])
 def test_the_terminal_has_the_same_stops_as_the_page(name):
     loaded = load_scenario(find_scenario(name))
     live = LiveStops(loaded)

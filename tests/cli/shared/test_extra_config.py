@@ -31,7 +31,6 @@ spec:
 """
 
 
-@pytest.mark.full("library")
 def test_a_run_and_its_recording_report_the_configured_values(call, tmp_path):
     scenario = tmp_path / "scenario.yaml"
     scenario.write_text(SCENARIO, "utf-8")
@@ -54,7 +53,6 @@ def test_a_run_and_its_recording_report_the_configured_values(call, tmp_path):
     assert "1 min 31 s" in " ".join(call("why", "node/node-2", "--trace", str(trace)).out.split())
 
 
-@pytest.mark.full("library")
 def test_the_copy_for_what_if_has_the_flags_of_the_profile(call, tmp_path):
     profile = ("-p", "test", "--data-dir", str(tmp_path))
     flag = "--extra-config=controller-manager.node-eviction-rate=0"

@@ -75,7 +75,6 @@ def test_a_course_that_cannot_be_graded_is_an_error(call: Call, course: Files) -
     assert "has no exercises or practices" in call("grade", "mine", "--students", "class").err
 
 
-@pytest.mark.full("library")
 def test_a_download_is_replayed_on_the_teachers_current_files(call: Call, course: Files, tmp_path: Path) -> None:
     files = pack_step(Path("mine", SHADOW, "exercise.yaml"))
     (tmp_path / "tab").mkdir()

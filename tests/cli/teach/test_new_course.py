@@ -69,7 +69,6 @@ def test_a_wrong_source_gets_a_suggestion_and_creates_nothing(call: Call) -> Non
     assert not Path("a").exists()
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("step", LIBRARY.files())
 def test_the_copy_of_a_built_in_step_needs_nothing_outside_its_directory(call: Call, step: str) -> None:
     kind, _, name = step.partition("/")

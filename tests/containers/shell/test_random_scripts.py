@@ -22,8 +22,6 @@ from kubesim.containers.shell import work
 from kubesim.sim import run
 from kubesim.sim.loop import SimLoop
 
-pytestmark = pytest.mark.full("searches")
-
 LINES_PER_TURN_MAX = 2_000_000  # A time slice has about 50,000, and a probe runs up to 20 slices in one turn.
 SENTENCE = "the quick brown fox jumps over the lazy dog near the river bank today."
 

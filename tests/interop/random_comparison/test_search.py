@@ -41,8 +41,6 @@ from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import Check
 from kubesim.sim import run
 
-pytestmark = pytest.mark.full("searches")
-
 NAMES = ("node-1", "node-2")
 NODES = [{"name": name, "images": [IMAGE, SHELL_IMAGE]} for name in NAMES]
 SERVICE = {"Service": {"selector": {"app": "web"}, "ports": [{"port": 80}]}}

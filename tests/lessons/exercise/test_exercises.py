@@ -11,13 +11,12 @@ from kubesim.lessons.exercise import Result, exercises, find_exercise, load_exer
 from kubesim.lessons.exercise.progress import points_of
 from kubesim.lessons.exercise.trial import trial, try_repair
 from kubesim.sim import run as run_on_virtual_time
-from tests.tiers import full_cases
 
 # Those that need helm are played with it in tests/e2e/test_course.py.
 BY_THEMSELVES = [name for name, path in exercises().items() if "\n  needs:" not in path.read_text()]
 
 
-@pytest.mark.parametrize("name", full_cases("library", exercises(), in_ci=list(exercises())[::8]))
+@pytest.mark.parametrize("name", exercises())
 def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
     exercise, untouched = load_exercise(find_exercise(name)), list[Result]()
     assert run_on_virtual_time(lambda: trial(exercise, untouched=untouched)) == []
@@ -26,7 +25,6 @@ def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
     assert len([mistake for mistake in exercise.spec.mistakes if mistake.misses]) >= 2
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("name", BY_THEMSELVES)
 def test_alternative_solutions_pass_and_known_mistakes_fail(name: str) -> None:
     exercise = load_exercise(find_exercise(name))

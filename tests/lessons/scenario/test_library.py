@@ -15,7 +15,6 @@ from kubesim.history.recording import ordered_outcome
 from kubesim.lessons.scenario import library, load_library, load_scenario
 from kubesim.lessons.scenario.questions import Question
 from tests.lessons.scenario.playing import check_lesson
-from tests.tiers import full_cases
 
 NAMES = list(library())
 
@@ -40,7 +39,7 @@ def test_every_question_has_an_answer() -> None:
         assert numbered.findall(questions) == numbered.findall(answers) != [], name
 
 
-@pytest.mark.full("library")
+@pytest.mark.full("searches")
 @pytest.mark.parametrize("name", NAMES)
 def test_other_seeds_and_another_order_of_tasks_give_the_same_outcome(played: Any, name: str) -> None:
     """The third run shuffles the tasks that are ready at the same instant, which finds races between them."""
@@ -55,7 +54,7 @@ def test_other_seeds_and_another_order_of_tasks_give_the_same_outcome(played: An
     assert stories[2] == stories[0]
 
 
-@pytest.mark.parametrize("name", full_cases("library", NAMES, in_ci=NAMES[:1]))
+@pytest.mark.parametrize("name", NAMES)
 def test_a_lesson_stops_for_two_or_three_questions(played: Any, name: str) -> None:
     asked = [Question.model_validate(line.ask) for line in played(name).story if line.ask]
     steps = load_scenario(library()[name]).scenario.spec.steps
@@ -73,6 +72,6 @@ def story(recording: list[dict[str, Any]]) -> set[tuple[int, str, str, str]]:
     return {entry.key for entry in entries if entry.kind in kinds and not entry.racy}
 
 
-@pytest.mark.parametrize("name", full_cases("library", NAMES, in_ci=NAMES[::3]))
+@pytest.mark.parametrize("name", NAMES)
 def test_a_lesson_meets_its_expectations_with_the_pinned_narration(name: str, pytestconfig: pytest.Config) -> None:
     check_lesson(name, pytestconfig)

@@ -148,7 +148,6 @@ def test_the_name_of_a_flag_keeps_its_dot():
     assert loaded.scenario.spec.cluster.extra_config == {flag: "2s"}
 
 
-@pytest.mark.full("library")
 def test_the_manifests_of_the_library_are_written_with_the_defaults():
     for path in library().values():
         loaded = load_scenario(path)

@@ -123,7 +123,6 @@ def test_a_budget_grants_evictions_above_its_minimum_and_refuses_the_others():
     assert tops == [("F", 1, ""), ("F", 1, "granted")]
 
 
-@pytest.mark.full("library")
 def test_pending_requests_exceed_the_capacity_while_nodes_boot():
     requests, nodes = final_state(stop_of("growing-cluster", "Nodes are ordered")).plots
     assert list(series_of(requests)) == ["scheduled: 1.8", "Pending: 3.6", "allocatable: 2"]
@@ -169,7 +168,6 @@ def test_only_memory_pressure_gets_a_chart(signal, is_chart):
     ) is is_chart
 
 
-@pytest.mark.full("library")
 def test_an_automatic_stop_draws_the_node_in_all_frames_of_an_eviction():
     rows = ({key: value for key, value in row.items() if key != "stops"} for row in lesson_rows("memory-pressure", 1))
     frames = [frame for stop in stops_of(rows)[0] if stop.figure == "chart" for frame in stop.frames]

@@ -11,7 +11,6 @@ from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 
-library = pytest.mark.full("library")
 WEB = "create deployment web --image=nginx:1.27"
 
 
@@ -91,7 +90,6 @@ def test_a_retained_disk_outlives_its_claim_with_its_file_and_its_place():
     assert problems_of(state) == [("broken", "Released")]
 
 
-@library
 def test_a_disk_is_attached_to_one_node_at_a_time():
     states = [
         final_state(stop_of("one-disk-two-nodes", each)) for each in ("The other node must wait", "The disk moves")
@@ -101,13 +99,11 @@ def test_a_disk_is_attached_to_one_node_at_a_time():
     assert list(map(problems_of, states)) == [[("broken", "attached to node-1")], []]
 
 
-@library
 def test_the_attempts_to_mount_have_doubling_delays():
     attempts = final_state(stop_of("missing-volume", "The delay doubles")).attempts
     assert (attempts.failed, attempts.due) == ([0, 0.5, 1.5, 3.5, 7.5, 15.5, 31.5], 63.5)
 
 
-@library
 @pytest.mark.parametrize("runtime", ["containerd", "docker", "cri-o"])
 @pytest.mark.parametrize(
     ("lesson", "number", "reason"),

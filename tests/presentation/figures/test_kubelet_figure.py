@@ -93,14 +93,12 @@ def test_a_power_failure_ends_all_runs_and_pods_without_room_are_counted(tmp_pat
     assert (state.groups[-1].down, state.hidden) == (["actor", "runtime"], "+2 Pods")
 
 
-@pytest.mark.full("library")
 def test_the_experiment_shows_the_kill_above_the_failed_requests():
     _, node, clients = final_state(stops_of(rows_of(find_scenario("liveness-probe")))[0][-1]).groups
     assert [(each.label, each.is_failure) for each in node.lanes[0].exits] == [("killed", True)]
     assert [each.label for each in clients.lanes[0].spans] == ["succeed", "fail", "succeed"]
 
 
-@pytest.mark.full("library")
 def test_without_the_records_of_the_node_the_runs_come_from_the_status():
     rows = [row for row in lesson_rows("crash-loop", 1) if row.get("record") not in NODE_RECORDS]
     stop = next(each for each in stops_of(rows)[0] if each.words.title == "The delay doubles")
@@ -109,33 +107,28 @@ def test_without_the_records_of_the_node_the_runs_come_from_the_status():
     assert lane.actions == []
 
 
-@pytest.mark.full("library")
 def test_each_back_off_is_drawn_to_scale():
     (lane,) = lanes_at("crash-loop", "The longest delay")
     assert waits_of(lane) == [(f"{seconds} s", seconds) for seconds in (10, 20, 40, 80, 160, 300)]
 
 
-@pytest.mark.full("library")
 def test_the_grace_period_cuts_a_hook_short_and_two_seconds_follow():
     late = lanes_at("graceful-termination", "SIGKILL")[2]
     assert [(each.began, each.ended) for each in late.hooks] == [(30, 35)]
     assert [(each.label, each.ended) for each in late.brackets] == [("grace period 5 s", 35), ("+2 s", 37)]
 
 
-@pytest.mark.full("library")
 def test_the_back_off_of_a_job_belongs_to_its_controller():
     (group,) = final_state(stop_at("job-retries", "The limit is reached")).groups
     assert (group.actor, group.lanes[0].tally) == ("Job controller", ["failed"] * 4)
     assert [label for label, _ in waits_of(group.lanes[0])] == ["10 s", "20 s", "40 s"]
 
 
-@pytest.mark.full("library")
 def test_a_late_job_belongs_to_the_last_missed_time():
     (lane,) = lanes_at("cronjob-catch-up", "One missed run starts")
     assert [each.label for each in lane.checks if each.result == "passed"] == ["9:05", "9:25"]
 
 
-@pytest.mark.full("library")
 def test_a_static_pod_has_one_run_and_a_question_hides_its_manifest():
     api, node = final_state(stop_at("static-pod", "A static Pod")).groups
     assert ([each.at for each in api.lanes[0].exits], node.lanes[0].exits) == ([10], [])
@@ -143,7 +136,6 @@ def test_a_static_pod_has_one_run_and_a_question_hides_its_manifest():
     assert final_state(stop_at("static-pod", "Draining does not help")).groups[1].manifest == ""
 
 
-@pytest.mark.full("library")
 def test_a_node_is_powered_off_only_after_its_graceful_shutdown():
     nodes = [
         final_state(stop_at("node-shutdown", each)).groups[1]
@@ -152,7 +144,6 @@ def test_a_node_is_powered_off_only_after_its_graceful_shutdown():
     assert [each.outages[-1].label for each in nodes] == ["shutting down", "powered off"]
 
 
-@pytest.mark.full("library")
 def test_a_sidecar_runs_before_the_regular_container():
     lanes = lanes_at("sidecar", "A sidecar")
     assert [(each.detail, len(each.actions)) for each in lanes] == [("sidecar", 1), ("container", 0)]

@@ -114,7 +114,6 @@ def test_a_replica_set_keeps_its_replicas_until_the_deployment_controller_scales
     assert [final_state(stops[title]).desired for title in ("A node fails", "The failure is noticed")] == [3, 5]
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize(("lesson", "titles"), [("kubelet-down", ["Kubelets report"]), ("node-failure", [])])
 def test_only_a_question_before_the_failure_hides_the_grace_period(lesson, titles):
     stops, _ = lesson_stops(lesson, seed=1)

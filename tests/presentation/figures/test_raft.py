@@ -144,19 +144,16 @@ def test_a_recording_without_members_says_so():
     assert " ".join(figure.state(Focus()).notice) == figure.describe(figure.state(Focus()), Focus())
 
 
-@pytest.mark.full("library")
 def test_a_log_that_is_far_behind_still_shows_its_uncommitted_entries():
     stops, _ = lesson_stops("etcd-partition", seed=1)
     assert [each.uncommitted for each in final_state(stops["The partition ends"]).members] == [(), (), (1, 1)]
 
 
-@pytest.mark.full("library")
 def test_a_question_hides_that_the_quorum_is_lost():
     stops, _ = lesson_stops("etcd-without-majority", seed=1)
     assert [final_state(stops[title]).quorum for title in ("A second member fails", "No quorum")] == [0, 2]
 
 
-@pytest.mark.full("library")
 def test_a_question_hides_that_a_partitioned_leader_cannot_commit():
     stops, _ = lesson_stops("etcd-partition", seed=1)
     assert uncommitted(final_state(stops["A network partition"])) == [0, 0, 0]

@@ -120,7 +120,6 @@ def test_a_pod_security_level_refuses_new_pods_but_not_a_stored_one():
     assert [final_state(stops[title]).is_refused for title in ("An outage", "Recovery")] == [True, False]
 
 
-@pytest.mark.full("library")
 def test_a_webhook_is_drawn_with_its_pods_and_the_namespaces_that_it_selects():
     stops, _ = lesson_stops("webhook-down", seed=1)
     assert [len(final_state(stops[title]).check.servers) for title in ("A deadlock", "Recovery")] == [0, 1]

@@ -173,7 +173,6 @@ def test_a_recording_without_hops_has_results_but_no_trail(rows):
     assert (flow.client, len(flow.results), flow.trail) == ("Node node-1", 3, None)
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize(
     ("lesson", "title", "outcome"),
     [
@@ -193,7 +192,6 @@ def test_a_request_of_a_lesson_fails_at_its_hop_in_a_layout_that_never_changes(l
     assert all(frame.state.room == room for stop in stops.values() for frame in stop.frames)
 
 
-@pytest.mark.full("library")
 def test_a_policy_is_compared_with_the_labels_of_clients_only_after_the_question():
     stops, _ = lesson_stops("network-policy", seed=1)
     asked, answered = (final_state(stops[title]).clients for title in ("An allow rule", "One client connects"))

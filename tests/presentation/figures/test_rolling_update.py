@@ -104,7 +104,6 @@ def test_the_progress_deadline_is_drawn_from_its_stop_until_the_recovery():
     assert labels_of(stops["A rollback"]) == ["reuse"]
 
 
-@pytest.mark.full("library")
 def test_the_requests_panel_counts_the_failures_of_each_destination():
     stops, _ = lesson_stops("recreate-or-roll", seed=1)
     rows = final_state(stops["No failed request"]).traffic

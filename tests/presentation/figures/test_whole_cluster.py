@@ -44,7 +44,6 @@ def assert_nothing_jumps(stops):
         assert places(before) | places(after) == places(after) | places(before)
 
 
-@pytest.mark.full("library")
 @pytest.mark.parametrize("lesson", library())
 def test_pods_nodes_and_cards_keep_their_places_in_a_lesson(lesson):
     assert_nothing_jumps(lesson_stops(lesson, seed=1)[0].values())
@@ -155,7 +154,6 @@ def test_a_custom_resource_has_no_controller_after_a_delay_and_until_its_status_
     assert [card.replicas.ready for card in cards] == [None] * 3
 
 
-@pytest.mark.full("library")
 def test_a_crd_shows_a_rejected_value_only_with_the_error():
     states = [state_at("custom-resource", title) for title in ("Validation still works", "Only the kind returns")]
     facts = [state.objects[1].facts[-1] for state in states]

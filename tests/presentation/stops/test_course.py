@@ -18,7 +18,7 @@ INTRODUCTION = "scale-up-and-down"
 RUNS = [(name, seed) for name in library() for seed in ((1,) if name == NEEDS_ITS_SEED else (1, 2, 3))]
 
 
-@pytest.mark.parametrize(("name", "seed"), full_cases("library", RUNS, in_ci=[(name, 1) for name in COURSE]))
+@pytest.mark.parametrize(("name", "seed"), full_cases("searches", RUNS, in_ci=[(name, 1) for name in library()]))
 def test_every_stop_of_every_lesson_resolves(name, seed):
     written = [stop for step in load_scenario(find_scenario(name)).scenario.spec.steps for stop in step.stops]
     stops, warnings = lesson_stops(name, seed=seed)

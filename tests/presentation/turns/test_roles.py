@@ -126,7 +126,6 @@ def test_all_turns_of_a_question_are_about_one_deployment(tmp_path):
     assert [turn.chosen for turn in turns_of(path)] == ["up", "wait", "down"]
 
 
-@pytest.mark.full("library")
 def test_a_round_that_an_undrawn_fact_decides_is_an_error_with_its_line(tmp_path):
     def check(problem):
         with pytest.raises(ScenarioError, match=r"line 28: levels\.0\.rounds\.0: the question") as raised:

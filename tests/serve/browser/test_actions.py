@@ -91,7 +91,6 @@ def test_every_button_leads_to_the_same_state_as_its_command(visit: Visit) -> No
         assert faults_of(pressed.tab.running.cluster) == faults_of(typed.tab.running.cluster), label
 
 
-@pytest.mark.full("library")
 def test_every_button_is_repeated_by_a_reload_by_grading_and_by_a_saved_scenario(visit: Visit, tmp_path: Path) -> None:
     page = with_web(visit())
     for key, label in EVERY_BUTTON:
@@ -113,7 +112,6 @@ def test_every_button_is_repeated_by_a_reload_by_grading_and_by_a_saved_scenario
     assert (saved.count("delete "), saved.count("scale deployment/web")) == (1, 3), saved
 
 
-@pytest.mark.full("library")
 def test_grading_deletes_a_pod_of_the_same_workload_if_its_name_differs_in_the_replay(visit: Visit) -> None:
     page = with_web(visit())
     press(page, POD, "Delete")
@@ -121,7 +119,6 @@ def test_grading_deletes_a_pod_of_the_same_workload_if_its_name_differs_in_the_r
     assert replay(page.tab.journal()).is_same
 
 
-@pytest.mark.full("library")
 def test_every_listed_request_and_the_shell_have_a_working_command(visit: Visit) -> None:
     page = with_web(visit())
     page.type("kubectl run client --image=nginx; kubesim step 20")

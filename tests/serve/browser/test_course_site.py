@@ -96,7 +96,6 @@ def test_all_invalid_steps_are_reported_and_the_previous_site_stays(course: Path
     assert [path.read_text() for path in (course / "public").iterdir()] == [OLD_INDEX]
 
 
-@pytest.mark.full("browser")
 def test_a_lesson_is_recorded_again_only_after_an_edit_and_always_warns(course: Path, tmp_path: Path) -> None:
     def is_recorded() -> bool:
         progress: list[str] = []

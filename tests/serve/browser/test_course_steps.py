@@ -61,7 +61,6 @@ def test_a_stored_cluster_gets_an_edit_only_if_it_leads_to_the_same_state(visit:
     assert page.type("kubectl get configmap mine -o name") == "configmap/mine"
 
 
-@pytest.mark.full("programs")
 @pytest.mark.parametrize("from_snapshot", [False, True])
 def test_a_stored_session_keeps_its_files_containers_and_goals(
     visit: Visit, monkeypatch: pytest.MonkeyPatch, from_snapshot: bool

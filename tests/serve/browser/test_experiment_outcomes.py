@@ -61,7 +61,6 @@ def test_a_preview_has_no_token_and_prints_each_warning_of_the_runs_once(tiny: P
     assert (shared.stdout.partition("#")[0], shared.stderr) == ("http://127.0.0.1:8036/", "Warning: no requests\n")
 
 
-@pytest.mark.full("programs")
 def test_share_names_the_combination_that_cannot_run(tiny: Path) -> None:
     tiny.write_text(SCENARIO.replace("at: 0s", "at: ${replicas}s").replace("until: 5s", "until: 2500ms"))
     shared = CliRunner().invoke(kubesim, ["share", str(tiny)])
@@ -69,7 +68,6 @@ def test_share_names_the_combination_that_cannot_run(tiny: Path) -> None:
     assert "cannot run with --set replicas=3: tiny/scenario.yaml, line 11" in shared.stderr
 
 
-@pytest.mark.full("programs")
 def test_only_missing_outcomes_are_computed(tiny: Path) -> None:
     store_outcome(version_of(tiny), "1", REJECTED)
     assert [each.rejection for each in all_outcomes(tiny).values()] == ["", "invalid", ""]

@@ -11,8 +11,6 @@ from kubesim.serve.browser.tab import RESTARTED
 from kubesim.serve.workspace.pod_letters import LabelledPod, kubectl_with_names
 from tests.serve.browser.page import Page
 
-WHOLE_TAB = pytest.mark.full("browser")
-
 
 def open_figure(page: Page) -> None:
     page.ask("follow", place=page.ask("cluster")["place"])
@@ -35,7 +33,6 @@ def suggestion_in(output: str) -> str:
     return output.splitlines()[-1].strip()
 
 
-@WHOLE_TAB
 def test_why_accepts_the_letter_that_the_figure_shows(page: Page) -> None:
     names = {"A": "web", "pod/A": "web", "Pod A": "web", "b": "db", "a": "a", "C": "a"}
     for words, name in names.items():
@@ -43,20 +40,17 @@ def test_why_accepts_the_letter_that_the_figure_shows(page: Page) -> None:
     assert 'no Node "A"' in page.type("kubesim why node A")
 
 
-@WHOLE_TAB
 def test_the_note_about_a_letter_follows_the_error_and_has_a_command_that_works(page: Page) -> None:
     output = page.type("kubectl get pod B")
     assert output.startswith('Error from server (NotFound): pods "B" not found\n')
     assert "db " in page.type(suggestion_in(output))
 
 
-@WHOLE_TAB
 def test_other_errors_have_no_note(page: Page) -> None:
     for command in ("kubectl get pod Z", "kubectl get deployment A", "kubectl get pod x -n A", "curl example"):
         assert "Note" not in page.type(command), command
 
 
-@WHOLE_TAB
 def test_no_file_or_pipe_receives_a_note(page: Page) -> None:
     for command in ("bash -c 'curl web' > out 2>&1", "echo curl web | bash > out 2>&1", "curl web 2>&1 | cat > out"):
         assert "Note" in page.type(command), command
@@ -65,14 +59,12 @@ def test_no_file_or_pipe_receives_a_note(page: Page) -> None:
         assert "Note" not in output, command
 
 
-@WHOLE_TAB
 def test_the_note_about_a_service_has_a_command_that_works(page: Page) -> None:
     command = suggestion_in(page.type("curl web"))
     assert suggestion_in(page.type("wget -qO- http://web.default.svc.cluster.local:8080")) == command
     assert "Welcome to nginx" in page.type(command)
 
 
-@WHOLE_TAB
 def test_an_interrupted_request_to_a_pod_has_a_note_with_a_command_that_works(page: Page) -> None:
     address = page.type("kubectl get pod web -o template='{{.status.podIP}}{{\"\\n\"}}'")
     page.ask("keys", text=f"curl {address}\r")
@@ -84,12 +76,10 @@ def test_an_interrupted_request_to_a_pod_has_a_note_with_a_command_that_works(pa
     assert "Welcome to nginx" in page.type(command)
 
 
-@WHOLE_TAB
 def test_a_service_that_the_same_line_has_created_has_a_note(page: Page) -> None:
     assert suggestion_in(page.type("kubectl expose pod a --name=new --port=80; curl new")).endswith(" new:80")
 
 
-@WHOLE_TAB
 def test_the_note_about_the_name_of_a_node_leads_to_its_address(page: Page) -> None:
     assert "INTERNAL-IP" in page.type(suggestion_in(page.type("curl node-1:30080")))
 
@@ -110,7 +100,6 @@ def test_the_suggestion_names_the_kind_as_the_verb_requires(typed: str, suggeste
     assert " ".join(kubectl_with_names(words, {place: LabelledPod("A", "default", "web")}) or ()) == suggested
 
 
-@WHOLE_TAB
 def test_a_replay_without_a_figure_reaches_the_same_state(visit: Callable[..., Page]) -> None:
     page = visit()
     open_figure(page)

@@ -25,7 +25,6 @@ from tests.serve.tiny_experiment import tiny as tiny
 FILE = EXPERIMENT / "scenario.yaml"
 
 
-@pytest.mark.full("programs")
 def test_one_run_gives_the_recording_and_the_outcome(tiny: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     combination = combinations_of(load_scenario(tiny))["0"]
     with monkeypatch.context() as patch:

@@ -24,7 +24,6 @@ from kubesim.web.markdown import Node, render
 from tests.serve.browser.page import Page
 from tests.serve.browser.practice_outputs import EDITS, FILE_EDITS, OUTPUTS
 from tests.serve.daemon.service import serve
-from tests.tiers import full_cases
 
 Visit = Callable[..., Page]
 
@@ -117,7 +116,7 @@ def test_the_blocks_of_the_sandbox_and_of_try_it_yourself_succeed(visit: Visit, 
     assert failed == []
 
 
-@pytest.mark.parametrize("step", full_cases("programs", [*STEPS_WITH_COMMANDS, "", TRIED, *WITH_BLOCKS], in_ci=[TRIED]))
+@pytest.mark.parametrize("step", [*STEPS_WITH_COMMANDS, "", TRIED, *WITH_BLOCKS])
 def test_every_block_succeeds_in_the_terminal_of_the_local_version(profile, tmp_path, failed, step) -> None:
     async def text_beside(running):
         if sheet := await running.ask("POST exercise"):

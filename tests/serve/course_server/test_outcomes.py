@@ -48,7 +48,6 @@ def test_neighbours_leave_a_worker_for_a_request_which_replaces_them() -> None:
     assert started(backlog) == [D]
 
 
-@pytest.mark.full("programs")
 def test_neighbours_are_prepared_also_without_a_writable_cache(tiny: Path, tmp_path: Path) -> None:
     (tmp_path / "cache").write_text("not a directory")
     every = list(combinations_of(load_scenario(tiny)).values())
@@ -62,7 +61,6 @@ def run_forever(combination: Combination) -> None:
     Event().wait()
 
 
-@pytest.mark.full("programs")
 def test_closing_ends_a_request_without_waiting_for_its_run(tiny: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kubesim.serve.browser.site.experiments.compute_outcome", run_forever)
     with closing(OutcomeWorkers()) as workers:

@@ -189,7 +189,6 @@ def test_a_plugin_that_exits_is_an_error_of_its_lesson(course: Path, pages: Page
     assert "SystemExit: 3" in pages.problems("lesson/one")["errors"][0].message
 
 
-@pytest.mark.full("programs")
 def test_the_server_stops_while_a_lesson_is_being_recorded(course: Path) -> None:
     add_filter(course / "one", "import time; print('running', flush=True); time.sleep(600)")
     command = (sys.executable, "-m", "kubesim.cli.main", "course", "open", "--url", str(course))
@@ -244,7 +243,6 @@ def test_python_that_is_added_later_never_runs(course: Path, pages: PageFiles, c
     assert "I run" not in capsys.readouterr().out
 
 
-@pytest.mark.full("programs")
 def test_each_combination_needs_consent(course: Path, pages: PageFiles, cluster: CourseCluster) -> None:
     (course / "tiny/pod.yaml").write_text(POD)
     (course.parent / "pod.yaml").write_text(POD)

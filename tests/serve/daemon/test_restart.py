@@ -29,7 +29,6 @@ from kubesim.sim.clock import wall_now
 from kubesim.system.processes import Signal
 from tests.serve.daemon.service import Running, serve
 from tests.stored import unpack_state
-from tests.tiers import full_cases
 
 STEPS = [
     *(f"exercise/{name}" for name in exercises()),
@@ -120,7 +119,7 @@ async def apply_solution(running, exercise):
     await cluster.run_for(PATIENCE_SECONDS)
 
 
-@pytest.mark.parametrize("step", full_cases("library", STEPS, in_ci=["exercise/node-that-fell-silent"]))
+@pytest.mark.parametrize("step", STEPS)
 def test_a_restart_keeps_the_verdicts_before_and_after_the_solution(profile, step):
     exercise = begin(profile, file_of(step))
 
@@ -362,7 +361,6 @@ def test_why_does_not_date_an_earlier_fault_at_the_restart(profile):
     assert " min" in heartbeat
 
 
-@pytest.mark.full("library")
 def test_why_and_a_saved_scenario_name_a_node_that_has_stayed_off(profile):
     async def power_off(running):
         await running.type("kubectl create deployment web --image=nginx --replicas=2; sleep 20")
@@ -386,7 +384,6 @@ def test_an_interrupted_first_start_stores_no_cluster(profile):
     assert not profile.has_state()
 
 
-@pytest.mark.full("library")
 def test_a_failed_start_discards_only_a_new_cluster(profile, tmp_path):
     profile.save(Settings(nodes=(), audit_log=str(tmp_path)))
     with pytest.raises(ServiceError, match="audit log"):
@@ -399,7 +396,6 @@ def test_a_failed_start_discards_only_a_new_cluster(profile, tmp_path):
     assert profile.has_state()
 
 
-@pytest.mark.full("library")
 def test_a_cluster_starts_although_it_denies_a_new_addon_and_anonymous_requests(profile):
     async def deny(running):
         await running.type("""set -e; kubectl create quota none -n kube-system --hard=services=0

@@ -29,7 +29,6 @@ def test_a_profile_keeps_its_flags_files_images_logs_and_changed_addon(profile, 
     serve(profile, check)
 
 
-@pytest.mark.full("programs")
 def test_a_course_keeps_its_progress_and_the_containers_faults_and_goals_of_its_exercise(home):
     shutil.copytree(STORED / "0.4.0/class-8", home / "class-8")
     profile = Profile(home / "state", "exercise")
@@ -68,7 +67,6 @@ def test_a_profile_without_a_checkpoint_gets_the_directories_of_its_local_volume
     serve(profile, check)
 
 
-@pytest.mark.full("programs")
 def test_a_later_start_does_not_create_the_directory_of_a_local_volume_again(profile, home):
     unpack_state("0.3.0/local-volume.tar.gz", profile.folder, home)
     serve(profile, lambda running: running.type("kubectl delete pod keeper --now; kubesim ssh node-1 rm -r /mnt/disks"))

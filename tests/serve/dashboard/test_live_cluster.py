@@ -16,7 +16,6 @@ from kubesim.serve.dashboard.feed import Feed
 from tests.serve.dashboard.test_live_figure import Viewer
 
 pytestmark = pytest.mark.cluster(nodes=1)
-EXHAUSTIVE = pytest.mark.full("searches")
 
 SITE = ("create deployment site --image=nginx:1.27 --replicas=2", "expose deployment site --port=80 --target-port=8080")
 CORRECT_PORT = """patch service site -p '{"spec": {"ports": [{"port": 80, "targetPort": 80}]}}'"""
@@ -78,9 +77,9 @@ async def test_every_object_of_a_user_has_a_card_or_a_chip_or_is_counted(cluster
     ("spec", "key", "waiting", "fix"),
     [
         (ENVIRONMENT, "ConfigMap default/siteconfig", "Pod", "create configmap siteconfig"),
-        pytest.param(SECRET, "Secret default/keys", "Pod", "create secret generic keys", marks=EXHAUSTIVE),
-        pytest.param(CLAIM, "PersistentVolumeClaim default/data", "Pod", "rollout undo deploy site", marks=EXHAUSTIVE),
-        pytest.param(ACCOUNT, "ServiceAccount default/robot", "Deployment", "create sa robot", marks=EXHAUSTIVE),
+        (SECRET, "Secret default/keys", "Pod", "create secret generic keys"),
+        (CLAIM, "PersistentVolumeClaim default/data", "Pod", "rollout undo deploy site"),
+        (ACCOUNT, "ServiceAccount default/robot", "Deployment", "create sa robot"),
     ],
 )
 async def test_a_missing_object_has_a_card_while_something_waits_for_it(
@@ -203,7 +202,6 @@ async def test_a_timeout_is_removed_when_the_link_is_repaired(cluster: SimCluste
     assert "request" not in viewer.state
 
 
-@EXHAUSTIVE
 async def test_a_failure_before_kube_proxy_has_caught_up_is_shown_only_briefly(cluster: SimCluster) -> None:
     viewer = await view_site(cluster)
     await run_all(cluster, viewer, "create service clusterip new --tcp=80", seconds=0.1)
@@ -213,7 +211,6 @@ async def test_a_failure_before_kube_proxy_has_caught_up_is_shown_only_briefly(c
     assert (request["outcome"], request["until"]) == ("no endpoints", request["sent"] + 20)
 
 
-@EXHAUSTIVE
 async def test_a_request_to_a_closed_node_port_ends_at_the_node_until_a_service_opens_it(cluster: SimCluster) -> None:
     viewer = await view_site(cluster)
     spec = json.dumps({"spec": {"hostNetwork": True, "nodeName": "node-1"}})

@@ -158,7 +158,6 @@ async def test_a_pod_has_one_letter_and_colour_in_a_page_that_opens_in_the_middl
     await assert_same_letters(updates, 3)
 
 
-@pytest.mark.full("library")
 @pytest.mark.cluster(etcd_members=3)
 async def test_revisions_that_repeat_after_an_etcd_restore_are_drawn_at_their_own_times(cluster: SimCluster) -> None:
     assert isinstance(cluster.etcd, Balancer)

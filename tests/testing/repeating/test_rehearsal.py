@@ -16,8 +16,6 @@ from kubesim.testing.repeating.real_nodes import NodeLoad, by_test_name
 from kubesim.testing.repeating.rehearsal import Rehearsal
 from kubesim.testing.repeating.runs import failure_of
 
-pytestmark = pytest.mark.full("programs")
-
 
 def rehearsal(*, may_disrupt=True, loads=None, **options):
     driver = Driver("k3d", CONTAINERS, {"network": "k3d"})

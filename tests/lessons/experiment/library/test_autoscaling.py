@@ -1,10 +1,7 @@
 """The claims of the experiment autoscaling."""
 
-import pytest
-
 from tests.lessons.experiment.library.all_runs import ExperimentTests, falls, rises, time_of
 
-pytestmark = pytest.mark.full("searches")
 FAILED = "Failed requests"
 COST = "Cost in Pod-minutes"
 TOLERANCE = 1.1

@@ -1,10 +1,7 @@
 """The claims of the experiment election-timeout."""
 
-import pytest
-
 from tests.lessons.experiment.library.all_runs import ExperimentTests, falls
 
-pytestmark = pytest.mark.full("searches")
 ELECTIONS = "Needless elections"
 TIMEOUTS_MS = (500, 1000, 3000, 10000)
 LONGEST_DELAY_MS = 2000

@@ -4,7 +4,6 @@ import pytest
 
 from tests.lessons.experiment.library.all_runs import ExperimentTests, rises, stop_texts, time_of
 
-pytestmark = pytest.mark.full("searches")
 FAILED = "Failed requests"
 
 

@@ -4,7 +4,6 @@ import pytest
 
 from tests.lessons.experiment.library.all_runs import ExperimentTests, rises, time_of
 
-pytestmark = pytest.mark.full("searches")
 RESTARTS = "Needless restarts"
 OVERLOADED = 1
 ERROR_SECONDS = 8

@@ -1,12 +1,9 @@
 """The claims of the experiment placement."""
 
-import pytest
-
 from kubesim.lessons.scenario.experiment.outcomes import run_experiment
 from kubesim.lessons.scenario.experiment.settings import initial_settings
 from tests.lessons.experiment.library.all_runs import OTHER_SEEDS, ExperimentTests
 
-pytestmark = pytest.mark.full("searches")
 NODES = "Nodes in use"
 SURVIVORS = "Pods of web that survive"
 

@@ -1,10 +1,7 @@
 """The claims of the experiment rollout-limits."""
 
-import pytest
-
 from tests.lessons.experiment.library.all_runs import ExperimentTests, falls, rises
 
-pytestmark = pytest.mark.full("searches")
 FAILED = "Failed requests"
 DURATION = "Duration of the rollout"
 
