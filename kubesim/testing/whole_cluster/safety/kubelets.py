@@ -13,6 +13,7 @@ from kubesim.testing.whole_cluster.store_history import Write
 from kubesim.testing.whole_cluster.tenant.objects import TENANT
 
 BACK_OFF_SECONDS = 10
+BACK_OFF_SECONDS_MAX = 300
 KILLED = 137
 KILL_SECONDS_MAX = 3  # A container gets 2 s even after a long hook, and timestamps are whole seconds.
 CONTROLLERS = {each.service_account or each.name for each in ALL_CONTROLLERS}
@@ -101,19 +102,42 @@ def restarts(write: Write) -> Iterator[str]:
     last = main["lastState"].get("terminated")
     if last and "running" in main["state"] and is_undisturbed(write):
         waited = parse_timestamp(main["state"]["running"]["startedAt"]) - parse_timestamp(last["finishedAt"])
-        # As in Kubernetes, a resize or a new image resets the back-off.
-        is_changed = pod.metadata["generation"] > 1
-        if (
-            count > 1
-            and not is_changed
-            and "Probe" not in flaw_of(pod.spec)
-            and waited < min(BACK_OFF_SECONDS * 2 ** (count - 2), 300) - 1
-        ):
+        if "Probe" not in flaw_of(pod.spec) and waited < back_off_seconds(write, main) - 1:
             yield f"restart {count} of {pod} came after only {waited:.0f} s"
     if last and flaw_of(pod.spec) == "livenessProbe" and not pod.is_terminating and is_undisturbed(write):
         probe = pod.spec["containers"][0]["livenessProbe"]
         if run_seconds(last) < (probe["failureThreshold"] - 1) * probe["periodSeconds"] - 1:
             yield f"{pod} was restarted before its failureThreshold"
+
+
+def back_off_seconds(write: Write, main: Object) -> int:
+    """How long the latest restart of the main container had to wait. The first one is immediate."""
+    earlier_restarts: int = main["restartCount"] - restarts_before_reset(write, main) - 1
+    if earlier_restarts < 1:
+        return 0
+    doubled: int = BACK_OFF_SECONDS * 2 ** (earlier_restarts - 1)
+    return min(doubled, BACK_OFF_SECONDS_MAX)
+
+
+def restarts_before_reset(write: Write, main: Object) -> int:
+    """The restart count of the main container when its back-off was last reset; 0 if it never was.
+
+    As in Kubernetes, a container with a new image or new resources starts with a new back-off. Its status shows when
+    the kubelet applied the change, which can be long after the spec was written.
+    """
+    later = main
+    for state in reversed(write.history.since(0)):
+        pod = state.version_of(write.new)
+        earlier: Object = next(iter(pod.status.get("containerStatuses", ())), {}) if pod else {}
+        if "containerID" not in earlier:
+            break
+        count: int = later["restartCount"]
+        if any(earlier.get(name) != later.get(name) for name in ("allocatedResources", "resources")):
+            return count
+        if earlier["image"] != later["image"]:
+            return count - 1  # The status shows the new image only after the restart that uses it.
+        later = earlier
+    return 0
 
 
 def keeps_failing(pod: ApiObject) -> bool:
