@@ -29,7 +29,7 @@ CONTAINERS = "initContainers|containers[]"
 ENVIRONMENT = ("kubelet.container.missing-",)
 MOUNT = ("kubelet.volume.missing-", "kubelet.volume.mount-failed")
 PULL_SECRET = "kubelet.container.pull-secret-missing"
-POD_RULES = {
+RULES_BY_KIND = {
     CLAIM: ("scheduler.pvc-missing", "kubelet.volume.claim-not-ready"),
     "ServiceAccount": ("admission.service-account-missing",),
 }
@@ -86,7 +86,7 @@ def _explained_rules(reference: Reference) -> tuple[str, ...]:
         return (PULL_SECRET,)
     if not reference.is_required:
         return ()
-    return POD_RULES.get(reference.kind, MOUNT if reference.volume else ENVIRONMENT)
+    return RULES_BY_KIND.get(reference.kind, MOUNT if reference.volume else ENVIRONMENT)
 
 
 def _check(past: History, stored: Stored, row: Name, found: Field) -> Iterator[Unresolved]:

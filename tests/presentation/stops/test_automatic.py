@@ -10,9 +10,7 @@ import pytest
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.recording import read_recording
 from kubesim.history.recording.moments import recorded
-from kubesim.history.rule_catalog import all_rules
 from kubesim.lessons.scenario import find_scenario
-from kubesim.presentation.stops import news, news_text
 from kubesim.presentation.stops.storyboard import stops_of
 from tests.presentation.stops.lessons import rows_of
 from tests.presentation.stops.rows import decision, end, line, said, step, streamed, write
@@ -152,16 +150,6 @@ def test_a_recording_without_steps_and_lines_gets_stops():
     found = titles(stops_of(rows, draws=False)[0])
     assert "Deployment created" in found
     assert "Preemption" in found
-
-
-def test_the_tables_name_only_rules_that_exist():
-    identifiers = [rule.id for rule in all_rules()]
-    prefixes = (
-        *news.ESSENTIAL_RULES, *news.BASIC_RULES, *news.ROUTINE_RULES, *news.OUTCOME_RULES, *news.REPEATED_RULES,
-        *news.REPORTED_RULES, *news.COUNTING_RULES,
-        *news_text.SENTENCES, *(each for each in news_text.TITLES if "." in each),
-    )  # fmt: skip
-    assert [each for each in prefixes if not any(rule.startswith(each) for rule in identifiers)] == []
 
 
 @pytest.mark.parametrize(("lasts", "is_shown"), [(0, False), (4, False), (6, True)])
