@@ -51,6 +51,21 @@ OBSTACLE = 3.0  # A wait or a refusal.
 ACTION = 2.0
 SETTLED = 1.0
 
+# What is added to the score of a decision.
+BLOCKER_BONUS = 1.5  # According to `why`, an object that the test read depends on what it blocks.
+ANSWER_BONUS = 0.5  # Any other decision that `why` reports.
+HEADLINE_BONUS = 1.0  # `why` reports it as the cause.
+ENDED_PENALTY = 1.0  # It is a wait or a refusal that no longer applies.
+NEW_RULE_BONUS = 1.0  # A shrunk example needs its last action to fail, and this rule applied only after it.
+RECENT_ACTION_BONUS = 1.0  # A condition fails in the instant of its cause.
+LOOP_BONUS = 2.5  # It is a disruption that repeats.
+LAST_CHANGE_BONUS = 1.5  # It was the last to change what the test read.
+
+# For statements without a decision.
+COUNTED_PODS_BONUS = 1.0  # It is about terminating Pods, and the test has counted them like the others.
+STRONG_WORDS_WEIGHT = 2.0  # For a statement that matters only if it shares words with the test.
+WEAK_WORDS_WEIGHT = 0.5  # For a binding or an error, which matters whatever its words are.
+
 # The tables have prefixes of rule identifiers.
 DISRUPTIONS = (
     *ESSENTIAL_RULES, "eviction.check.blocked", "kubelet.probe.kill", "kubelet.termination.active-deadline",
@@ -154,7 +169,8 @@ class Causes:
                     self._chains[statement.rule] = max(chains, key=len)
                 if statement.decision is not None:
                     is_root = statement.is_blocking and statement.depth > 0 and relevance.reads.has(key)
-                    yield from self._of_decision(statement.decision, statement, 1.5 if is_root else 0.5, asked=key)
+                    bonus = BLOCKER_BONUS if is_root else ANSWER_BONUS
+                    yield from self._of_decision(statement.decision, statement, bonus, asked=key)
                 elif _is_finding(statement) and any(short(each) in text for each in relevance.resources):
                     score = (ROOT_CAUSE if statement.is_cause else DISRUPTION) + relevance.of_text(text)
                     is_aside = not statement.is_cause and not relevance.claim_words(text)
@@ -172,7 +188,7 @@ class Causes:
             elif record.rule.effect is Effect.REFUSES or record.rule.id in lasting_waits:
                 described = describe_decision(record)
                 text = f"{age(record.time_ns, self._past.now_ns).capitalize()}: {described.text}"
-                yield from self._of_decision(record, Statement(text, described.remedy), -1)
+                yield from self._of_decision(record, Statement(text, described.remedy), -ENDED_PENALTY)
 
     def _of_decision(
         self, record: DecisionRecord, statement: Statement, bonus: float, asked: str = ""
@@ -187,7 +203,7 @@ class Causes:
         for key in (key for key, revision in self._relevance.recreated.items() if record.after < revision):
             text = re.sub(rf"\bPod ({re.escape(short(key))})\b", r"Pod `\1`", text)  # Its letter is another Pod's now.
         score = self._score(record) + bonus + self._relevance.of_text(f"{text} {rule.controlled_by}")
-        score += 1 if statement.is_cause else 0
+        score += HEADLINE_BONUS if statement.is_cause else 0
         weight = max(map(self._relevance.of_object, filter(None, (record.subject, asked))))
         is_usual = is_routine(record, self._relevance)
         is_over = self._last_action is not None and record.time_ns / 1e9 < self._last_action.news.began
@@ -197,13 +213,14 @@ class Causes:
     def _score(self, record: DecisionRecord) -> float:
         score = usual = score_of(record)
         if usual > SETTLED and record.rule.id not in self._earlier_rules:
-            score += 1  # A shrunk example needs its last action to fail, and this rule applied only after it.
+            score += NEW_RULE_BONUS
         if record.rule.effect is Effect.ACTS and self._is_recent(record):
-            score += 1  # A condition fails in the instant of its cause.
+            score += RECENT_ACTION_BONUS
         if usual == DISRUPTION and self._counts[record.rule.id] >= LOOP_TIMES_MIN:
-            return score + 2.5
+            return score + LOOP_BONUS
         last_change = self._relevance.last_change
-        return score + 1.5 if last_change and last_change.number == record.number and usual > SETTLED else score
+        is_last_change = last_change is not None and last_change.number == record.number
+        return score + LAST_CHANGE_BONUS if is_last_change and usual > SETTLED else score
 
     def _is_recent(self, record: DecisionRecord) -> bool:
         return self._past.now_ns - record.time_ns <= RECENT_NS
@@ -234,7 +251,8 @@ class Causes:
             yield Reason(DIRECT if is_all_bound else OBSTACLE, text, keys)
         for binding in reversed(placement.bindings_of(pods, self._past.now_ns / 1e9)):
             text = " ".join(placement.explain(binding))
-            score = (OBSTACLE if any(tolerated_taints(binding)) else ACTION) + self._relevance.of_text(text) / 2
+            score = OBSTACLE if any(tolerated_taints(binding)) else ACTION
+            score += WEAK_WORDS_WEIGHT * self._relevance.of_text(text)
             yield Reason(score, text, [binding.record.subject], BINDING)
 
     def _uncounted_pods(self) -> Iterator[Reason]:
@@ -254,7 +272,7 @@ class Causes:
                     f"for them. {short_name(workload)} has {pluralize(len(pods), 'Pod')}, including the terminating "
                     f"{pods_named(terminating)}."
                 )
-                score = (DISRUPTION + 1 if is_counted else SETTLED) + relevance.of_text(text)
+                score = (DISRUPTION + COUNTED_PODS_BONUS if is_counted else SETTLED) + relevance.of_text(text)
                 yield Reason(DIRECT if is_counted and self._is_recent(creation) else score, text, terminating)
 
     def _kept_fields(self) -> Iterator[Reason]:
@@ -268,7 +286,7 @@ class Causes:
             for each in kept_by_apply(self._past, stored) if stored and times else ():
                 if each.time_ns / 1e9 <= times[-1]:
                     subject = " ".join(["manifest", *CODE_SPAN.findall(each.text)])
-                    score = ACTION + 2 * self._relevance.claim_words(subject)
+                    score = ACTION + STRONG_WORDS_WEIGHT * self._relevance.claim_words(subject)
                     yield Reason(score, each.text, [key], remedy=each.remedy)
 
     def _errors(self) -> Iterator[Reason]:
@@ -276,17 +294,19 @@ class Causes:
         lines = self._last_action.news.lines if self._last_action else ()
         for line in [each for each in lines if each.text.startswith(REFUSED)][:1]:
             error = shorten(line.text.removeprefix(REFUSED).replace("`", "'"), ERROR_CHARACTERS_MAX, placeholder=" …")
-            yield Reason(OBSTACLE + self._relevance.of_text(error) / 2, f"kubectl reports an error: `{error}`.", [])
+            score = OBSTACLE + WEAK_WORDS_WEIGHT * self._relevance.of_text(error)
+            yield Reason(score, f"kubectl reports an error: `{error}`.", [])
 
     def _limits(self) -> Iterator[Reason]:
         """Also a PDB that a Pod has bypassed, and what the last manifest has changed."""
         of_text = self._relevance.of_text
         for limit in (each for each in LIMITS if each.concerns(self._counts, self._relevance.source)):
             subjects = [each.subject for each in self._decisions if each.rule.id.startswith(limit.rules)]
-            yield Reason(ACTION + 2 * of_text(limit.text), limit.text, subjects[-1:])
+            yield Reason(ACTION + STRONG_WORDS_WEIGHT * of_text(limit.text), limit.text, subjects[-1:])
         for pod in (each for each in self._past.living("Pod") if each.metadata.deletion_timestamp):
             for statement in bypassed_budget(self._past, pod):
-                yield Reason(ACTION + 2 * of_text(statement.text), statement.text, [f"Pod {pod.key}"])
+                score = ACTION + STRONG_WORDS_WEIGHT * of_text(statement.text)
+                yield Reason(score, statement.text, [f"Pod {pod.key}"])
         writes = self._last_action.writes if self._last_action else []
         applied = [each for each in writes if any(str(cause).startswith(FILE_COMMANDS) for cause in each.origin.causes)]
         for key, text in changes_of(applied, self._relevance.reads):

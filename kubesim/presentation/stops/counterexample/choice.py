@@ -38,6 +38,13 @@ SIMILAR_MAX = 2  # Stops of one type, except for bindings.
 SCORE_MIN = 2.0
 LAST_INSTANT_SECONDS = 1e-5
 
+# What is added to the score of an episode.
+LATE_BINDING_BONUS = 2.0  # It is a binding after the test's last action.
+LATE_NEWS_BONUS = 1.0  # It is any other news after that action, and is not settled.
+REASON_BONUS = 3.0  # Its rule is among the reasons for the failure.
+FINAL_ACTION_BONUS = 2.0  # A component acts at the end of the run, or in the loop with which the run ends.
+WORDS_WEIGHT = 0.5  # For the words that its text shares with the test.
+
 
 class CounterexampleStops:
     """Chooses among all `moments` of a recording, which ends at the time `end`."""
@@ -93,20 +100,20 @@ class CounterexampleStops:
             is_cause = episode in self._cycle and any(each.rule == BINDING for each in self._reasons)
             if not is_read and not is_cause:
                 return 0
-            return DISRUPTION + 2 if is_after_last_action else DISRUPTION
+            return DISRUPTION + LATE_BINDING_BONUS if is_after_last_action else DISRUPTION
         records = episode.decisions
         score = score_of(records[0]) if records else SETTLED
         is_reason = any(record.rule.id == each.rule for record in records for each in self._reasons)
         if not (is_after_last_action or is_reason or self._may_cause_failure(episode)):
             return 0
         if score > SETTLED and is_after_last_action:
-            score += 1
+            score += LATE_NEWS_BONUS
         if is_reason:
-            score += 3
+            score += REASON_BONUS
         is_last = self._end - episode.cue.seconds <= TOGETHER_SECONDS
         if news.effect is Effect.ACTS and (episode in self._cycle or is_last):
-            score += 2
-        score += self._relevance.of_text(episode.cue.spec.say) / 2
+            score += FINAL_ACTION_BONUS
+        score += WORDS_WEIGHT * self._relevance.of_text(episode.cue.spec.say)
         return score * max(map(self._relevance.of_object, news.objects), default=1)
 
     def _may_cause_failure(self, episode: Episode) -> bool:
