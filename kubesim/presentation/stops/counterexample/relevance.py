@@ -6,15 +6,17 @@ import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kubesim.api.meta import controller_of
+from kubesim.api.ownership import controllers_of
 from kubesim.api.resources import Resource
-from kubesim.api.stored import Object
+from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, MODIFIED
 from kubesim.client.observer import Change
 from kubesim.history.moment_order import Moment
-from kubesim.history.narration.events import Line
+from kubesim.history.narration.events import Line, name_of
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import key_of, kind_of
-from kubesim.presentation.picture.entries import is_of_system, owner_of
+from kubesim.presentation.picture.entries import is_of_system
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value, leaves_of
 from kubesim.presentation.stops.news import is_by_user
 from kubesim.sim import DecisionRecord
@@ -65,7 +67,7 @@ class Relevance:
         self._written: set[str] = set()  # By the test. Only used for membership tests.
         self.last_change: DecisionRecord | None = None  # The last decision that changed what the test read.
         self.recreated: dict[str, int] = {}  # The revision at which a Pod last got the name of an earlier one.
-        self._owners: dict[str, str] = {}
+        self._owned: dict[str, Stored] = {}  # The last revision in which each object had a controller.
         settings: list[str] = []
         for source in (moment.source for moment in moments):
             if isinstance(source, Line) and source.style == "step":
@@ -88,8 +90,8 @@ class Relevance:
         if self.resources.pop(key, None) and write.change.verb == ADDED and kind_of(key) == "Pod":
             self.recreated[key] = write.change.revision
         self.resources[key] = write.change.resource
-        if owner := owner_of(write.change.object):
-            self._owners[key] = owner
+        if controller_of(write.change.object):
+            self._owned[key] = write.change.new
         if is_by_user(write):
             self._written.add(key)
         if write.origin.decision is not None and self.reads.has(key) and self._changes_read_values(write.change):
@@ -102,11 +104,15 @@ class Relevance:
         return change.verb != MODIFIED or change.old is None or values(change.old.object) != values(change.object)
 
     def workload_of(self, key: str) -> str:
-        """The topmost owner that an object has had, or the object itself."""
-        seen = [key]
-        while (owner := self._owners.get(seen[-1])) and owner not in seen:
-            seen.append(owner)
-        return seen[-1]
+        """The topmost owner that an object has had, or the object itself. That owner may have been deleted."""
+        if (stored := self._owned.get(key)) is None:
+            return key
+        *_, topmost = controllers_of(stored.object, self._find_owned)
+        return name_of(topmost.kind, topmost.name, stored.namespace)
+
+    def _find_owned(self, kind: str, path: str) -> Stored | None:
+        namespace, _, name = path.partition("/")
+        return self._owned.get(name_of(kind, name, namespace))
 
     def is_used(self, key: str) -> bool:
         """Whether the test has read or written an object."""
