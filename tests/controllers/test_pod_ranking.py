@@ -13,6 +13,7 @@ from kubesim.api.views import Pod
 from kubesim.controllers.pod_ranking import (
     DELETION_COST_ANNOTATION,
     Candidate,
+    Rank,
     age_bucket,
     compare,
     deletion_cost,
@@ -144,7 +145,7 @@ def test_ages_fall_into_buckets_of_powers_of_two_nanoseconds() -> None:
 
 candidates = st.builds(
     Candidate,
-    st.tuples(st.booleans(), st.integers(0, 2), st.booleans(), st.integers(-1, 1), st.integers(-2, 0)),
+    st.builds(Rank, st.booleans(), st.integers(0, 2), st.booleans(), st.integers(-1, 1), st.integers(-2, 0)),
     st.sampled_from([None, NOW - 3600, NOW - 3500, NOW - 10]),
     st.tuples(st.integers(0, 2), st.integers(0, 1)),
     st.sampled_from([NOW - 3600, NOW - 3500, NOW - 10]),
@@ -171,6 +172,6 @@ def test_the_ranking_is_transitive_when_ready_times_are_equal(three: list[Candid
 
 @given(st.permutations(range(6)), st.lists(candidates, min_size=6, max_size=6, unique_by=lambda one: one.uid))
 def test_the_ranking_does_not_depend_on_the_order_of_the_cache(shuffled: list[int], six: list[Candidate]) -> None:
-    pods = [pod(one.uid, cost=str(one.rank[3]), restarts=one.restarts[0]) for one in six]
+    pods = [pod(one.uid, cost=str(one.rank.deletion_cost), restarts=one.restarts[0]) for one in six]
     again = [pods[index] for index in shuffled]
     assert pods_to_delete(pods, 3, pods, NOW) == pods_to_delete(again, 3, again, NOW)
