@@ -226,13 +226,13 @@ def finding(verdict: Verdict, entry: Entry, expected: str, found: str) -> Findin
 
 def time_findings(a: Outcome, b: Outcome, pairs: Pairs, rules: Rules) -> Iterator[Finding]:
     """Checks the time of each occurrence against its causes, and reports the largest deviation of each entry."""
-    theirs = occurrences(a)
-    ours = occurrences(b)
+    times_a = occurrences(a)
+    times_b = occurrences(b)
     single: list[tuple[Entry, Entry]] = []
     origin: dict[int, tuple[Entry, Entry]] = {}
     for entry, twin in pairs:
-        times = list(zip(theirs[id(entry)], ours[id(twin)], strict=False))
-        for when, then in times if len(theirs[id(entry)]) == len(ours[id(twin)]) else times[:1]:
+        times = list(zip(times_a[id(entry)], times_b[id(twin)], strict=False))
+        for when, then in times if len(times_a[id(entry)]) == len(times_b[id(twin)]) else times[:1]:
             one = at_time(entry, when)
             other = at_time(twin, then)
             single.append((one, other))
@@ -274,12 +274,12 @@ def timed(step: int, about: str, what: str, when: float, then: float, late: floa
 
 def order_findings(a: Outcome, b: Outcome, pairs: Pairs) -> Iterator[Finding]:
     """Compares the order within each object's history, and across objects for changes more than 2 s apart."""
-    ours = histories_of(a)
-    theirs = histories_of(b)
-    for name, twin in matched(ours, theirs):
+    histories_a = histories_of(a)
+    histories_b = histories_of(b)
+    for name, twin in matched(histories_a, histories_b):
         if not name or not twin:
             continue
-        for first, second in swaps(ours[name], theirs[twin]):
+        for first, second in swaps(histories_a[name], histories_b[twin]):
             words = change_in_words(first.entry), change_in_words(second.entry)
             about = object_of(second.entry)
             yield swapped(second.entry.step, about, words[1], f"after {words[0]}", f"before {words[0]}")
@@ -295,28 +295,28 @@ def swapped(step: int, about: str, what: str, expected: str, found: str) -> Find
 
 def state_findings(a: Outcome, b: Outcome) -> Iterator[Finding]:
     """Compares the counters of workloads, EndpointSlices, ResourceQuotas and PDBs at the end of each step."""
-    for place, (theirs, ours) in enumerate(zip(a.settled, b.settled, strict=False)):
+    for place, (settled_a, settled_b) in enumerate(zip(a.settled, b.settled, strict=False)):
         old_a, old_b = (run.settled[place - 1].state if place > STEPS_IN_FULL else {} for run in (a, b))
         names = {
             name
-            for now, old in ((theirs.state, old_a), (ours.state, old_b))
+            for now, old in ((settled_a.state, old_a), (settled_b.state, old_b))
             for name, counted in now.items()
             if old.get(name) is not counted
         }
-        for name in sorted((names | (theirs.state.keys() ^ ours.state.keys())) - APISERVERS_OWN):
+        for name in sorted((names | (settled_a.state.keys() ^ settled_b.state.keys())) - APISERVERS_OWN):
             aspect: Aspect = "endpoints" if name.partition("/")[0] in ENDPOINT_KINDS else "state"
-            wanted = theirs.state.get(name)
-            got = ours.state.get(name)
+            wanted = settled_a.state.get(name)
+            got = settled_b.state.get(name)
             if wanted is None or got is None:
                 verdict: Verdict = "extra" if wanted is None else "missing"
                 yield Finding(
-                    verdict, aspect, theirs.step, name, "at the end of the step", numbers(wanted), numbers(got)
+                    verdict, aspect, settled_a.step, name, "at the end of the step", numbers(wanted), numbers(got)
                 )
                 continue
             for key in dict.fromkeys([*wanted, *got]):
                 values = str(wanted.get(key, 0)), str(got.get(key, 0))
                 verdict = "same" if values[0] == values[1] else "different"
-                yield Finding(verdict, aspect, theirs.step, name, f"{key} at the end of the step", *values)
+                yield Finding(verdict, aspect, settled_a.step, name, f"{key} at the end of the step", *values)
 
 
 def numbers(state: dict[str, object] | None) -> str:
@@ -337,11 +337,11 @@ def placement_findings(a: RecordedRun, b: RecordedRun, *, exact: bool = False) -
     if classes is not None and set(classes[0].values()) != set(classes[1].values()):
         # The nodes differ, so only the shape is compared.
         classes = dict.fromkeys(a.nodes, "node"), dict.fromkeys(b.nodes, "node")
-    theirs = spread_of(a, classes[0] if classes else {})
-    ours = spread_of(b, classes[1] if classes else {})
-    for step, role in theirs:
-        wanted = theirs[step, role]
-        got = ours.get((step, role))
+    shapes_a = spread_of(a, classes[0] if classes else {})
+    shapes_b = spread_of(b, classes[1] if classes else {})
+    for step, role in shapes_a:
+        wanted = shapes_a[step, role]
+        got = shapes_b.get((step, role))
         if got is None or sum(map(sum, wanted.values())) != sum(map(sum, got.values())):
             continue  # Missing Pods are reported as entries.
         verdict: Verdict = "same" if wanted == got else "different"

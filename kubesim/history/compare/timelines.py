@@ -121,33 +121,33 @@ def paired(wanted: list[Entry], got: list[Entry]) -> tuple[list[tuple[Entry, Ent
 
     A change near the end of a step may fall into an adjacent step window. It is paired there if it has no other match.
     """
-    ours = {entry.key: entry for entry in got}
-    pairs = [(entry, ours.pop(entry.key)) for entry in wanted if entry.key in ours]
+    unpaired = {entry.key: entry for entry in got}
+    pairs = [(entry, unpaired.pop(entry.key)) for entry in wanted if entry.key in unpaired]
     there = {entry.key for entry, _ in pairs}
     missing = [entry for entry in wanted if entry.key not in there and not entry.racy]
     for entry in missing:
         for key in ((entry.step - 1, *entry.key[1:]), (entry.step + 1, *entry.key[1:])):
-            if key in ours and not ours[key].racy and ours[key].count == entry.count:
-                pairs.append((entry, ours.pop(key)))
+            if key in unpaired and not unpaired[key].racy and unpaired[key].count == entry.count:
+                pairs.append((entry, unpaired.pop(key)))
                 break
     return sorted(pairs, key=lambda pair: (pair[0].time, pair[1].time)), [
-        each for each in ours.values() if not each.racy
+        each for each in unpaired.values() if not each.racy
     ]
 
 
 def step_starts(expected: Outcome, found: Outcome) -> dict[int | str, Moments]:
     """Maps each step to its start time, which is the end of the previous step window."""
     windows = zip(expected.settled, found.settled, strict=False)
-    return {theirs.step + 1: (theirs.time, ours.time) for theirs, ours in windows if theirs.step == ours.step}
+    return {wanted.step + 1: (wanted.time, got.time) for wanted, got in windows if wanted.step == got.step}
 
 
 def silences(expected: Outcome, found: Outcome) -> Iterator[tuple[int | str, Moments]]:
     """Yields the node and its last Lease renewal for each failure. Failures are paired from the last one backwards."""
-    ours: dict[str, list[float]] = {}
+    renewals_by_node: dict[str, list[float]] = {}
     for each in found.silences:
-        ours.setdefault(each["node"], []).append(each["renewed_t"])
+        renewals_by_node.setdefault(each["node"], []).append(each["renewed_t"])
     for each in reversed(expected.silences):
-        if renewals := ours.get(each["node"]):
+        if renewals := renewals_by_node.get(each["node"]):
             yield each["node"], (each["renewed_t"], renewals.pop())
 
 
@@ -241,12 +241,12 @@ def is_single(entry: Entry) -> bool:
 
 def settled_differences(wanted: list[Settled], got: list[Settled]) -> Iterator[Difference]:
     """The counters that are not the same at the end of a step window."""
-    for theirs, ours in zip(wanted, got, strict=False):
-        for name in sorted({*theirs.state, *ours.state}):
-            if theirs.state.get(name) != ours.state.get(name):
-                expected = str(theirs.state.get(name))
-                found = str(ours.state.get(name))
-                yield Difference("settled", theirs.step, name, expected, found)
+    for wanted_end, got_end in zip(wanted, got, strict=False):
+        for name in sorted({*wanted_end.state, *got_end.state}):
+            if wanted_end.state.get(name) != got_end.state.get(name):
+                expected = str(wanted_end.state.get(name))
+                found = str(got_end.state.get(name))
+                yield Difference("settled", wanted_end.step, name, expected, found)
     if len(wanted) != len(got):
         yield Difference("settled", -1, "number of step windows", str(len(wanted)), str(len(got)))
 
