@@ -14,6 +14,7 @@ from kubesim.availability.workloads import Workload, labels_of, pod_template
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
 from kubesim.containers.start_errors import INIT_KILLED
 from kubesim.history.decision_text import describe_decision
+from kubesim.kubelet.container.restart_reasons import COULD_NOT_START
 from kubesim.sim import DecisionRecord, subject_name
 from kubesim.why.diagnosis import SYMPTOMS
 from kubesim.why.root_cause import RootCause
@@ -142,7 +143,7 @@ def _field_of(decision: DecisionRecord, text: str, reference: str, obj: Object) 
     path = re.sub(r"\[\d+\]", "[]", reference).replace("initContainers", "containers")
     name = next((each for each in names if each in mentioned or f"{each}[]." in path), names[0])
     if decision.rule.id == "kubelet.container.crash-loop":  # Its restartPolicy only repeats the failure.
-        name = "spec.containers[].command" if "could not start" in text else "spec.containers[]"
+        name = "spec.containers[].command" if COULD_NOT_START in text else "spec.containers[]"
     init_containers = pod_template(obj)["spec"].get("initContainers") or ()
     is_init = any(each["name"] == decision.decision.part for each in init_containers)
     return name.replace("spec.containers[]", "spec.initContainers[]") if is_init else name

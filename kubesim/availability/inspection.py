@@ -384,7 +384,7 @@ def _texts(reasons: Sequence[Statement]) -> list[str]:
     for each in telling or reasons:
         subject = "" if each.decision is None else each.decision.subject
         is_repeated = subject.startswith("Pod ") and first_pods.setdefault(each.rule, subject) != subject
-        if not is_repeated and not _is_about_sibling(each, telling) and not each.text.startswith("The same applies"):
+        if not is_repeated and not _is_about_sibling(each, telling) and not each.is_repetition:
             texts.append(each.text)
     return texts
 

@@ -190,7 +190,8 @@ def _gist(statement: Statement, pod: Stored) -> str:
 def _same_for(others: list[tuple[Stored, list[Statement]]]) -> Iterator[Statement]:
     if names := [stored.name for stored, own in others if own]:
         kind = others[0][0].object["kind"]
-        yield Statement(f"The same applies to {kind}{'' if len(names) == 1 else 's'} {format_list(names)}.")
+        text = f"The same applies to {kind}{'' if len(names) == 1 else 's'} {format_list(names)}."
+        yield Statement(text, is_repetition=True)
 
 
 def autoscaler_reports(past: History, target: Stored) -> Iterator[Statement]:

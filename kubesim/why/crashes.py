@@ -19,6 +19,7 @@ from kubesim.containers.shell.errors import ScriptError
 from kubesim.containers.shell.parse import parse
 from kubesim.containers.shell.script_analysis import simple_commands
 from kubesim.history.decision_text import format_list
+from kubesim.kubelet.container.restart_reasons import COULD_NOT_START
 from kubesim.kubelet.container.service_links import variables
 from kubesim.sim import DecisionRecord
 from kubesim.why.past import History
@@ -69,7 +70,7 @@ def describe_crash(past: History, failure: Failure) -> list[Statement]:
     """Returns how a container ended, and then the parts of its spec that explain that."""
     values = failure.record.values
     cause = str(values.get("cause", ""))
-    if cause.startswith("could not start") or values.get("reason") == "RunContainerError":
+    if cause.startswith(COULD_NOT_START) or values.get("reason") == "RunContainerError":
         return _start_error(past, failure, printable(values.get("error") or cause.partition("(")[2][:-1]))
     if failure.record.rule.id == "kubelet.restart.new-sandbox" and cause == "exited with code 0":
         loss = values.get("loss")

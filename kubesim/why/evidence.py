@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import describe_decision
+from kubesim.kubelet.container.restart_reasons import PROBE_FAILED
 from kubesim.sim import DecisionRecord, Effect
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.crashes import Failure, describe_crash
@@ -90,7 +91,7 @@ def _causes_of(past: History, record: DecisionRecord, own: list[DecisionRecord])
     last = next((each for each in reversed(earlier) if each.rule.id in (PROBE_KILL, *RESTARTS)), None)
     kills = [last] if last is not None and last.rule.id == PROBE_KILL else []
     itself = [record] if record.rule.id.startswith((*EXITS, *PROBES)) else []
-    if record.rule.id in STOPPING or "probe failed" in record.values.get("cause", ""):
+    if record.rule.id in STOPPING or PROBE_FAILED in record.values.get("cause", ""):
         return kills or itself
     if not is_starting or last is None or past.now_ns - last.time_ns > RECENT_NS:
         return itself

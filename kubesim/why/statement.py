@@ -38,6 +38,7 @@ class Statement(msgspec.Struct, frozen=True):
     concise: str | None = None  # Replaces the text without `--verbose`; "" omits the statement.
     is_attempt: bool = False  # Whether its decision is an action that has not been carried out.
     root: RootCause | None = None  # The cause that a fact states.
+    is_repetition: bool = False  # Whether it only lists other objects to which the statements before it apply.
 
     @property
     def rule(self) -> str:

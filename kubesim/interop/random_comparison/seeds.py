@@ -19,12 +19,13 @@ from kubesim.interop.random_comparison.case import for_older_release
 from kubesim.interop.random_comparison.real_cluster import RealNodes, inspect_nodes
 from kubesim.interop.random_comparison.search import Comparison, Search, Verdict
 from kubesim.interop.realcluster.interruption import run_until_interrupted
+from kubesim.interop.realcluster.progress import DELETING, RESTORING
 from kubesim.interop.realcluster.session import Session
 from kubesim.lessons.scenario import Loaded
 from kubesim.sim import Simulation
 
 DIRECTORY = Path("kubesim-differences")
-ROUTINE = re.compile(r"^clean up: (deleting|restoring)|^running the same|^(\[\S+\] )?\S+: (starting;|at \d|finished$)")
+ROUTINE = re.compile(rf"^{DELETING}|^{RESTORING}|^running the same|^(\[\S+\] )?\S+: (starting;|at \d|finished$)")
 
 
 def compare_seeds(request: RealRuns, seeds: range, rules: Rules, progress: Progress) -> list[dict[str, Any]]:

@@ -24,6 +24,7 @@ from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Operation
 from kubesim.interop.realcluster.drivers.driver import COMPONENTS, RUNTIME, STATIC_PODS, run_command
 from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
+from kubesim.interop.realcluster.progress import DELETING, RESTORING
 from kubesim.interop.realcluster.renaming import NODE_LEASES
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL, is_created_by, run_of
 from kubesim.interop.realcluster.storage import reclaim_volumes
@@ -56,7 +57,7 @@ async def clean(client: Client, driver: Driver, namespace: str, undo: Undo, tell
         for name, before in undo.nodes.items():
             with suppress(NotFoundError):  # The user has removed the node, or it is in `not_ready`.
                 if patch := repair_patch((await client.get(NODES, name)).object, before):
-                    tell(f"clean up: restoring node {name}")
+                    tell(f"{RESTORING} node {name}")
                     await client.merge_patch(NODES, name, patch)
         await reclaim_volumes(client, undo.namespaces(namespace), tell)
         for api_version, plural, name in undo.made:
@@ -141,7 +142,7 @@ async def delete_cluster_object(client: Client, resource: Resource, name: str, n
     with suppress(NotFoundError):
         found = await client.get(resource, name)
         if is_created_by(namespace, found.object):
-            tell(f"clean up: deleting {resource.singular} {name}")
+            tell(f"{DELETING} {resource.singular} {name}")
             await client.delete(resource, name, uid=found.uid)
 
 
@@ -151,7 +152,7 @@ async def delete_namespace(client: Client, namespace: str, tell: Tell) -> None:
         await client.delete(NAMESPACES, namespace)
     except NotFoundError:
         return
-    tell(f"clean up: deleting namespace {namespace}")
+    tell(f"{DELETING} namespace {namespace}")
     await wait_until_deleted(client, namespace, tell)
 
 

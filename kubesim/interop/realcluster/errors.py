@@ -4,6 +4,10 @@ from __future__ import annotations
 
 from kubesim.api.errors import ForbiddenError
 
+# How errors and warnings refer to what is replayed. A test that is repeated on a real cluster replaces these words.
+THIS_SCENARIO = "this scenario"  # As the subject of a sentence that says why it cannot run.
+THE_SCENARIO = "the scenario"
+
 
 class RealClusterError(Exception):
     """The cluster is unreachable, not allowed, or rejects a request. The message says what to do."""

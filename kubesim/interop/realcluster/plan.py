@@ -17,6 +17,7 @@ from kubesim.interop.realcluster.drivers import Driver, Operation, operations, u
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.drivers.driver import COMPONENTS, CONTROL_PLANE, RUNTIME
 from kubesim.interop.realcluster.drivers.minikube import MINIKUBE
+from kubesim.interop.realcluster.errors import THE_SCENARIO
 from kubesim.interop.realcluster.fitting import (
     CpuFit,
     RealNode,
@@ -189,7 +190,7 @@ def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
         found.append(f"CPU requests are scaled to {cpu.percent}%, because the nodes have less free CPU than it expects")
     if cpu.reserved_milli_cpu:
         amounts = ", ".join(f"{amount}m on {node}" for node, amount in cpu.reserved_milli_cpu.items())
-        found.append(f"placeholder Pods reserve the CPU that the scenario does not expect to be free: {amounts}")
+        found.append(f"placeholder Pods reserve the CPU that {THE_SCENARIO} does not expect to be free: {amounts}")
     return found
 
 
@@ -346,22 +347,22 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
     found = []
     if present != wanted:
         found.append(
-            f"the scenario is for {pluralize(wanted, 'node')}, the cluster has {present}: placements may differ"
+            f"{THE_SCENARIO} is for {pluralize(wanted, 'node')}, the cluster has {present}: placements may differ"
         )
     if loaded.scenario.spec.traffic or any(step.packet is not None for step in loaded.scenario.spec.steps):
         found.append("connections and traffic are only generated in a simulation: these steps are skipped")
     if images := [image for image in spec.images if image not in loaded.scenario.spec.replay.stand_ins]:
         found.append(
-            f"containers of {', '.join(images)} run the real images; the behavior defined in the scenario is ignored"
+            f"containers of {', '.join(images)} run the real images; the behavior defined in {THE_SCENARIO} is ignored"
         )
     if spec.runtime != "containerd":
-        found.append(f"the nodes keep their container runtime; the scenario's setting {spec.runtime} is ignored")
+        found.append(f"the nodes keep their container runtime; {THE_SCENARIO}'s setting {spec.runtime} is ignored")
     if spec.scheduler_config:
-        found.append("the scenario's scheduler configuration is ignored")
+        found.append(f"{THE_SCENARIO}'s scheduler configuration is ignored")
     if spec.registries:
-        found.append("the scenario's image registries are ignored")
+        found.append(f"{THE_SCENARIO}'s image registries are ignored")
     if addons := missing_addons(loaded):
-        found.append(f"no addons are installed for the replay; the scenario uses {', '.join(addons)}")
+        found.append(f"no addons are installed for the replay; {THE_SCENARIO} uses {', '.join(addons)}")
     watched = {"", "*", DEFAULT, NODE_LEASES, *loaded.scenario.spec.replay.namespaces}
     if others := sorted({check.namespace for check in checks_of(loaded)} - watched):
         found.append(f"checks find no objects in {', '.join(others)}, because a replay watches only its own namespaces")

@@ -22,6 +22,7 @@ from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.flags.command_line import simulated_flags
 from kubesim.flags.table import FLAGS
+from kubesim.interop.realcluster.errors import THE_SCENARIO
 from kubesim.interop.realcluster.new_cluster import NewCluster
 
 READ_SECONDS_MAX = 5.0
@@ -80,7 +81,7 @@ def fit_flags(wanted: Mapping[str, str], real: list[Setting], new_cluster: NewCl
     if differing.keys() & special.keys():
         fit.lacks.append(f"needs {differences}; {advice}")
     elif differing:
-        fit.warnings.append(f"the scenario assumes {differences}; if that matters, {advice}")
+        fit.warnings.append(f"{THE_SCENARIO} assumes {differences}; if that matters, {advice}")
     if unknown := [key for key in special if key not in dict(real)]:
         fit.warnings.append(f"the cluster's {' and '.join(unknown)} could not be checked; if in doubt, {advice}")
     return fit

@@ -47,7 +47,7 @@ from kubesim.interop.realcluster.drivers.driver import (
     Operation,
     run_command,
 )
-from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
+from kubesim.interop.realcluster.errors import THIS_SCENARIO, RealClusterError, UnsuitableClusterError
 from kubesim.interop.realcluster.fitting import (
     RealNode,
     are_hollow,
@@ -177,15 +177,15 @@ class Session:
         if plan.too_few_nodes and not self.options.skip_impossible:
             lacks = [plan.too_few_nodes, *lacks]
         if lacks:
-            raise UnsuitableClusterError(f"this scenario {'. It also '.join(lacks)}", lacks[0])
+            raise UnsuitableClusterError(f"{THIS_SCENARIO} {'. It also '.join(lacks)}", lacks[0])
         if plan.min_version and not self.options.any_version and self.version.is_older_than(plan.min_version):
             needs = f"needs Kubernetes {plan.min_version} or later"
-            raise UnsuitableClusterError(f"this scenario {needs}, and the cluster is {self.version.text}", needs)
+            raise UnsuitableClusterError(f"{THIS_SCENARIO} {needs}, and the cluster is {self.version.text}", needs)
         if not plan.cpu.percent:
             raise UnsuitableClusterError("other Pods have requested all the CPU of a node", "needs more free CPU")
         if plan.impossible and not self.options.skip_impossible:
             raise UnsuitableClusterError(
-                "this scenario cannot be replayed on this cluster: " + "; ".join(plan.impossible)
+                f"{THIS_SCENARIO} cannot be replayed on this cluster: " + "; ".join(plan.impossible)
                 + " (--skip-impossible skips these steps, --driver chooses another driver)",
                 plan.impossible[0],
             )  # fmt: skip

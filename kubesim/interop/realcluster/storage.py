@@ -10,6 +10,7 @@ from kubesim.api.resources import PERSISTENT_VOLUMES, STORAGE_CLASSES
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.progress import DELETING
 
 STORAGE_ADDONS = ("default-storageclass", "storage-provisioner", "network-disk")
 STANDARD = "standard"
@@ -45,7 +46,7 @@ async def reclaim_volumes(client: Client, namespaces: Collection[str], tell: Cal
     for volume in volumes:
         is_ours = provisioned_for(volume.object) in namespaces
         if is_ours and field(volume.object, "spec.persistentVolumeReclaimPolicy") == "Retain":
-            tell(f"clean up: deleting persistentvolume {volume.name}")
+            tell(f"{DELETING} persistentvolume {volume.name}")
             patch = {"spec": {"persistentVolumeReclaimPolicy": "Delete"}}
             try:
                 await client.merge_patch(PERSISTENT_VOLUMES, volume.name, patch)

@@ -17,6 +17,10 @@ from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Container
 from kubesim.sim import Decision, Effect, Rule
 
+# Parts of a decision's `cause` by which its readers recognize it. Recordings store them, so they must not be reworded.
+COULD_NOT_START = "could not start"
+PROBE_FAILED = "probe failed"
+
 
 def describe_exit(pod: PodState, container: Container) -> str:
     """How a container ended, as the predicate of a sentence: `exited with code 1`."""
@@ -29,7 +33,7 @@ def describe_exit(pod: PodState, container: Container) -> str:
         detail = "" if limit is None else f" with a memory limit of {format_quantity(limit * 1000, BINARY_SI)}"
         return f"was OOMKilled (exit code {container.exit_code}){detail}"
     if container.reason == "StartError":
-        return f"could not start ({container.message})"
+        return f"{COULD_NOT_START} ({container.message})"
     return f"exited with code {container.exit_code}"
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from kubesim.api.node_records import CONTAINER_PROBED
+from kubesim.kubelet.container.restart_reasons import PROBE_FAILED
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.pod_state import Stage
 from kubesim.kubelet.prober import probe_rules
@@ -55,7 +56,7 @@ class ProbeExplainer:
         decision = failure_decision(counter, error or "the command exited with an error", age_seconds, **facts)
         self._record(decision)
         if decision.rule is probe_rules.PROBE_KILL:
-            cause = f"was killed because its {probe.kind} probe failed ({decision.values['error']})"
+            cause = f"was killed because its {probe.kind} {PROBE_FAILED} ({decision.values['error']})"
             probe.pod.kills[probe.container.name] = (probe.container.id, cause)
 
     def explain_success(self, counter: ResultCounter) -> None:

@@ -17,6 +17,7 @@ from kubesim.api.stored import Object
 
 Placed = Sequence[tuple[Object, Object]]  # (Pod, its node)
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+POD_AFFINITY = "Pod affinity"  # The problem of a node on which a required term is not satisfied.
 
 
 def placement_problems(
@@ -124,7 +125,7 @@ def _affinity(pod: Object, node: Object, others: Placed, namespaces: Mapping[str
             # The first Pod of a group with affinity to itself may go anywhere.
             is_first = not any(each["topologyKey"] in _labels(where) for each in near for _, where in matching)
             if not (is_first and all(_term_matches(each, pod, pod, namespaces) for each in near)):
-                yield "Pod affinity"
+                yield POD_AFFINITY
     for term in _terms(pod, "podAntiAffinity"):
         if any(
             _same_domain(term, node, where) and _term_matches(term, pod, other, namespaces) for other, where in others

@@ -18,7 +18,13 @@ from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE
 from kubesim.testing.counterexamples.journal import MANIFESTS, Journal
 from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test, is_misspelling, node_id
 from kubesim.testing.counterexamples.reading import ReadLog
-from kubesim.testing.counterexamples.scenario import SCENARIO, NoScenarioError, scenario_files, write_files
+from kubesim.testing.counterexamples.scenario import (
+    SCENARIO,
+    InexpressibleError,
+    NoScenarioError,
+    scenario_files,
+    write_files,
+)
 from kubesim.testing.recorder import ClusterRecorder
 from kubesim.testing.tested_cluster import TestedCluster
 
@@ -61,7 +67,7 @@ class FinalRun:
         )
         try:
             if self.is_permuted:
-                raise NoScenarioError("a scenario cannot express the option permute_seed")
+                raise InexpressibleError("the option permute_seed")
             files = scenario_files(self._cluster, self._journal, failure.name, found)
         except NoScenarioError as reason:
             replace_files(directory, {RECORDING: self._finish_recording(found)})

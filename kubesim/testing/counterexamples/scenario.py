@@ -39,12 +39,23 @@ class NoScenarioError(Exception):
     """No scenario repeats the test's run. The message says why."""
 
 
+class InexpressibleError(NoScenarioError):
+    """The test uses a `feature` that scenarios lack, such as `a custom behavior`."""
+
+    def __init__(self, feature: str) -> None:
+        super().__init__(feature)
+        self.feature = feature
+
+    def __str__(self) -> str:
+        return f"a scenario cannot express {self.feature}"
+
+
 def scenario_files(cluster: TestedCluster, journal: Journal, name: str, found: Counterexample) -> dict[str, str]:
     """The files of a verified scenario, by their relative paths. Raises NoScenarioError."""
     if cluster.custom_components:
         raise NoScenarioError(f"a scenario cannot run the component {cluster.custom_components[0]}")
     if journal.has_other_writes():
-        raise NoScenarioError("a scenario cannot express writes through cluster.client")
+        raise InexpressibleError("writes through cluster.client")
     spec: Object = {
         "title": f'Counterexample to "{found.property}"',
         "replayable": False,
@@ -98,9 +109,9 @@ def cluster_section(cluster: TestedCluster) -> Object:
     options = cluster.options
     for name, value in options.items():
         if value and name not in (*SAME_OPTIONS, *CONVERTED_OPTIONS):
-            raise NoScenarioError(f"a scenario cannot express the option {name}")
+            raise InexpressibleError(f"the option {name}")
     if not isinstance(cluster.behavior, str):
-        raise NoScenarioError("a scenario cannot express a custom behavior")
+        raise InexpressibleError("a custom behavior")
     nodes = options.get("nodes", 3)
     if not isinstance(nodes, int):
         nodes = len(nodes) if tuple(nodes) == default_nodes(len(nodes)) else list(map(node_spec, nodes))
@@ -128,7 +139,7 @@ def node_spec(node: NodeConfig) -> NodeSpec:
     try:
         return NodeSpec.model_validate(fields)
     except ValueError as error:
-        raise NoScenarioError(f"a scenario cannot express the configuration of {node.name}") from error
+        raise InexpressibleError(f"the configuration of {node.name}") from error
 
 
 def verified(directory: Path, pods: PodStates) -> Loaded:

@@ -15,6 +15,7 @@ from kubesim.api.resources import LEASES, NAMESPACES, Resource
 from kubesim.api.wire import Request
 from kubesim.interop.realcluster.drivers import Driver, Operation, undo_of
 from kubesim.interop.realcluster.drivers.driver import UNDOES
+from kubesim.interop.realcluster.errors import THE_SCENARIO, THIS_SCENARIO
 from kubesim.interop.realcluster.journal import name_of
 from kubesim.interop.realcluster.plan import unplanned_word
 from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES, WRITES, is_cluster_wide
@@ -109,4 +110,4 @@ def why_no_fault(operation: Operation, earlier: Sequence[Operation], driver: Dri
 
 def with_pytest_options(message: str) -> str:
     """A message of a replay, with the names that its options have in pytest."""
-    return REPLAY_OPTION.sub("--kubesim-", message).replace("this scenario", "it").replace("the scenario", "the test")
+    return REPLAY_OPTION.sub("--kubesim-", message).replace(THIS_SCENARIO, "it").replace(THE_SCENARIO, "the test")

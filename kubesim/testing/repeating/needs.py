@@ -23,7 +23,12 @@ from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import Fault, Scenario
 from kubesim.plurals import pluralize
-from kubesim.testing.counterexamples.scenario import STORAGE_ADDONS, NoScenarioError, cluster_section
+from kubesim.testing.counterexamples.scenario import (
+    STORAGE_ADDONS,
+    InexpressibleError,
+    NoScenarioError,
+    cluster_section,
+)
 from kubesim.testing.repeating.rehearsal import Rehearsal
 
 SECONDS_MAX = 3600
@@ -111,9 +116,10 @@ class Needs:
             self._milli_cpu_per_node = max(sizes, default=0)
         try:
             self._cluster = cluster_section(cluster)
+        except InexpressibleError as reason:
+            raise RealClusterError(f"a real cluster does not have {reason.feature}") from None
         except NoScenarioError as reason:
-            text = str(reason).replace("a scenario cannot express", "a real cluster does not have")
-            raise RealClusterError(text) from None
+            raise RealClusterError(str(reason)) from None
 
     def _why_impossible(self) -> str:
         if self.seconds > SECONDS_MAX:

@@ -11,6 +11,7 @@ from kubesim.client.kubeconfig import KubeconfigError, access_of, load
 from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.interruption import InterruptedRunError, run_until_interrupted
+from kubesim.interop.realcluster.progress import ROUTINE_CLEANUP
 from kubesim.interop.realcluster.safety import check_context
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.plurals import pluralize
@@ -148,7 +149,7 @@ class Repeating:
                 self._summary += ["", heading, *(f"  {line}" for line in (*repetition.lines, *result))]
 
     def _tell(self, text: str) -> None:
-        if text not in self._told and not text.startswith(("clean up: deleting", "clean up: restoring")):
+        if text not in self._told and not text.startswith(ROUTINE_CLEANUP):
             self._print(f"  {text}")
         if text.startswith("warning: "):
             self._told.add(text)

@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterator
 
 from kubesim.api.stored import Object
+from kubesim.testing.checks.placement import POD_AFFINITY
 from kubesim.testing.whole_cluster.desired import toleration_seconds
 from kubesim.testing.whole_cluster.generators.pods import flaw_of, is_generated
 from kubesim.testing.whole_cluster.generators.workloads import NAMES
@@ -33,7 +34,7 @@ def scheduling(situation: Situation) -> Iterator[str]:
             ]
             if not problems:
                 yield f"{pod} fits on {node.name}"
-            elif "Pod affinity" not in problems and not state.placement_problems(pod, node.name, kept):
+            elif POD_AFFINITY not in problems and not state.placement_problems(pod, node.name, kept):
                 yield f"{pod} fits on {node.name} by preemption"
 
 
