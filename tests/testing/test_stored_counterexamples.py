@@ -1,0 +1,37 @@
+"""Counterexamples that release 0.5.0 has saved. Never regenerate them."""
+
+from __future__ import annotations
+
+from kubesim.history.recording import read_recording
+from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.counterexample import pytest_command, reads_of
+from kubesim.lessons.scenario.runner import run_scenario
+from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.sim import run
+from tests.stored import STORED
+
+SCENARIO = STORED / "0.5.0/counterexample/scenario.yaml"
+
+
+def test_a_stored_counterexample_is_not_marked_as_edited_and_still_breaks_its_property() -> None:
+    """Its fingerprint covers the parsed steps, so renaming a field or a flag inside kubesim fails this test."""
+    loaded = load_scenario(SCENARIO)
+    result = run(lambda: run_scenario(loaded, lambda _: None))
+    assert (result.ok, result.judged[0].text, result.advice) == (False, "Every pod has a node", "")
+
+
+def test_a_stored_counterexample_keeps_its_test_and_what_the_test_read() -> None:
+    counterexample = load_scenario(SCENARIO).scenario.spec.counterexample
+    assert pytest_command(counterexample) == "pytest test_web.py::test_every_pod_has_a_node"
+    reads = reads_of(counterexample)
+    assert (reads.objects, reads.fields) == (("Pod",), ("nodeName",))
+
+
+def test_a_stored_recording_explains_the_pods_that_its_test_read() -> None:
+    """Without its `reads`, it has no stops about the first Pod's node and about the cause."""
+    stops, omitted = stops_of(read_recording(STORED / "0.5.0/counterexample.jsonl.gz"), draws=False)
+    assert not omitted
+    *earlier, cause, last = (stop.words.say for stop in stops)
+    assert any("binds Pod A to node-2" in say for say in earlier)
+    assert "disk=ssd" in cause
+    assert "This does not hold: **Every pod is scheduled**." in last
