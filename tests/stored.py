@@ -1,4 +1,7 @@
-"""Unpacks the data directories of earlier releases, which are stored without certificates and logs."""
+"""Unpacks the data directories of earlier releases, which are stored without certificates and logs.
+
+In those of 0.5.0, a placeholder of the same length also replaces each certificate in etcd's snapshot.
+"""
 
 from __future__ import annotations
 

@@ -14,6 +14,52 @@ from tests.serve.daemon.service import serve
 from tests.stored import STORED, unpack_state
 
 
+def test_a_profile_keeps_the_pods_of_kube_proxy_and_the_complete_manifests_of_its_control_plane(profile, home):
+    unpack_state("0.5.0/profile.tar.gz", profile.folder, home)
+
+    async def check(running):
+        await running.cluster.run_for(60)
+        pods = await running.type("kubectl get pods -n kube-system -l k8s-app=kube-proxy --no-headers")
+        assert [line.split()[:3] for line in pods.splitlines()] == [
+            ["kube-proxy-jxmq8", "1/1", "Running"],
+            ["kube-proxy-qq9lx", "1/1", "Running"],
+        ]
+        manifest = await running.type("kubesim ssh node-1 cat /etc/kubernetes/manifests/kube-scheduler.yaml")
+        assert "--kubeconfig=/etc/kubernetes/scheduler.conf" in manifest
+        assert "livenessProbe:" in manifest
+        await running.ask("POST components/kube-proxy/stop", node="node-2")
+        assert not running.cluster.pod_network.proxy_process("node-2").is_running
+        await running.type("kubectl delete pods -n kube-system -l k8s-app=kube-proxy; sleep 30")
+        assert running.cluster.pod_network.proxy_process("node-2").is_running
+        assert await running.type("kubectl get nodes -l kubesim.dev/kube-proxy -o name") == "node/node-1\nnode/node-2"
+
+    serve(profile, check)
+
+
+def test_a_profile_that_was_stopped_on_a_full_disk_still_warns_about_its_files(profile, home):
+    """Its checkpoint is from an earlier clean stop, so only the file `unsaved` shows that it is outdated."""
+    unpack_state("0.5.0/profile.tar.gz", profile.folder, home)
+
+    async def check(running):
+        [note] = running.notes
+        assert "their latest changes may be missing" in note
+
+    serve(profile, check)
+
+
+def test_a_practice_keeps_its_answers_its_outline_and_the_blocks_that_have_run(home):
+    shutil.copytree(STORED / "0.5.0/class-9", home / "class-9")
+    profile = Profile(home / "state", "exercise")
+    unpack_state("0.5.0/course-state.tar.gz", profile.home, home)
+    assert serve(profile, lambda running: running.ask("POST exercise"))["position"] == {
+        "current": 1,
+        "reached": 1,
+        "answers": {"1": 1},
+        "ran": [0, 1],
+        "outline": ["List the Pods", "Scale up\nDoes the first Pod keep running?", "Scale down"],
+    }
+
+
 def test_a_profile_keeps_its_flags_files_images_logs_and_changed_addon(profile, home):
     unpack_state("0.4.0/profile.tar.gz", profile.folder, home)
     script = """kubectl exec app -- cat /claim/note /host/note /empty/note; kubesim ssh node-1 cat /opt/note
