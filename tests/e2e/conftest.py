@@ -96,6 +96,7 @@ PROGRAMS = {
     "test_site_preload": ("node", "npm", "chromium"),
     "test_site_previews": ("node", "npm", "chromium", "firefox-esr"),
     "test_start": ("kubectl",),
+    "test_stored_pages": ("chromium", "npm"),
     "test_streams": ("kubectl", "curl"),
     "test_transcripts": ("kubectl", "bash"),
     "test_top": (),
