@@ -17,9 +17,11 @@ from kubesim.cluster import SimCluster
 from kubesim.kubelet import Profile
 from kubesim.labs.connection import Connection
 from kubesim.sim import Faults
+from kubesim.testing import WholeClusterMachine, executable, program
 
 MOVED = moved_paths()
-# Everything that the README, docs/, examples/ and kubesim.testing of the first release import or name.
+# Everything that the README, docs/, examples/ and kubesim.testing of the first release import or name,
+# and the exports of kubesim.testing in 0.5.0.
 PUBLIC = {
     "kubesim.api.errors": "ApiError NotFoundError TransportError",
     "kubesim.api.meta": "with_fields",
@@ -52,6 +54,11 @@ PUBLIC = {
     "kubesim.scheduler.node_info": "NodeInfo",
     "kubesim.scheduler.pod_info": "PodInfo",
     "kubesim.sim": "Faults Simulation Tasks run",
+    "kubesim.testing": (
+        "ClusterMachine WholeClusterMachine always checked_cluster crd eventually executable faults "
+        "install_application kopf_operator leads_to never program service_answers simulate stays_available survives "
+        "until"
+    ),
     "kubesim.testing.clusters": "checked_cluster",
     "kubesim.testing.kopf_process": "kopf_operator",
     "kubesim.testing.plugin": "cluster sim",
@@ -81,6 +88,12 @@ def test_all_released_names_can_be_imported(module: str) -> None:
 async def test_a_cluster_has_the_parameters_and_attributes_that_were_released(cluster: SimCluster) -> None:
     assert set(PARAMETERS.split()) <= inspect.signature(SimCluster).parameters.keys()
     assert [name for name in ATTRIBUTES.split() if not hasattr(cluster, name)] == []
+
+
+def test_the_released_options_of_operators_and_of_the_whole_cluster_machine_keep_their_names() -> None:
+    assert "allow_external" in inspect.signature(program).parameters
+    assert "allow_external" in inspect.signature(executable).parameters
+    assert WholeClusterMachine.generates_tenant
 
 
 async def test_a_profile_that_emits_no_events_is_hollow(sim) -> None:

@@ -1,17 +1,31 @@
-"""Commands and options of the first release (tests/golden/stored/commands.json), which scripts rely on."""
+"""Released commands, options and verdicts, which scripts rely on.
+
+In tests/golden/stored, commands.json has those of the first release, and 0.5.0/commands.json the later ones.
+"""
 
 from __future__ import annotations
 
 import json
+import os
+import subprocess
+import sys
 from pathlib import Path
 
 import click
 import pytest
 
 from kubesim.cli.main import kubesim
+from kubesim.testing.repeating.verdict import Verdict
 
 STORED = Path(__file__).parent.parent / "golden" / "stored" / "commands.json"
 RELEASED: dict[str, str] = json.loads(STORED.read_text())
+ADDED: dict[str, str] = json.loads((STORED.parent / "0.5.0/commands.json").read_text())
+PRINT_OPTIONS = """
+def pytest_cmdline_main(config):
+    names = "context runs seeds driver allow_context allow_disruption any_version".split()
+    print(*(config.getoption(f"kubesim_{name}") for name in names))
+    return 0
+"""
 
 
 def command_called(path: str) -> click.Command:
@@ -24,7 +38,31 @@ def command_called(path: str) -> click.Command:
     return found
 
 
+def options_of(path: str) -> set[str]:
+    return {name for option in command_called(path).params for name in (*option.opts, *option.secondary_opts)}
+
+
 @pytest.mark.parametrize("path", RELEASED)
 def test_a_released_command_keeps_all_of_its_options(path: str) -> None:
-    options = {name for option in command_called(path).params for name in (*option.opts, *option.secondary_opts)}
-    assert set(RELEASED[path].split()) - options == set()
+    assert set(RELEASED[path].split()) - options_of(path) == set()
+
+
+def test_the_commands_and_options_of_later_releases_still_exist() -> None:
+    missing = {path: set(options.split()) - options_of(path) for path, options in ADDED.items()}
+    assert {path: options for path, options in missing.items() if options} == {}
+
+
+def test_pytest_accepts_the_released_options_for_a_real_cluster(tmp_path: Path) -> None:
+    """The hook in conftest.py ends pytest once the options are parsed, so no cluster is contacted."""
+    (tmp_path / "conftest.py").write_text(PRINT_OPTIONS)
+    options = """--kubesim-context three --kubesim-runs 2 --kubesim-seeds 5 --kubesim-driver minikube
+        --kubesim-allow-context a --kubesim-allow-context b --kubesim-allow-disruption --kubesim-any-version"""
+    command = [sys.executable, "-m", "pytest", "-p", "kubesim.testing.plugin", *options.split()]
+    environment = os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "KUBECONFIG": str(tmp_path / "kubeconfig")}
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    assert (done.stdout, done.stderr) == ("three 2 5 minikube ['a', 'b'] True True\n", "")
+
+
+def test_the_verdicts_on_a_repeated_test_keep_their_released_words() -> None:
+    released = {"CONFIRMED", "DIFFERS", "UNDECIDED", "FAILS ONLY ON THE REAL CLUSTER", "NO FAILURE SEEN"}
+    assert released <= {verdict.value for verdict in Verdict}
