@@ -89,3 +89,11 @@ def test_no_other_change_of_the_spec_excuses_an_early_restart(machine, monkeypat
     halve_the_back_off(monkeypatch)
     with pytest.raises(AssertionError, match="restart 4 of Pod task came after only 21 s"):
         wait(machine, 60)
+
+
+def test_the_back_off_of_a_container_that_exits_at_once_is_checked(machine, monkeypatch):
+    assert machine.kubectl("delete pod task --force --grace-period=0")
+    assert machine.kubectl(f"run brief --image={EXITING_IMAGE} --labels={GENERATED}=true")
+    halve_the_back_off(monkeypatch)
+    with pytest.raises(AssertionError, match="restart 2 of Pod brief came after only"):
+        wait(machine, 60)

@@ -100,8 +100,10 @@ def restarts(write: Write) -> Iterator[str]:
     if count and not was_killed and not keeps_failing(pod):
         yield f"the healthy container of {pod} was restarted"
     last = main["lastState"].get("terminated")
-    if last and "running" in main["state"] and is_undisturbed(write):
-        waited = parse_timestamp(main["state"]["running"]["startedAt"]) - parse_timestamp(last["finishedAt"])
+    # A container that exits at once is never reported as running.
+    started = (main["state"].get("running") or main["state"].get("terminated", {})).get("startedAt")
+    if last and started and is_undisturbed(write):
+        waited = parse_timestamp(started) - parse_timestamp(last["finishedAt"])
         if "Probe" not in flaw_of(pod.spec) and waited < back_off_seconds(write, main) - 1:
             yield f"restart {count} of {pod} came after only {waited:.0f} s"
     if last and flaw_of(pod.spec) == "livenessProbe" and not pod.is_terminating and is_undisturbed(write):
