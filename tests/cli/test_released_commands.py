@@ -1,4 +1,4 @@
-"""Released commands, options and verdicts, which scripts rely on.
+"""Released commands, options, verdicts and rule identifiers, which scripts rely on.
 
 In tests/golden/stored, commands.json has those of the first release, and 0.5.0/commands.json the later ones.
 """
@@ -15,6 +15,7 @@ import click
 import pytest
 
 from kubesim.cli.main import kubesim
+from kubesim.history.rule_catalog import all_rules
 from kubesim.testing.repeating.verdict import Verdict
 
 STORED = Path(__file__).parent.parent / "golden" / "stored" / "commands.json"
@@ -50,6 +51,11 @@ def test_a_released_command_keeps_all_of_its_options(path: str) -> None:
 def test_the_commands_and_options_of_later_releases_still_exist() -> None:
     missing = {path: set(options.split()) - options_of(path) for path, options in ADDED.items()}
     assert {path: options for path, options in missing.items() if options} == {}
+
+
+def test_the_released_rule_identifiers_still_exist() -> None:
+    released = (STORED.parent / "0.5.0/rules.txt").read_text().split()
+    assert set(released) - {rule.id for rule in all_rules()} == set()
 
 
 def test_pytest_accepts_the_released_options_for_a_real_cluster(tmp_path: Path) -> None:
