@@ -68,6 +68,14 @@ def test_a_resize_or_a_new_image_may_reset_the_back_off(machine, change, seconds
     assert main_status(machine)["restartCount"] == 6
 
 
+def test_a_new_image_during_the_first_run_is_followed_by_two_restarts_without_back_off(machine):
+    wait(machine, 4)
+    assert (main_status(machine)["restartCount"], *main_status(machine)["state"]) == (0, "running")
+    assert machine.kubectl(NEW_IMAGE)
+    wait(machine, 60)
+    assert main_status(machine)["restartCount"] == 4
+
+
 @pytest.mark.parametrize("change", [RESIZE, NEW_IMAGE], ids=["resize", "image"])
 @pytest.mark.parametrize("seconds", [WHILE_RUNNING, WHILE_WAITING])
 def test_the_back_off_is_checked_again_after_a_reset(machine, monkeypatch, change, seconds):

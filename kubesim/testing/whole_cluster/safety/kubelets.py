@@ -87,7 +87,11 @@ def lifecycle(write: Write) -> Iterator[str]:
 
 
 def restarts(write: Write) -> Iterator[str]:
-    """A container restarts only if it failed or lost its node, with back-off, and its restart count never decreases."""
+    """A container restarts only if it failed or lost its node, with back-off, and its restart count never decreases.
+
+    The back-off is not checked on a node that has had a fault, or for a container that a probe restarts. The containers
+    that are generated never run long enough for their back-off to expire.
+    """
     pod = write.new
     if (main := main_status(write)) is None or write.old is None:
         return
@@ -137,7 +141,8 @@ def restarts_before_reset(write: Write, main: Object) -> int:
         if any(earlier.get(name) != later.get(name) for name in ("allocatedResources", "resources")):
             return count
         if earlier["image"] != later["image"]:
-            return count - 1  # The status shows the new image only after the restart that uses it.
+            # The status shows the new image only after the restart that uses it. A first run starts no back-off.
+            return max(count - 1, 1)
         later = earlier
     return 0
 
