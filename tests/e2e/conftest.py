@@ -136,14 +136,14 @@ class Served:
         )  # fmt: skip
         return Done(done.returncode, done.stdout)
 
-    def run(self, *command: str, stdin: str = "") -> str:
+    def run(self, *command: str, stdin: str = "", seconds: float = SECONDS_MAX) -> str:
         """Runs a program that must succeed."""
-        done = self.try_(*command, stdin=stdin)
+        done = self.try_(*command, stdin=stdin, seconds=seconds)
         assert done.code == 0, f"{command}: {done.code}\n{done.output}"
         return done.output
 
-    def kubesim(self, *arguments: str) -> str:
-        return self.run(sys.executable, "-m", "kubesim.cli.main", *arguments)
+    def kubesim(self, *arguments: str, seconds: float = SECONDS_MAX) -> str:
+        return self.run(sys.executable, "-m", "kubesim.cli.main", *arguments, seconds=seconds)
 
     def kubectl(self, *arguments: str, stdin: str = "") -> str:
         return self.run("kubectl", *arguments, stdin=stdin)

@@ -15,7 +15,7 @@ FILE = Path(__file__).parents[2] / "examples" / "compose" / "docker-compose.yml"
 
 
 def test_a_compose_file_starts_a_cluster_and_comes_up_on_it(unstarted: Served) -> None:
-    printed = unstarted.kubesim("compose", "up", str(FILE))
+    printed = unstarted.kubesim("compose", "up", str(FILE), seconds=200)
     assert "frontend is ready\n" in printed
     assert "to reach frontend: kubectl port-forward service/frontend 3000\n" in printed
     command = (sys.executable, "-m", "kubesim.cli.main", "compose", "convert", str(FILE))

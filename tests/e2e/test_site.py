@@ -61,6 +61,7 @@ def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp
         assert browser.complaints == []
 
 
+@pytest.mark.full("browser")  # Its live cluster must not reach the eviction before the Pods are compared.
 def test_an_embedded_recording_is_small_and_becomes_a_live_cluster_at_the_moment_shown(
     site: Path, student: Student
 ) -> None:

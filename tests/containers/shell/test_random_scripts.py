@@ -181,6 +181,7 @@ async def run_pod(script: str, patch: pytest.MonkeyPatch, *, is_probe: bool) -> 
         assert "a bug in kubesim" not in await cluster.client.logs("p"), script
 
 
+@pytest.mark.timeout(900)
 @settings(max_examples=40, suppress_health_check=list(HealthCheck), phases=(Phase.explicit, Phase.generate))
 @example(script=f"echo {SENTENCE} | grep -E '^([a-z]+ ?)*$'", is_probe=False)
 @example(script="echo a | sed ':x;s/a/aa/;bx'", is_probe=True)

@@ -4,6 +4,8 @@ import math
 import re
 from functools import cache
 
+import pytest
+
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.charts import layout_of
@@ -103,6 +105,7 @@ def stop_texts(loaded, case, settings):
     return [f"{stop.words.say} {stop.words.note}" for stop in stops]
 
 
+@pytest.mark.timeout(900)  # The first test runs all combinations.
 class ExperimentTests:
     """A subclass sets `name`, and adds a test for each claim of the conclusion."""
 
