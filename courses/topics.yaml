@@ -110,6 +110,7 @@
     lesson/memory-pressure: 2
     lesson/autoscaler-load-wave: 2
     lesson/growing-cluster: 2
+    lesson/preferred-affinity: 2
     lesson/bin-packing-or-spreading: 3
     experiment/autoscaling: 2
     drill/scheduler: 2
