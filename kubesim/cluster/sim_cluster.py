@@ -100,6 +100,7 @@ class SimCluster(ClusterReader):
         extra_config: Flags of the components, as for `kubesim start --extra-config`:
             `{"controller-manager.node-monitor-grace-period": "20s"}`. An invalid value raises ValueError,
             and a flag without an effect causes a warning.
+        strict_images: Whether an image such as `nginx:1.161` does not exist, as on a cluster of `kubesim start`.
 
     Attributes:
         kubectl: The built-in kubectl, authenticated as the cluster administrator.
@@ -108,10 +109,11 @@ class SimCluster(ClusterReader):
         sim: The simulation: clock, network, random streams and trace.
         nodes: The `NodeConfig` of each node.
         runtimes: The container runtime of each node, by node name.
-        registries: The simulated image registries.
+        registries: The simulated image registries. `assumed_images` lists the pulls that `strict_images` would refuse.
     """
 
     extra_config: ExtraConfig
+    booted_ns = 0  # When `start` was done.
     control_plane_node = ""  # The node with which the control plane stops, if there is one.
     kubelet_labels: Mapping[str, str] = {}  # Every kubelet adds them when it registers its Node.
 
@@ -134,6 +136,7 @@ class SimCluster(ClusterReader):
         apiservers: int = 1,
         rate_limits: bool = False,
         extra_config: Mapping[str, object] | ExtraConfig | None = None,
+        strict_images: bool = False,
     ) -> None:
         self.sim = Simulation(seed, epoch=epoch, chance=chance)
         set_flags(self, checked_flags(extra_config, etcd_members))
@@ -147,7 +150,7 @@ class SimCluster(ClusterReader):
         self.trust = trust or virtual_trust(seed)
         elects = "leader-election" not in without
         self.scheduler_configuration = scheduler or SchedulerConfiguration(leader_elect=elects)
-        self.registries = make_registries(behavior)  # The available images and the registry faults.
+        self.registries = make_registries(behavior, strict_images=strict_images)
         self.network_disks: Disks = {}  # For volumes.
         self.enabled_addons: list[str] = []  # Maintained by `Addons`.
         self.gate = Gate()  # All writes of components pass through it.
@@ -171,7 +174,6 @@ class SimCluster(ClusterReader):
         self.observer = Observer(self.sim, self.client_for("observer", ADMIN, is_built_in=True))
         self._definitions = self._follow_definitions()
         self._observing: list[asyncio.Task[None]] = []
-        self.booted_ns = 0  # When `start` was done.
         self.on_booted: list[Callable[[], None]] = []  # Called once, when `start` is done.
         self.on_machines: list[Callable[[], None]] = []  # Called when a host is added, removed, or powered on or off.
         self._waiter = Waiter(self.sim, self.observer)

@@ -31,6 +31,7 @@ class ImageService:
     ) -> None:
         self.is_up = True
         self.registries = registries
+        self.pulls_images = profile.pulls_images  # Otherwise every image is present, and no registry is asked.
         self.images = ImageStore(clock, registries, self.describe, present_images)
         self.disk = Disk(disk_bytes, self.images.used_bytes)
         self._profile = profile
@@ -39,7 +40,7 @@ class ImageService:
     def image_status(self, image: str) -> Image | None:
         """The image, if the node has it."""
         self._check()
-        if self._profile.pulls_images:
+        if self.pulls_images:
             was_loaded = self.images.get(image) is None and self.registries.was_loaded(image)
             return self.images.add_unseen(image) if was_loaded else self.images.get(image)
         found = self._described.get(image)
@@ -71,7 +72,7 @@ class ImageService:
     async def pull_image(self, image: str, credentials: Sequence[Credentials] = ()) -> Image:
         """Pulls an image; raises CriError with the runtime's message if the pull fails."""
         self._check()
-        if not self._profile.pulls_images:
+        if not self.pulls_images:
             return self.images.add_unseen(image)
         try:
             pulled = await self.images.pull(image, credentials)

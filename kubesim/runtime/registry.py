@@ -1,7 +1,7 @@
 """Simulated image registries: their images, credentials, outages and rate limits.
 
-Every image exists unless it was deleted or `well_known_tags.py` rules it out. A tag can be published with a
-behaviour, and deleted. A registry can be private, down, slow or rate-limited. Docker Hub limits pulls by client
+Every image exists unless it was deleted or, with strict images, `well_known_tags.py` rules it out. A tag can be
+published with a behaviour. A registry can be private, down, slow or rate-limited. Docker Hub limits pulls by client
 address, which all nodes share, so the count is per cluster. Resolving a tag (HEAD) is not counted. Fetching a
 manifest is, and only a node that lacks the image fetches it.
 
@@ -62,6 +62,7 @@ class Registries:
         self.is_strict = False  # Whether well-known repositories have only plausible tags.
         self.is_lifelike = False  # Whether other names are checked too, and nodes have local images preloaded.
         self.refused: dict[str, None] = {}  # The requested images that these checks rejected.
+        self._unchecked: dict[str, bool] = {}  # Pulled without these checks -> whether ever with the policy Always.
         self._missing: dict[str, None] = dict.fromkeys(missing)
         self.local_images: set[str] = set()  # The full names of the images that the user has loaded, but not pushed.
         self._published: dict[str, Manifest] = {}  # By full name with its tag.
@@ -71,6 +72,21 @@ class Registries:
         self._speed: dict[str, float] = {}
         self._limits: dict[str, Limit] = {}
         self._pulls: dict[tuple[str, str], list[int]] = {}  # (registry, user) -> when, in virtual nanoseconds.
+
+    def use_strict_images(self) -> None:
+        """Selects the image rules of `kubesim start`."""
+        self.is_strict = True
+        self.is_lifelike = True
+
+    @property
+    def assumed_images(self) -> list[str]:
+        """The images that kubelets have pulled, but that strict images would have refused, in order of first pull."""
+        return [
+            image
+            for image, is_always_pulled in self._unchecked.items()
+            # With strict images, the nodes have a local image, so only the policy Always would pull it.
+            if realistic_absence(image) is not None and (is_always_pulled or not is_local_image(image))
+        ]
 
     def copy_from(self, other: Registries) -> None:
         """Copies the images, credentials and outages of `other`, but not its listeners or pull counts."""
@@ -174,6 +190,11 @@ class Registries:
             del self._requested[next(iter(self._requested))]
         self.on_request()
 
+    def note_pull(self, image: str, policy: str) -> None:
+        """Remembers for `assumed_images` that a kubelet has pulled an image with this `imagePullPolicy`."""
+        if not (self.is_lifelike or self._is_published(image)):
+            self._unchecked[image] = self._unchecked.get(image, False) or policy == "Always"
+
     def trouble(self, image: str) -> str:
         """The kind of outage of the image's registry; "" if it can be reached."""
         return self._down.get(split_image(image)[0], "")
@@ -198,8 +219,7 @@ class Registries:
 
     def has(self, image: str) -> bool:
         """Whether an image exists in its registry, even if that is private or down."""
-        name = normalised(image)
-        return name in self._published or name in self._digests or self._absence(image) is None
+        return self._is_published(image) or self._absence(image) is None
 
     def published_behaviour(self, image: str) -> Behaviour | None:
         """The behaviour that was published with an image, if any."""
@@ -209,9 +229,7 @@ class Registries:
 
     def is_assumed(self, image: str) -> bool:
         """Whether image names are checked, but this image is neither published nor well-known."""
-        name = normalised(image)
-        is_published = name in self._published or name in self._digests
-        return self.is_lifelike and not is_published and not is_known_repository(image)
+        return self.is_lifelike and not self._is_published(image) and not is_known_repository(image)
 
     def was_loaded(self, image: str) -> bool:
         """Whether a local image was loaded onto every node instead of being published."""
@@ -237,6 +255,10 @@ class Registries:
         """The time it takes to download these layers."""
         speed = self._speed.get(split_image(image)[0], BYTES_PER_SECOND)
         return sum(layer.size_bytes for layer in layers) / speed
+
+    def _is_published(self, image: str) -> bool:
+        name = normalised(image)
+        return name in self._published or name in self._digests
 
     def _needed(self, repository: str) -> Credentials | None:
         """The credentials that a repository requires, by longest prefix match; None if it is public."""

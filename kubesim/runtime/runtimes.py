@@ -65,7 +65,10 @@ def make_runtime(
     return runtime
 
 
-def make_registries(behavior: str | Profile) -> Registries:
-    """Creates the registries of a cluster with this profile."""
+def make_registries(behavior: str | Profile, *, strict_images: bool = False) -> Registries:
+    """Creates the registries of a cluster with this profile. `strict_images` selects the rules of `kubesim start`."""
     profile = PROFILES[behavior] if isinstance(behavior, str) else behavior
-    return Registries(profile.missing_images)
+    registries = Registries(profile.missing_images)
+    if strict_images:
+        registries.use_strict_images()
+    return registries

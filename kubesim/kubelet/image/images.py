@@ -92,6 +92,8 @@ class ImageManager:
             self._raise_never_pull(pod, container, part)
         if not present or (policy == "Always" and not self._runtime.is_hollow):
             await self._pull_image(pod, container, part, is_present=present)
+            if self._runtime.pulls_images:
+                self._runtime.registries.note_pull(image, policy)
             return
         if not await self._may_use(pod, image):
             if policy == "Never":

@@ -141,7 +141,7 @@ async def attempt_at(
         start.scenario, exercise.spec.seed if seed is None else seed, start.folder, writes_policy=True,
         nodes=nodes if pods is None else (pods.node, *nodes[1:]),
     )  # fmt: skip
-    cluster.registries.is_strict = cluster.registries.is_lifelike = True
+    cluster.registries.use_strict_images()
     if pods is not None:
         pods.follow(cluster)
     async with cluster:

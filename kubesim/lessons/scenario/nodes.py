@@ -61,6 +61,7 @@ def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimC
         "etcd_members": spec.etcd_members,
         "apiservers": spec.apiservers,
         "rate_limits": spec.rate_limits,
+        "strict_images": spec.strict_images,
         "extra_config": ExtraConfig(spec.extra_config),
     }
     nodes = more.pop("nodes") if "nodes" in more else nodes_of(scenario, folder)

@@ -130,6 +130,10 @@ class ClusterSpec(Model):
     images: dict[str, ContainerBehavior] = Field(
         default={}, description="Container behaviour by image; other images run until they are stopped."
     )
+    strict_images: bool = Field(
+        default=False,
+        description="Apply the image rules of `kubesim start`, by which an image such as `nginx:1.161` does not exist.",
+    )
     registries: RegistryActions = Field(default=[], description="The initial state of the image registries.")
     addons: list[str] = Field(
         default=[], description="Addons to enable at the start, as `kubesim addons list` names them."

@@ -79,8 +79,8 @@ class Description:
         else:
             chosen |= {name: getattr(settings, name) for name in ("behavior", "etcd_members", "apiservers")}
             cluster = SimCluster(seed=seed, scheduler=scheduler_configuration(settings), **chosen)
-        cluster.registries.is_strict = settings.strict_images
-        cluster.registries.is_lifelike = settings.lifelike_images
+        cluster.registries.is_strict |= settings.strict_images  # The scenario may have `strictImages`.
+        cluster.registries.is_lifelike |= settings.lifelike_images
         for change in settings.registry_changes:
             change_registry(cluster, change)
         if self.control_plane is not None:

@@ -27,7 +27,7 @@ from kubesim.testing.tested_cluster import TestedCluster
 
 SCENARIO = "scenario.yaml"
 REGION = "topology.kubernetes.io/region"
-SAME_OPTIONS = ("behavior", "etcd_members", "apiservers", "rate_limits")
+SAME_OPTIONS = ("behavior", "etcd_members", "apiservers", "rate_limits", "strict_images")
 CONVERTED_OPTIONS = ("nodes", "seed", "folder", "extra_config")
 CAPACITY_FIELDS = {"cpu": "cpu", "memory": "memory", "pods": "pods", "ephemeral-storage": "disk"}
 STORAGE_ADDONS = {"default-storageclass", "storage-provisioner"}  # minikube enables these by default.
