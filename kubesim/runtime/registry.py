@@ -83,7 +83,7 @@ class Registries:
         """The images that kubelets have pulled, but that strict images would have refused, in order of first pull."""
         return [
             image
-            for image, is_always_pulled in self._unchecked.items()
+            for image, is_always_pulled in self._unchecked.copy().items()  # A served cluster has its own thread.
             # With strict images, the nodes have a local image, so only the policy Always would pull it.
             if realistic_absence(image) is not None and (is_always_pulled or not is_local_image(image))
         ]

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from kubesim.runtime.assumed_images import IN_TEST, assumed_images_notice
 from kubesim.system.processes import quote_path
 from kubesim.testing.fault_search.failure_file import DIFFERENCE, FailureFile
 from kubesim.testing.fault_search.findings import Failure
@@ -32,6 +33,8 @@ def report(name: str, failure: Failure, runs: int, file_suffix: str = "") -> str
     lines += [f"  {key} = {value!r}" for key, value in failure.arguments.items() if key != LIFE]
     lines += ["steps:", *(f"  {number}. {step}" for number, (_, step) in enumerate(failure.run.steps, 1))]
     lines += ["last events:", *map(as_text, last_lines(failure.run.story.lines()))]
+    if notice := assumed_images_notice(failure.run.story.assumed_images, IN_TEST):
+        lines.append(notice)
     return "\n".join(lines + replay_advice(name, failure, file_suffix))
 
 
