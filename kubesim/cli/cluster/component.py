@@ -177,7 +177,14 @@ def controller_manager(
     show_default=True,
     help="plausible: containers run simulated programs; hollow: they run nothing.",
 )
-def kubelet(access: Access, any_version: bool, names: tuple[str, ...], behavior: str, **node: str) -> int:
+@click.option(
+    "--strict-images",
+    is_flag=True,
+    help="Apply the image rules of `kubesim start`, by which an image such as nginx:1.161 does not exist.",
+)
+def kubelet(
+    access: Access, any_version: bool, names: tuple[str, ...], behavior: str, strict_images: bool, **node: str
+) -> int:
     """Run a kubelet for a simulated node. Its containers are simulated too.
 
     On a real cluster, taint the node, because Pods that are scheduled there do not really run. Logs and exec are not
@@ -195,7 +202,7 @@ def kubelet(access: Access, any_version: bool, names: tuple[str, ...], behavior:
 
     def install(sim: Simulation, host: Host, transport: Transport, _: Tell) -> None:
         for config in configs:
-            machine = components.Node(sim, transport, config, behavior)
+            machine = components.Node(sim, transport, config, behavior, strict_images=strict_images)
             host.add(f"containerd/{config.name}", machine.runtime.run)
             host.add(f"kubelet/{config.name}", machine.run_kubelet, shutdown=machine.shutdown)
 

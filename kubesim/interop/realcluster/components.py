@@ -35,7 +35,7 @@ from kubesim.interop.realcluster.reporting_transport import Tell
 from kubesim.kubelet import Kubelet, NodeConfig
 from kubesim.proxy import PodNetwork, ProxyConfig
 from kubesim.proxy.config import IPVS, IPVS_DEPRECATION
-from kubesim.runtime import make_runtime
+from kubesim.runtime import make_registries, make_runtime
 from kubesim.scheduler import Scheduler, SchedulerConfiguration
 from kubesim.sim import Simulation, Tasks
 from kubesim.system.files import replace_file
@@ -132,8 +132,10 @@ def controller_manager(
 class Node:
     """The kubelet and container runtime of one simulated node. The runtime survives kubelet restarts."""
 
-    def __init__(self, sim: Simulation, transport: Transport, node: NodeConfig, behavior: str) -> None:
-        self.runtime = make_runtime(sim, node, behavior)
+    def __init__(
+        self, sim: Simulation, transport: Transport, node: NodeConfig, behavior: str, *, strict_images: bool = False
+    ) -> None:
+        self.runtime = make_runtime(sim, node, behavior, make_registries(behavior, strict_images=strict_images))
         self._client = Client(transport, f"{KUBELET}/{node.name}", field_manager=KUBELET)
         self._sim = sim
         self._node = node

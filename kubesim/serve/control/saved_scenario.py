@@ -18,6 +18,7 @@ from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 from kubesim.addons import ADDONS
 from kubesim.api.conditions import condition
 from kubesim.api.errors import ConflictError
+from kubesim.api.image_names import normalised
 from kubesim.api.manifest import without
 from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import resource_of
@@ -44,6 +45,7 @@ from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import Fault
+from kubesim.runtime import Registries
 from kubesim.serve.control.images import IMAGE_LOADED, REGISTRY
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import Record
@@ -74,7 +76,9 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     changes += [
         each.fields["change"] for each in past.records if each.event == REGISTRY and each.time_ns < cluster.booted_ns
     ]
-    changes += [{"delete": image} for image in cluster.registries.refused]
+    changes += [{"delete": image} for image in images_to_delete(cluster.registries)]
+    if cluster.registries.is_lifelike:
+        made_of = made_of | {"strictImages": True}
     if cluster.extra_config.flags:
         made_of = made_of | {"extraConfig": cluster.extra_config.flags}
     images = cluster.registries.local_images | {
@@ -92,6 +96,13 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     if expected:
         spec["expect"] = [each | {"from": until} for each in expected]
     return await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
+
+
+def images_to_delete(registries: Registries) -> list[str]:
+    """The refused images that would exist in the saved scenario. Its `strictImages` cannot know the loaded ones."""
+    if not registries.is_lifelike:
+        return list(registries.refused)
+    return [image for image in registries.refused if normalised(image) in registries.local_images]
 
 
 def addon_objects(cluster: SimCluster) -> dict[tuple[str, str], str]:
