@@ -92,7 +92,7 @@ def head(report: Report, title: str) -> Iterator[str]:
 def basis(report: Report) -> str:
     """What the verdict rests on."""
     if report.expectations is not None:
-        return report.basis
+        return f"{report.basis} {report.not_compared}".rstrip()
     count = len(report.same)
     same = f"{pluralize(count, 'detail')} {'is' if count == 1 else 'are'} the same."
     if not report.differences:

@@ -44,5 +44,7 @@ def table(results: Sequence[LessonResult]) -> Iterator[str]:
 def lesson_section(name: str, report: Report) -> Iterator[str]:
     """Renders the verdict and the expectations of one lesson."""
     yield f'<section id="lesson-{escape(name)}"><h2>{escape(name)}: {escape(report.headline)}</h2>'
+    if report.not_compared:
+        yield f"<p>{escape(report.not_compared)}</p>"
     yield from (*expectations(report), *differences(report, anchor=name), *adaptations(report))
     yield "</section>"

@@ -18,7 +18,7 @@ from kubesim.cli.shared.output_files import check_can_write
 from kubesim.cli.shared.service_options import print_json
 from kubesim.history.compare.lesson_results import MARKS, LessonResult, is_success, verdict_of
 from kubesim.history.compare.pair import Rules
-from kubesim.history.compare.runs import Report
+from kubesim.history.compare.runs import Report, not_compared
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.lessons import LessonComparison, comparable_lessons, lesson_results
 from kubesim.interop.comparison.recordings import output_directory
@@ -117,6 +117,8 @@ def print_results(results: Sequence[LessonResult], cluster: str) -> None:
     width = max(len(result.name) for result in results)
     for result in results:
         click.echo(f"{MARKS[result.status]} {result.name:<{width}}  {result.status}: {result.summary}")
+    if left_out := not_compared([result.report for result in results if result.report]):
+        click.echo(left_out)
     click.secho(f"\n{verdict_of(results)}", bold=True)
 
 

@@ -104,6 +104,8 @@ def lesson_verdict(report: Report, *, everything: bool) -> list[Text]:
     style = "bold red" if report.differences else "bold green"
     lines = [Text(f"{MARKS[report.status]} {report.headline}", style=style)]
     lines += [Text(f"  {line}") for line in textwrap.wrap(report.basis, BASIS_WIDTH)]
+    if report.not_compared:
+        lines.append(Text(f"  {report.not_compared}"))
     if report.notes and not everything:
         notes = pluralize(len(report.notes), "note")
         lines.append(Text(f"  Single events do not decide this. --all lists {notes} on them.", style="dim"))

@@ -71,6 +71,9 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     by_chance: tuple[str, ...] = ()  # Sentences on the states that only some runs of a side have.
     depends_on_seed: bool = False  # Whether the simulated runs have different results.
     looping: tuple[str, ...] = ()  # The objects whose state keeps changing on both sides.
+    # For each workload with affinity rules or spread constraints, the steps in which its placement was compared.
+    placements: dict[str, tuple[int, ...]] = {}
+    compares_events: bool = False  # Whether single events decide the verdict of a lesson too.
 
     @property
     def status(self) -> Literal["agrees", "explained", "differs"]:
@@ -128,14 +131,20 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         if parts:
             told = f"differences in {' and '.join(parts)}"
         else:
-            told = (
-                f"{pluralize(len(rows), 'expectation')} and the state after {pluralize(len(self.a[0].steps), 'step')}"
-            )
+            states = f"the state after {pluralize(len(self.a[0].steps), 'step')}"
+            placed = [f"{name} in {steps_in_words(steps)}" for name, steps in self.placements.items() if steps]
+            told = pluralize(len(rows), "expectation")
+            told += f", {states}, and the placement of {'; '.join(placed)}" if placed else f" and {states}"
         if self.is_repeated:
             told += "; repeated once, because the first run differed"
         if self.unchecked:
             told += ". Not checked: " + "; ".join(self.unchecked)
         return told
+
+    @property
+    def not_compared(self) -> str:
+        """The sentence on what the verdict of a lesson leaves out; "" if single events count too."""
+        return not_compared([self])
 
     @property
     def adaptations(self) -> list[str]:
@@ -158,6 +167,24 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         """How many items have this verdict."""
         items = self.same if verdict == "same" else self.differences
         return sum(item.finding.verdict == verdict for item in items)
+
+
+def not_compared(reports: Sequence[Report]) -> str:
+    """What these verdicts leave out. It names the workloads whose rules alone do not decide their placement."""
+    if all(report.expectations is None or report.compares_events for report in reports):
+        return ""
+    placements = [each for report in reports for each in report.placements.items()]
+    if not any(steps for _, steps in placements):
+        return "Not compared: the placement and the order of Pods."
+    left_out = [name for name, steps in placements if not steps] if len(reports) == 1 else []
+    including = f", including that of {' and '.join(left_out)}" if left_out else ""
+    return f"Not compared: other placement{including}, and the order of Pods."
+
+
+def steps_in_words(steps: Sequence[int]) -> str:
+    """`step 1`, or `steps 0, 1 and 3`."""
+    *first, last = steps
+    return f"steps {', '.join(map(str, first))} and {last}" if first else f"step {last}"
 
 
 def unchecked_note(count: int) -> str:
@@ -290,6 +317,8 @@ def as_object(report: Report, *, everything: bool = True) -> Object:
         found["byChance"] = list(report.by_chance)
     if report.looping:
         found["looping"] = list(report.looping)
+    if report.placements:
+        found["placements"] = {workload: list(steps) for workload, steps in report.placements.items()}
     if report.changes:
         found["changes"] = list(report.changes)
     if report.widened:

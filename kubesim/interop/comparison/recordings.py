@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import (
+    OTHER_PODS,
     REPLAY,
     RecordingError,
     checked_lines,
@@ -26,6 +27,7 @@ from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.request import RUNS_MAX
 
 SUFFIX = ".jsonl.gz"
+OTHER_PODS_PREFIX = "other-pods-"  # Of the files of simulated runs that only the comparison of placement reads.
 
 
 @contextmanager
@@ -108,6 +110,12 @@ def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Rep
         has_replay = any(REPLAY in next(checked_lines(paths[0]))["meta"] for paths in sides)
         # The HTML report needs the rows of each side's first run.
         a, b = ([read_run(path, keeps_rows=has_replay or path == paths[0]) for path in paths] for paths in sides)
+        with_other_pods = [run for run in (*a, *b) if OTHER_PODS in run.meta]
+        a, b = ([run for run in side if OTHER_PODS not in run.meta] for side in (a, b))
+        if not a or not b:
+            raise RecordingError(
+                f"{with_other_pods[0].label} only supplements the other simulated runs; pass those too"
+            )
         report = compare_runs(a, b, rules)
     except RecordingError as error:
         raise ComparisonError(str(error)) from None
@@ -115,7 +123,7 @@ def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Rep
         return report
     from kubesim.interop.comparison.verdict import judge_lesson
 
-    return judge_lesson(report, rules)
+    return judge_lesson(report, rules, with_other_pods)
 
 
 def without_paths(report: Report) -> Report:
@@ -127,6 +135,7 @@ def without_paths(report: Report) -> Report:
 def paths_of(places: tuple[str, ...]) -> list[Path]:
     """The recordings at these paths, without duplicates."""
     paths = list(dict.fromkeys(path for place in places for path in recordings_in(place)))
-    if len(paths) > RUNS_MAX:
-        raise RecordingError(f"{len(paths)} runs on one side; at most {RUNS_MAX} are compared")
+    runs = sum(not path.name.startswith(OTHER_PODS_PREFIX) for path in paths)
+    if runs > RUNS_MAX:
+        raise RecordingError(f"{runs} runs on one side; at most {RUNS_MAX} are compared")
     return paths

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import io
+from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from kubesim.api import json_codec
+from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
 from kubesim.history.compare.pair import Rules
-from kubesim.history.compare.recorded_run import LESSON, REPLAY, checked_lines
+from kubesim.history.compare.recorded_run import LESSON, OTHER_PODS, REPLAY, checked_lines, read_run
 from kubesim.history.compare.runs import Report
 from kubesim.history.compare.settled_state import State
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.observing import end_of, states_before_steps
-from kubesim.interop.comparison.recordings import SUFFIX, compared, save_recording
+from kubesim.interop.comparison.other_pods import other_pods_of, with_room_for
+from kubesim.interop.comparison.placement_rules import placements_of
+from kubesim.interop.comparison.recordings import OTHER_PODS_PREFIX, SUFFIX, compared, save_recording
 from kubesim.interop.realcluster.fitting import simulated_counterpart, with_spec
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.outline import Outline
@@ -22,6 +27,7 @@ from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
 SEEDS_FOR_FREQUENCIES = 6
+SEEDS_WITH_OTHER_PODS = 6
 SEEDS_IF_DIFFERENT = 12
 SEEDS_IF_BY_CHANCE = 30  # If those seeds have different results, the real one may be a rare one.
 
@@ -35,6 +41,7 @@ def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: 
 
     While there is a difference, it adds seeds: chance decides many results, such as the choice between equal nodes.
     A counterexample always gets several, because its own seed was selected for its result.
+    So does a scenario whose placement is compared.
     """
 
     def compare(seeds: int) -> Report:
@@ -44,7 +51,9 @@ def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: 
     report = compare(1)
     if rules.strict:
         return report
-    if report.differences or report.depends_on_seed or loaded.scenario.spec.counterexample is not None:
+    if report.placements:
+        simulate_with_other_pods(loaded, real, simulated)
+    if report.differences or report.depends_on_seed or report.placements or loaded.scenario.spec.counterexample:
         report = compare(SEEDS_FOR_FREQUENCIES)
     if report.differences:
         report = compare(SEEDS_IF_DIFFERENT)
@@ -62,6 +71,27 @@ def simulate_beside(loaded: Loaded, real: Path, simulated: Path, at_least: int =
         rows = list(checked_lines(paths[index % len(paths)]))
         counterpart = with_times_of(rows, simulated_counterpart(loaded, rows[0]["meta"][REPLAY]))
         save_recording(file, simulate(counterpart, loaded.scenario.spec.seed + index, outline))
+
+
+def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> None:
+    """Records runs in which the nodes also have the real cluster's other Pods. They end with the last placement."""
+    paths = sorted(real.glob(f"*{SUFFIX}"))
+    for number, path in enumerate(paths, 1):
+        recorded = read_run(path, keeps_rows=True)
+        others = other_pods_of(recorded)
+        steps = max((step + 1 for step, _ in placements_of(recorded.rows)), default=0)
+        if not others or not steps:
+            continue
+        whole = with_times_of(
+            list(recorded.rows), simulated_counterpart(loaded, with_room_for(others, recorded.replay))
+        )
+        until = recorded.steps[steps][0] if steps < len(recorded.steps) else whole.scenario.spec.until
+        shortened = with_spec(whole, steps=whole.scenario.spec.steps[:steps], until=until)
+        for index in range(max(2, SEEDS_WITH_OTHER_PODS // len(paths))):
+            pods = [each.as_pod(one_container_each=bool(index % 2)) for each in others]
+            with suppress(SimulationError):  # The additional Pods can make a step fail, such as a drain.
+                recording = simulate(shortened, loaded.scenario.spec.seed + index, Outline(), pods)
+                save_recording(simulated / f"{OTHER_PODS_PREFIX}{number}-{index + 1}{SUFFIX}", recording)
 
 
 def predict(loaded: Loaded, replay: Object) -> list[State]:
@@ -88,15 +118,19 @@ def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:
     return with_spec(loaded, steps=steps, until=end_of(rows))
 
 
-def simulate(loaded: Loaded, seed: int, outline: Outline) -> bytes:
+def simulate(loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = ()) -> bytes:
     """Records one run in virtual time. The recording contains `outline`, by which it is judged later."""
     recording = io.BytesIO()
 
     async def play() -> None:
         played = ScenarioRun(loaded, lambda _: None, seed=seed, trace_to=recording)
         played.recording_meta = {LESSON: outline.as_object()}
+        if other_pods:
+            played.recording_meta[OTHER_PODS] = True
         played.judged = []
         async with played.cluster:
+            for pod in other_pods:
+                await played.cluster.client.create(PODS, pod)
             await played.play()
 
     try:

@@ -1,11 +1,11 @@
-"""Decides whether two sides of a lesson agree: from its expectations, their times, and the state after each step.
+"""Decides whether two sides of a lesson agree: from its expectations, their times, states and placements.
 
 The differences between their events become notes. With several runs, a difference counts only if every pair shows it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 from pydantic import ValidationError
@@ -19,16 +19,27 @@ from kubesim.history.compare.runs import Item, Report
 from kubesim.interop.comparison.chance import Pairs
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.expectations import compare_counterexample, compare_expectation, compare_output
+from kubesim.interop.comparison.other_pods import other_pods_of
+from kubesim.interop.comparison.placement import compare_placements
 from kubesim.interop.comparison.side import Side, share_shortest_silences
 from kubesim.interop.comparison.states import compare_states
 from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.expectations import track_expectations
 from kubesim.lessons.scenario.outline import Outline
 
+OTHER_PODS_MAY_DECIDE = (
+    "The real nodes also ran other Pods, which change the scheduler's scores; `kubesim compare scenario` checks "
+    "whether they decide the placement."
+)
 
-def judge_lesson(events: Report, rules: Rules) -> Report:
-    """Turns the comparison of all events into that of a lesson. The runs must have their rows."""
+
+def judge_lesson(events: Report, rules: Rules, with_other_pods: Sequence[RecordedRun] = ()) -> Report:
+    """Turns the comparison of all events into that of a lesson. The runs must have their rows.
+
+    `with_other_pods` are further simulated runs, which only show whether other Pods decide a placement.
+    """
     outline = outline_of(events)
+    sides = (events.a, events.b)
     names = side_names(events.a[0], events.b[0])
     ours = [Side(names[0], run, outline, rules.slack_seconds) for run in events.a]
     theirs = [Side(names[1], run, outline, rules.slack_seconds) for run in events.b]
@@ -40,6 +51,11 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
     findings = [each.findings for each in states]
     differences = [Item(finding_of(row), len(pairs.all)) for row in rows if row.status == "differs"]
     differences += pairs.common_findings(findings)
+    placements = compare_placements(*((*side, *with_other_pods) if side[0].is_simulated else side for side in sides))
+    differences += [Item(each, len(pairs.all)) for each in placements.findings]
+    doubts = list(doubts_about(events)) if differences else []
+    if placements.findings and not with_other_pods and any(map(other_pods_of, (*events.a, *events.b))):
+        doubts.append(OTHER_PODS_MAY_DECIDE)
     unfinished = [run for run in (*events.a, *events.b) if not any("end" in row for row in run.rows)]
     if unfinished and not differences:
         raise ComparisonError(f"{unfinished[0].label}: the run did not finish, so its expectations cannot be checked")
@@ -47,8 +63,10 @@ def judge_lesson(events: Report, rules: Rules) -> Report:
         events,
         names=names,
         expectations=rows,
-        allowance=" ".join([allowance_of(rules), *(doubts_about(events) if differences else ())]),
+        allowance=" ".join([allowance_of(rules), *doubts]),
         widened=0,
+        placements={workload: tuple(steps) for workload, steps in placements.steps.items()},
+        compares_events=rules.strict,
         changes=tuple(outline.changes),
         by_chance=tuple(pairs.states_by_chance(findings)),
         depends_on_seed=pairs.depends_on_seed(),
