@@ -109,6 +109,34 @@ def test_a_scenario_has_copies_of_files_and_follows_the_write_that_the_test_wait
     assert (result.judged[0].text, result.advice) == ("No pods", "")
 
 
+def test_a_copy_has_the_name_of_its_file_or_directory():
+    sources = ("shop.yaml", "old/Shop.yaml", "db.yml", "my cache.json", "k8s/a.yaml", "a=b.yaml")
+    for number, path in enumerate(map(Path, sources)):
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(f'{{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {{"name": "c{number}"}}}}')
+    earlier = SAVED / "no-pods/manifests/earlier.yml"
+    earlier.parent.mkdir(parents=True)
+    earlier.touch()
+
+    async def body(cluster):
+        for files in ("shop.yaml -f db.yml", "old/Shop.yaml", "'my cache.json'", "k8s", "a=b.yaml", "shop.yaml"):
+            await cluster.kubectl(f"apply -f {files}")
+        await run_web(cluster)
+
+    assert "saved as a scenario" in notes_of(body, folder=Path.cwd())
+    spec, result = run_saved(SAVED / "no-pods")
+    assert [line for step in spec.steps for line in step.kubectl][:-1] == [
+        "apply -f manifests/shop.yaml -f manifests/db.yml",
+        "apply -f manifests/Shop-2.yaml",
+        "apply -f 'manifests/my cache.yaml'",
+        "apply -f manifests/k8s.yaml",
+        "apply -f manifests/configmap-c5.yaml",
+        "apply -f manifests/shop.yaml",
+    ]
+    assert (result.ok, result.advice) == (False, "")
+    assert not earlier.exists()
+
+
 def test_only_an_edit_that_can_change_the_run_changes_the_fingerprint():
     directory = shutil.copytree(STORED, Path("spread"))
 

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
+from pathlib import PurePath
 from typing import Any
+
+from msgspec.structs import replace
 
 from kubesim.api import json_codec, yaml_writer
 from kubesim.api.meta import field
@@ -17,6 +21,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.narration.causes import is_command
 from kubesim.history.recording.moments import FAULT
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError, Output, parse_command
+from kubesim.kubectl.command import Command
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubectl.terminal import StepTerminal
@@ -24,6 +29,8 @@ from kubesim.sim import Host, Record, because
 from kubesim.testing.counterexamples.naming import slug
 
 MANIFESTS = "manifests"
+YAML_SUFFIXES = (".yaml", ".yml")
+PLAIN_NAME = re.compile(r"\w[\w. -]*")  # Neither kubectl nor a scenario gives these characters a meaning.
 REGISTRY_ARGUMENTS = {
     "publish": (),
     "delete": (),
@@ -64,15 +71,21 @@ class Journal:
             for revision, origin in self._cluster.sim.trace.origins.items()
         )
 
-    def add_manifests(self, objects: Sequence[Object]) -> str:
-        """Returns the path of a file with these objects."""
+    def add_manifests(self, objects: Sequence[Object], source: str = "") -> str:
+        """Returns the path of a file with these objects. It is named after their `source`, or else the first one."""
         text = yaml_writer.dump_all(json_codec.loads(json_codec.dumps(objects)))
-        name = slug(f"{objects[0].get('kind')}-{field(objects[0], 'metadata.name')}".lower())
-        path = f"{MANIFESTS}/{name}.yaml"
+        original = PurePath(source)
+        name = original.stem
+        if not PLAIN_NAME.fullmatch(name):
+            name = slug(f"{objects[0].get('kind')}-{field(objects[0], 'metadata.name')}".lower())
+        suffix = original.suffix if original.suffix in YAML_SUFFIXES else ".yaml"
+        taken = {path.casefold() for path in self.files}  # Some file systems ignore case.
+        path = f"{MANIFESTS}/{name}{suffix}"
         version = 1
-        while self.files.setdefault(path, text) != text:
+        while path.casefold() in taken and self.files.get(path) != text:
             version += 1
-            path = f"{MANIFESTS}/{name}-{version}.yaml"
+            path = f"{MANIFESTS}/{name}-{version}{suffix}"
+        self.files[path] = text
         return path
 
     @contextmanager
@@ -163,19 +176,24 @@ class JournalingKubectl(Kubectl):
         line = line.strip().removeprefix("kubectl ")
         try:
             command = parse_command(line)
-            if list(command.values("filename")) == ["-"]:
-                manifests = parse_manifests(stdin)
-            else:
-                manifests = step_manifests(command, StepTerminal(self.folder, None))
+            sources = {name: self._objects_in(name, command, stdin) for name in command.values("filename")}
         except (KubectlError, ManifestError):
             return line  # The scenario will be invalid, so the recording is saved.
-        if not manifests:
+        if not sources or not all(sources.values()):
             return line
-        path = self._journal.add_manifests([each.object for each in manifests])
+        paths = [self._journal.add_manifests(objects, name) for name, objects in sources.items()]
+        files = [word for path in paths for word in ("-f", path)]
         others = {name: values for name, values in command.flags.items() if name not in ("filename", "recursive")}
         flags = [f"--{name}={value}" for name, values in others.items() for value in values]
         rest = ["--", *command.rest] if command.has_dashes else []
-        return shlex.join([*command.words, "-f", path, *flags, *rest])
+        return shlex.join([*command.words, *files, *flags, *rest])
+
+    def _objects_in(self, name: str, command: Command, stdin: str) -> list[Object]:
+        """Reads one of the command's arguments of -f."""
+        if name == "-":
+            return [each.object for each in parse_manifests(stdin)]
+        with_one_file = replace(command, flags=command.flags | {"filename": (name,)})
+        return [each.object for each in step_manifests(with_one_file, StepTerminal(self.folder, None))]
 
 
 def duration(nanoseconds: int) -> str:

@@ -15,7 +15,7 @@ from kubesim.lessons.scenario.schema import Counterexample
 from kubesim.lessons.scenario.state_facts import facts_of
 from kubesim.lessons.scenario.state_text import describe_state
 from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE
-from kubesim.testing.counterexamples.journal import MANIFESTS, Journal
+from kubesim.testing.counterexamples.journal import MANIFESTS, YAML_SUFFIXES, Journal
 from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test, is_misspelling, node_id
 from kubesim.testing.counterexamples.reading import ReadLog
 from kubesim.testing.counterexamples.scenario import (
@@ -105,6 +105,7 @@ class FinalRun:
 
 def replace_files(directory: Path, files: Mapping[str, bytes]) -> None:
     """Replaces an earlier counterexample."""
-    for path in (directory / SCENARIO, directory / RECORDING, *directory.glob(f"{MANIFESTS}/*.yaml")):
+    manifests = [path for suffix in YAML_SUFFIXES for path in directory.glob(f"{MANIFESTS}/*{suffix}")]
+    for path in (directory / SCENARIO, directory / RECORDING, *manifests):
         path.unlink(missing_ok=True)
     write_files(directory, files)
