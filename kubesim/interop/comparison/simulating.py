@@ -16,6 +16,7 @@ from kubesim.history.compare.recorded_run import LESSON, OTHER_PODS, REPLAY, che
 from kubesim.history.compare.runs import Report
 from kubesim.history.compare.settled_state import State
 from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.failed_pulls import STRICT_IMAGES, images_to_refuse, with_strict_images
 from kubesim.interop.comparison.observing import end_of, states_before_steps
 from kubesim.interop.comparison.other_pods import other_pods_of, with_room_for
 from kubesim.interop.comparison.placement_rules import placements_of
@@ -70,7 +71,8 @@ def simulate_beside(loaded: Loaded, real: Path, simulated: Path, at_least: int =
             continue
         rows = list(checked_lines(paths[index % len(paths)]))
         counterpart = with_times_of(rows, simulated_counterpart(loaded, rows[0]["meta"][REPLAY]))
-        save_recording(file, simulate(counterpart, loaded.scenario.spec.seed + index, outline))
+        refused = images_to_refuse(counterpart, rows)
+        save_recording(file, simulate(counterpart, loaded.scenario.spec.seed + index, outline, refused=refused))
 
 
 def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> None:
@@ -87,17 +89,20 @@ def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> Non
         )
         until = recorded.steps[steps][0] if steps < len(recorded.steps) else whole.scenario.spec.until
         shortened = with_spec(whole, steps=whole.scenario.spec.steps[:steps], until=until)
+        refused = images_to_refuse(whole, recorded.rows)
         for index in range(max(2, SEEDS_WITH_OTHER_PODS // len(paths))):
             pods = [each.as_pod(one_container_each=bool(index % 2)) for each in others]
             with suppress(SimulationError):  # The additional Pods can make a step fail, such as a drain.
-                recording = simulate(shortened, loaded.scenario.spec.seed + index, Outline(), pods)
+                recording = simulate(shortened, loaded.scenario.spec.seed + index, Outline(), pods, refused)
                 save_recording(simulated / f"{OTHER_PODS_PREFIX}{number}-{index + 1}{SUFFIX}", recording)
 
 
 def predict(loaded: Loaded, replay: Object) -> list[State]:
     """The state before each step and at the end, on the cluster that `replay` describes."""
+    # Its nodes have the images that the real ones have just pulled, so strict images refuse only the others.
+    counterpart = simulated_counterpart(with_strict_images(loaded) if replay.get("nodes") else loaded, replay)
     try:
-        recording = simulate(simulated_counterpart(loaded, replay), loaded.scenario.spec.seed, Outline())
+        recording = simulate(counterpart, loaded.scenario.spec.seed, Outline())
     except SimulationError:
         return []  # The comparison reports this after the replay.
     return states_before_steps([json_codec.loads(line) for line in recording.splitlines()])
@@ -118,8 +123,15 @@ def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:
     return with_spec(loaded, steps=steps, until=end_of(rows))
 
 
-def simulate(loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = ()) -> bytes:
-    """Records one run in virtual time. The recording contains `outline`, by which it is judged later."""
+def simulate(
+    loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = (), refused: Sequence[str] = ()
+) -> bytes:
+    """Records one run in virtual time. The recording contains `outline`, by which it is judged later.
+
+    If the real cluster has `refused` images, the run gets `strictImages`.
+    """
+    if refused:
+        loaded = with_strict_images(loaded)
     recording = io.BytesIO()
 
     async def play() -> None:
@@ -127,6 +139,8 @@ def simulate(loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[O
         played.recording_meta = {LESSON: outline.as_object()}
         if other_pods:
             played.recording_meta[OTHER_PODS] = True
+        if refused:
+            played.recording_meta[STRICT_IMAGES] = list(refused)
         played.judged = []
         async with played.cluster:
             for pod in other_pods:
