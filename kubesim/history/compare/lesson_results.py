@@ -9,6 +9,7 @@ from typing import Literal
 import msgspec
 
 from kubesim.api.stored import Object
+from kubesim.history.compare.recorded_run import AGAINST_KUBESIM
 from kubesim.history.compare.runs import Report, as_object, unchecked_note
 from kubesim.plurals import pluralize
 
@@ -65,6 +66,8 @@ def verdict_of(results: Sequence[LessonResult]) -> str:
     else:
         verdict = f"{both} agree in {compared}." if counts["agrees"] else "No lesson could be compared."
     verdict += unchecked_note(sum(len(each.report.unchecked) for each in results if each.report))
+    if any(each.report.is_against_kubesim for each in results if each.report):
+        verdict += f" {AGAINST_KUBESIM}"
     if counts["not run"]:
         verdict = f"An error aborted {pluralize(counts['not run'], 'lesson')}. {verdict}"
     return verdict + (f" Skipped on this cluster: {counts['skipped']}." if counts["skipped"] else "")

@@ -30,6 +30,7 @@ SIMULATED = "simulated"  # The entry of that line that marks a simulation with t
 REPLAY = "replay"  # The entry of that line with the real nodes and the adaptations to them.
 LESSON = "lesson"  # The entry with the scenario's expectations.
 OTHER_PODS = "otherPods"  # The entry that marks a simulated run with the Pods of the real cluster's other namespaces.
+AGAINST_KUBESIM = "The cluster was a kubesim, so this result says nothing about real Kubernetes."
 VERBS = ("ADDED", "MODIFIED", "DELETED")
 
 
@@ -77,6 +78,11 @@ class RecordedRun(msgspec.Struct, frozen=True):
             return "kubesim"
         kind = self.replay.get("cluster")
         return str(kind) if kind and kind != "kubesim" else "the cluster"
+
+    @property
+    def is_served_kubesim(self) -> bool:
+        """Whether a replay's cluster was a kubesim, and not a real one."""
+        return not self.is_simulated and self.replay.get("cluster") == "kubesim"
 
     @property
     def description(self) -> str:

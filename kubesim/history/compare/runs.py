@@ -20,7 +20,7 @@ from kubesim.history.compare.expectation_rows import Row
 from kubesim.history.compare.findings import Finding, KnownDifference, Tolerance, known_for
 from kubesim.history.compare.object_histories import change_in_words, object_of
 from kubesim.history.compare.pair import Rules, compare_pair
-from kubesim.history.compare.recorded_run import RecordedRun, RecordingError
+from kubesim.history.compare.recorded_run import AGAINST_KUBESIM, RecordedRun, RecordingError
 from kubesim.history.recording import Outcome
 from kubesim.history.recording.moments import scenario_name
 from kubesim.plurals import pluralize
@@ -94,6 +94,11 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         return [row.text for row in self.expectations or () if row.status == "not recorded"]
 
     @property
+    def is_against_kubesim(self) -> bool:
+        """Whether a side that stands for a real cluster was a kubesim."""
+        return any(run.is_served_kubesim for run in (*self.a, *self.b))
+
+    @property
     def headline(self) -> str:
         """The verdict, and how many expectations it leaves out."""
         if self.expectations is None:
@@ -106,6 +111,8 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     def basis(self) -> str:
         """The summary and the tolerance, as sentences."""
         summary = f"There are {self.summary}." if self.differences else f"Compared: {self.summary}."
+        if self.is_against_kubesim:
+            summary = f"{AGAINST_KUBESIM} {summary}"
         if self.changes:
             summary += (
                 f" Both runs have {' and '.join(self.changes)}, so they are compared only with each other, and each "
@@ -316,6 +323,8 @@ def as_object(report: Report, *, everything: bool = True) -> Object:
         found["expectations"] = [row.as_object() for row in report.expectations]
         found["unchecked"] = report.unchecked
         found["repeated"] = report.is_repeated
+    if report.is_against_kubesim:
+        found["againstKubesim"] = True
     if report.by_chance:
         found["byChance"] = list(report.by_chance)
     if report.looping:
