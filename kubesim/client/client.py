@@ -47,10 +47,12 @@ class Client:
 
     `field_manager` is the name in managedFields. It defaults to `name` up to the first "/". `is_built_in` is true for
     the components of a simulated cluster, whose watches have no timeout and do not keep idle time from being skipped.
+    A client of a `SimCluster` also accepts the name of a kind, such as "pods".
     """
 
     make_connection: ConnectionFactory | None = None  # Gives kubectl access to tables, discovery and impersonation.
     make_transport: Callable[[Login], Transport] | None = None  # Otherwise, gives it only impersonation.
+    find_kind: Callable[[str], Resource] | None = None  # Lets a test pass the name of a kind.
 
     def __init__(
         self,
@@ -74,32 +76,32 @@ class Client:
             self.transport, self.name, self.credential, field_manager=field_manager, is_built_in=self.is_built_in
         )
 
-    async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Stored:
+    async def get(self, resource: Resource | str, name: str, namespace: str = "", *, subresource: str = "") -> Stored:
         """Returns an object, or one of its subresources such as "scale". Raises NotFoundError if it is missing."""
         return _object(await self.request("get", resource, namespace, name, subresource))
 
-    async def list(self, resource: Resource, namespace: str = "", options: Options = NO_OPTIONS) -> ListResult:
+    async def list(self, resource: Resource | str, namespace: str = "", options: Options = NO_OPTIONS) -> ListResult:
         """Lists the objects that match `options`. An empty `namespace` means all namespaces."""
         response = await self.request("list", resource, namespace, options=options)
         return ListResult(response.items, response.revision, response.continue_)
 
-    async def watch(self, resource: Resource, namespace: str = "", options: Options = NO_OPTIONS) -> WatchStream:
+    async def watch(self, resource: Resource | str, namespace: str = "", options: Options = NO_OPTIONS) -> WatchStream:
         """Starts a watch for the events after `options.resource_version`."""
         return await self.transport.watch(self._build_request("watch", resource, namespace, options=options))
 
     async def create(
-        self, resource: Resource, obj: Object, namespace: str = "", *, subresource: str = "", name: str = "",
+        self, resource: Resource | str, obj: Object, namespace: str = "", *, subresource: str = "", name: str = "",
         options: Options = NO_OPTIONS,
     ) -> Stored:  # fmt: skip
         """Creates an object. With `subresource`, posts `obj` to that subresource of the object `name`."""
         namespace = namespace or obj.get("metadata", {}).get("namespace", "")
         response = await self.request("create", resource, namespace, name, subresource, obj, options=options)
         if response.stored is None:  # A review or a Status, which has no name.
-            return stored_of(response.status or {}, resource)
+            return stored_of(response.status or {}, self._resource_of(resource))
         return response.stored
 
     async def update(
-        self, resource: Resource, obj: Object, *, subresource: str = "", options: Options = NO_OPTIONS
+        self, resource: Resource | str, obj: Object, *, subresource: str = "", options: Options = NO_OPTIONS
     ) -> Stored:
         """Replaces an object. Raises ConflictError if `obj` has a resourceVersion that is out of date."""
         metadata = obj["metadata"]
@@ -108,23 +110,23 @@ class Client:
             await self.request("update", resource, namespace, metadata["name"], subresource, obj, options=options)
         )
 
-    async def update_status(self, resource: Resource, obj: Object) -> Stored:
+    async def update_status(self, resource: Resource | str, obj: Object) -> Stored:
         """Replaces the status subresource of an object."""
         return await self.update(resource, obj, subresource="status")
 
     async def patch(
-        self, resource: Resource, name: str, patch: Any, namespace: str = "", *,
+        self, resource: Resource | str, name: str, patch: Any, namespace: str = "", *,
         patch_type: str = STRATEGIC_MERGE_PATCH, subresource: str = "", options: Options = NO_OPTIONS,
     ) -> Stored:  # fmt: skip
         """Patches an object. `patch_type` is one of the content types in `kubesim.api.wire`."""
         return _object(await self.request("patch", resource, namespace, name, subresource, patch, patch_type, options))
 
-    async def merge_patch(self, resource: Resource, name: str, patch: Object, namespace: str = "") -> Stored:
+    async def merge_patch(self, resource: Resource | str, name: str, patch: Object, namespace: str = "") -> Stored:
         """Applies a JSON merge patch (RFC 7386)."""
         return await self.patch(resource, name, patch, namespace, patch_type=MERGE_PATCH)
 
     async def delete(
-        self, resource: Resource, name: str, namespace: str = "", *, grace_period_seconds: int | None = None,
+        self, resource: Resource | str, name: str, namespace: str = "", *, grace_period_seconds: int | None = None,
         propagation_policy: str = "", uid: str = "", resource_version: str = "", options: Options = NO_OPTIONS,
     ) -> Stored | None:  # fmt: skip
         """Deletes an object, gracefully if its kind supports that. `uid` and `resource_version` are preconditions.
@@ -145,7 +147,12 @@ class Client:
         return stored if stored is not None and still_exists(stored.object) else None
 
     async def delete_collection(
-        self, resource: Resource, namespace: str = "", *, options: Options = NO_OPTIONS, body: Object | None = None
+        self,
+        resource: Resource | str,
+        namespace: str = "",
+        *,
+        options: Options = NO_OPTIONS,
+        body: Object | None = None,
     ) -> None:
         """Deletes all objects that match the options' selectors."""
         await self.request("deletecollection", resource, namespace, body=body, options=options)
@@ -189,7 +196,7 @@ class Client:
         await self.request("create", PODS, namespace, name, "eviction", eviction)
 
     def request(
-        self, verb: str, resource: Resource, namespace: str = "", name: str = "", subresource: str = "",
+        self, verb: str, resource: Resource | str, namespace: str = "", name: str = "", subresource: str = "",
         body: Any = None, patch_type: str = "", options: Options = NO_OPTIONS,
     ) -> Awaitable[Response]:  # fmt: skip
         """Sends a request with any verb except watch, and returns the full response."""
@@ -198,9 +205,11 @@ class Client:
         )
 
     def _build_request(
-        self, verb: str, resource: Resource, namespace: str = "", name: str = "", subresource: str = "",
+        self, verb: str, resource: Resource | str, namespace: str = "", name: str = "", subresource: str = "",
         body: Any = None, patch_type: str = "", options: Options = NO_OPTIONS,
     ) -> Request:  # fmt: skip
+        if isinstance(resource, str):
+            resource = self._resource_of(resource)
         if options is NO_OPTIONS:
             options = self._default_options
         elif self.field_manager and not options.field_manager:
@@ -209,6 +218,13 @@ class Client:
             verb, resource, namespace, name, subresource, body, patch_type, options,
             self.credential, self.name, CAUSES.get(), self.is_built_in, USER_COMMAND.get(),
         )  # fmt: skip
+
+    def _resource_of(self, kind: Resource | str) -> Resource:
+        if not isinstance(kind, str):
+            return kind
+        if self.find_kind is None:
+            raise TypeError(f"this client needs a kind such as PODS from kubesim.api.resources, not the name {kind!r}")
+        return self.find_kind(kind)
 
 
 def still_exists(deleted: Object) -> bool:

@@ -5,7 +5,8 @@ Objects are not converted: HPAs are always `autoscaling/v2`, and Events can only
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
+from functools import partial
 from typing import Any
 
 from kubesim.api.conditions import condition
@@ -16,20 +17,16 @@ from kubesim.api.wire import Options
 from kubesim.apiserver import ApiServer
 from kubesim.client.client import Client, ListResult
 from kubesim.client.observer import Observer, kind_name
+from kubesim.cluster.kinds import (
+    StatusFields,
+    UnknownFieldError,
+    built_in_status_fields,
+    custom_status_fields,
+    kind_named,
+)
+from kubesim.cluster.kinds import UnknownKindError as UnknownKindError
 
 READY_CONDITIONS = ("Ready", "Available", "Complete")
-
-
-class UnknownKindError(LookupError):
-    """The cluster does not serve the requested kind."""
-
-    def __init__(self, resource: Resource) -> None:
-        hint = (
-            "apply its CustomResourceDefinition, then run the cluster for a second"
-            if resource.custom
-            else "unknown kind"
-        )
-        super().__init__(f"this cluster serves no {resource.qualified}: {hint}")
 
 
 class ClusterReader:
@@ -43,36 +40,51 @@ class ClusterReader:
         """The API server that currently serves external clients, or None before the first start."""
         raise NotImplementedError
 
-    def get(self, resource: Resource, key: str) -> Stored | None:
+    def get(self, resource: Resource | str, key: str) -> Stored | None:
         """The latest version of an object, or None if it does not exist.
 
         Args:
-            resource: The kind, such as `PODS` from `kubesim.api.resources`.
+            resource: The kind: a name as for kubectl, such as "pods", or `PODS` from `kubesim.api.resources`.
             key: "namespace/name", or "name" for a cluster-scoped object.
         """
+        resource = self._find_kind(resource)
         if self.observer.follows(resource) and resource.kind not in self.observer.shared_kinds:
             return self.observer.latest.get(kind_name(resource), {}).get(key)
         return next((stored for stored in self._served(resource) if stored.key == key), None)
 
-    def all(self, resource: Resource) -> list[Stored]:
+    def all(self, resource: Resource | str) -> list[Stored]:
         """All objects of `resource`, sorted by key. Raises UnknownKindError if the cluster does not serve it."""
+        resource = self._find_kind(resource)
         if self.observer.follows(resource) and resource.kind not in self.observer.shared_kinds:
             return [stored for _, stored in sorted(self.observer.latest.get(kind_name(resource), {}).items())]
         return sorted(self._served(resource), key=lambda stored: stored.key)
 
-    def count(self, resource: Resource, **status: Any) -> int:
-        """Counts the objects of `resource` with the given `status` fields: `count(PODS, phase="Running")`."""
-        return sum(
-            all((stored.object.get("status") or {}).get(name) == value for name, value in status.items())
-            for stored in self.all(resource)
-        )
+    def count(self, resource: Resource | str, **status: Any) -> int:
+        """Counts the objects of `resource` with the given `status` fields: `count("pods", phase="Running")`.
+
+        If the kind has no field `ready`, `ready=True` counts the objects that are ready, as for `all_ready`, and
+        `ready=False` the others. Neither counts a terminating object. Any other unknown field raises LookupError.
+        """
+        resource = self._find_kind(resource)
+        found = [stored.object for stored in self.all(resource)]
+        fields = self._status_fields(resource) if status else None
+        for name, wanted in status.items():
+            if fields is None or name in fields:
+                omitted = (fields or {}).get(name)
+                found = [obj for obj in found if _has_status(obj, name, wanted, omitted)]
+            elif name == "ready" and isinstance(wanted, bool):
+                readiness = self._readiness(resource)
+                found = [obj for obj in found if not _is_terminating(obj) and readiness(obj) == wanted]
+            else:
+                raise UnknownFieldError(resource, name, fields)
+        return len(found)
 
     def pods(self, owner: str = "") -> list[Stored]:
         """All Pods that are not terminating. With `owner`, only those with a direct or indirect owner of that name."""
-        living = [pod for pod in self.all(PODS) if "deletionTimestamp" not in pod.object["metadata"]]
+        living = [pod for pod in self.all(PODS) if not _is_terminating(pod.object)]
         return [pod for pod in living if not owner or self._belongs_to(pod.object, owner)]
 
-    def all_ready(self, resource: Resource) -> bool:
+    def all_ready(self, resource: Resource | str) -> bool:
         """Whether `resource` has at least one object, and all of them are ready.
 
         An object is ready if its Ready, Available or Complete condition is True. Without such a condition,
@@ -81,15 +93,11 @@ class ClusterReader:
         `status.observedGeneration`, if set, must be current. A custom resource is not ready until it has a status,
         unless its CustomResourceDefinition allows none.
         """
+        resource = self._find_kind(resource)
         found = [stored.object for stored in self.all(resource)]
-        if not found:
-            return False
-        definition = self.get(CUSTOM_RESOURCE_DEFINITIONS, resource.qualified)
-        if definition is not None and not may_have_status(definition.object):
-            return True
-        return all(is_ready(obj, is_custom=resource.custom or definition is not None) for obj in found)
+        return bool(found) and all(map(self._readiness(resource), found))
 
-    async def at(self, revision: int, resource: Resource, namespace: str = "") -> ListResult:
+    async def at(self, revision: int, resource: Resource | str, namespace: str = "") -> ListResult:
         """Lists objects as they were at an earlier etcd revision.
 
         Args:
@@ -98,7 +106,25 @@ class ClusterReader:
             namespace: The namespace to list. The default is all namespaces.
         """
         options = Options(resource_version=str(revision), resource_version_match="Exact")
-        return await self.client.list(resource, namespace, options)
+        return await self.client.list(self._find_kind(resource), namespace, options)
+
+    def _find_kind(self, resource: Resource | str) -> Resource:
+        """The observer watches every custom kind that the cluster serves."""
+        return resource if isinstance(resource, Resource) else kind_named(resource, self.observer.resources)
+
+    def _status_fields(self, resource: Resource) -> StatusFields | None:
+        """None if the status can have any field."""
+        if (fields := built_in_status_fields(resource)) is not None:
+            return fields
+        definition = self.get(CUSTOM_RESOURCE_DEFINITIONS, resource.qualified)
+        return None if definition is None else custom_status_fields(definition.object)
+
+    def _readiness(self, resource: Resource) -> Callable[[Object], bool]:
+        """The function that decides whether an object of this kind is ready."""
+        definition = self.get(CUSTOM_RESOURCE_DEFINITIONS, resource.qualified)
+        if definition is not None and not may_have_status(definition.object):
+            return lambda _: True
+        return partial(is_ready, is_custom=resource.custom or definition is not None)
 
     def _belongs_to(self, obj: Object, owner: str, visited: tuple[str, ...] = ()) -> bool:
         """Whether an object of that name owns this one, or one of its owners. `visited` has UIDs, to end a cycle."""
@@ -141,3 +167,13 @@ def is_ready(obj: Object, *, is_custom: bool = False) -> bool:
     if status.get("phase") in ("Pending", "Failed"):
         return False
     return bool(status) if is_custom else obj.get("kind") not in ("Pod", "Node", "Job")
+
+
+def _has_status(obj: Object, name: str, wanted: object, omitted: object) -> bool:
+    """An absent field matches None, and the value for which the API server omits it."""
+    value = (obj.get("status") or {}).get(name)
+    return wanted in (None, omitted) if value is None else bool(value == wanted)
+
+
+def _is_terminating(obj: Object) -> bool:
+    return "deletionTimestamp" in obj["metadata"]

@@ -361,6 +361,7 @@ class SimCluster(ClusterReader):
         transport = self._apiservers.transport(name, limit)
         client = Client(transport, name, credential, field_manager=field_manager, is_built_in=is_built_in)
         client.make_connection = partial(self._apiservers.connection, client.transport, credential)
+        client.find_kind = self._find_kind
         return client
 
     def add(self, name: str, make: Callable[[Client], Component], *, host: str = CONTROL_PLANE) -> None:

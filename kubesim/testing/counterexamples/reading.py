@@ -17,7 +17,8 @@ from typing import Any, NamedTuple
 
 from kubesim.api.resources import PODS, Resource
 from kubesim.client.observer import kind_name
-from kubesim.cluster import SimCluster
+from kubesim.cluster.kinds import kind_named
+from kubesim.cluster.reader import ClusterReader
 from kubesim.history.where import CheckError, target_of
 from kubesim.kubectl import KubectlError, parse_command
 
@@ -42,8 +43,9 @@ class Caller(NamedTuple):
 class ReadLog:
     """Follows the reads through `cluster.get`, `all`, `count` and `pods`, through `cluster.client`, and by kubectl."""
 
-    def __init__(self, cluster: SimCluster) -> None:
-        self._clock = cluster.sim.clock
+    def __init__(self, cluster: ClusterReader) -> None:
+        self._observer = cluster.observer
+        self._clock = cluster.observer.sim.clock
         self._objects: dict[str, float] = {}  # Each with the time of its last read, in that order.
         self._fields: dict[str, float] = {}
         self._callers: dict[tuple[CodeType, int], tuple[float, Caller]] = {}
@@ -89,6 +91,8 @@ class ReadLog:
             return result
         given = inspect.signature(method).bind(*arguments, **named).arguments
         resource = given.get("resource", PODS)
+        if isinstance(resource, str):
+            resource = kind_named(resource, self._observer.resources)
         key = given.get("key") or given.get("name", "")
         if is_client and key and resource.namespaced:
             key = f"{given.get('namespace') or 'default'}/{key}"

@@ -20,6 +20,7 @@ from kubesim.api.wire import Request, Response, Transport, WatchStream
 from kubesim.client.client import Client
 from kubesim.client.observer import Observer
 from kubesim.cluster import SimCluster
+from kubesim.cluster.kinds import kind_named
 from kubesim.cluster.reader import ClusterReader
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.command import Command, parse_words
@@ -67,15 +68,17 @@ class PortableCluster(ClusterReader):
 
     def __init__(
         self, backing: Backing, observer: Observer, client: Client, make_connection: ConnectionFactory,
-        nodes: Sequence[NodeConfig], folder: Path,
+        nodes: Sequence[NodeConfig], folder: Path, custom_kinds: Collection[Resource] = (),
     ) -> None:  # fmt: skip
         self._backing = backing
+        self._custom_kinds = custom_kinds  # The observer of a real run does not watch them.
         self.observer = observer
         self.nodes = nodes
         self.cache_listeners: list[Callable[[], None]] = []  # See `WatchedCluster`.
         self.client = Client(GuardedTransport(client.transport, backing), client.name, client.credential)
         self.client.make_connection = lambda login: GuardedConnection(make_connection(login), backing)
-        self.kubectl = GuardedKubectl(self.client, folder, backing)
+        self.client.find_kind = self._find_kind
+        self.kubectl: Kubectl = GuardedKubectl(self.client, folder, backing)
         self.faults = PortableFaults(backing)
         self.run = backing.run
         self.run_for = partial(backing.wait, "run_for")
@@ -84,13 +87,15 @@ class PortableCluster(ClusterReader):
 
     apply = SimCluster.apply
 
-    def get(self, resource: Resource, key: str) -> Stored | None:
+    def get(self, resource: Resource | str, key: str) -> Stored | None:
         """See `ClusterReader.get`."""
+        resource = self._find_kind(resource)
         self._check_read(resource, key)
         return super().get(resource, key)
 
-    def all(self, resource: Resource) -> list[Stored]:
+    def all(self, resource: Resource | str) -> list[Stored]:
         """See `ClusterReader.all`."""
+        resource = self._find_kind(resource)
         self._check_read(resource)
         return [stored for stored in super().all(resource) if is_cached(resource, stored)]
 
@@ -103,6 +108,10 @@ class PortableCluster(ClusterReader):
         if name.startswith("_"):
             raise AttributeError(name)
         self._backing.refuse(only_simulated(f"cluster.{name}"))
+
+    def _find_kind(self, resource: Resource | str) -> Resource:
+        others = (*self.observer.resources, *self._custom_kinds)
+        return resource if isinstance(resource, Resource) else kind_named(resource, others)
 
     def _check_read(self, resource: Resource, key: str = "") -> None:
         if reason := why_no_read(resource, key):
@@ -174,10 +183,18 @@ class GuardedKubectl(Kubectl):
 
 
 class PortableFaults:
-    """The methods of `Faults` for which a driver can have commands."""
+    """The methods of `Faults` for which a driver can have commands, and `late_events`."""
 
     def __init__(self, backing: Backing) -> None:
+        self.delay_events: Callable[[str, float], None] | None = None  # Only a simulated cluster has it.
         self._backing = backing
+
+    def late_events(self, name: str, seconds: float) -> None:
+        """Does nothing on a real cluster, whose watch events have their natural delays."""
+        if self.delay_events is not None:
+            self.delay_events(name, seconds)
+
+    lag = late_events
 
     def __getattr__(self, verb: str) -> Callable[..., Awaitable[None] | None]:
         if verb.startswith("_"):

@@ -1,0 +1,135 @@
+"""The readers accept the names of kinds, and `count` never returns 0 for a field that cannot match."""
+
+import pytest
+
+from kubesim.api.meta import with_fields
+from kubesim.api.resources import DEPLOYMENTS, JOBS, PODS
+from kubesim.client.client import Client
+from kubesim.cluster import UnknownKindError
+from kubesim.notebook import Cluster
+from kubesim.testing import eventually
+
+
+def definition(status, kind="Site"):
+    plural = f"{kind.lower()}s"
+    schema = {"type": "object", "properties": {"status": {"type": "object", **status}} if status else {}}
+    return {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": f"{plural}.example.com"},
+        "spec": {
+            "group": "example.com",
+            "scope": "Namespaced",
+            "names": {"kind": kind, "plural": plural, "shortNames": ["st"]},
+            "versions": [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}],
+        },
+    }
+
+
+async def create_custom(cluster, schema, status=None, kind="Site"):
+    await cluster.apply(definition(schema, kind))
+    await cluster.run_for(1)
+    obj = {"apiVersion": "example.com/v1", "kind": kind, "metadata": {"name": "blog"}}
+    await cluster.apply(with_fields(obj, {"status": status}))
+    await cluster.run_for(1)
+
+
+async def test_every_reader_accepts_the_names_that_kubectl_accepts(cluster):
+    await cluster.kubectl("create deployment web --image=nginx")
+    await eventually(lambda c: c.all_ready("deploy"))
+    web = cluster.get(DEPLOYMENTS, "default/web")
+    for name in ("deployments", "deployment", "deploy", "Deployment", "deployments.apps", "deployments.v1.apps"):
+        assert cluster.get(name, "default/web") == web
+        assert cluster.all(name) == [web]
+        assert cluster.count(name, readyReplicas=1) == 1
+        assert [each.uid for each in (await cluster.at(web.revision, name)).items] == [web.uid]
+        assert (await cluster.client.get(name, "web", "default")).uid == web.uid
+    assert cluster.all("secrets") == [], "the observer does not watch them"
+    await cluster.client.delete("deploy", "web", "default")
+    assert not (await cluster.client.list("deploy")).items
+
+
+def test_the_cluster_of_a_notebook_accepts_names():
+    with Cluster(2) as cluster:
+        assert cluster.simulated.count("no", ready=True) == 2
+
+
+async def test_a_custom_kind_has_its_names_once_it_is_served(cluster):
+    with pytest.raises(UnknownKindError, match="apply its CustomResourceDefinition"):
+        cluster.all("sites")
+    await create_custom(cluster, {})
+    for name in ("sites", "site", "st", "Site", "sites.example.com", "sites.v1.example.com"):
+        assert cluster.get(name, "default/blog").name == "blog"
+        assert len((await cluster.client.list(name)).items) == 1
+    assert cluster.all_ready("sites")
+
+
+async def test_a_built_in_kind_precedes_a_custom_kind_of_the_same_name(cluster):
+    await create_custom(cluster, {}, kind="Service")
+    assert [each.name for each in cluster.all("services")] == ["kubernetes"]
+    assert [each.name for each in cluster.all("services.example.com")] == ["blog"]
+
+
+async def test_an_unknown_kind_is_an_error_with_a_suggestion(cluster):
+    with pytest.raises(UnknownKindError, match='unknown resource type "jbos"; did you mean "jobs"'):
+        cluster.get("jbos", "default/work")
+    with pytest.raises(UnknownKindError, match="jbos"):
+        await cluster.client.list("jbos")
+    with pytest.raises(TypeError, match='a kind is a name such as "pods"'):
+        cluster.all(["pods"])
+    with pytest.raises(TypeError, match="needs a kind such as PODS"):
+        await Client(cluster.client.transport, "other").list("pods")
+
+
+async def test_ready_counts_the_ready_objects_that_are_not_terminating(cluster):
+    await cluster.kubectl("create deployment web --image=nginx --replicas=2")
+    await cluster.kubectl("""run waiting --image=nginx --overrides='{"spec": {"nodeSelector": {"a": "b"}}}'""")
+    await cluster.kubectl("run slow --image=busybox -- sleep 3600")
+    await cluster.run_for(20)
+    assert (cluster.count(PODS, ready=True), cluster.count(PODS, ready=False)) == (3, 1)
+    await cluster.kubectl("delete pod slow --wait=false")
+    await cluster.run_for(1)
+    assert (cluster.count(PODS), cluster.count(PODS, ready=True), cluster.count(PODS, ready=False)) == (4, 2, 1)
+    assert cluster.count(PODS, ready=False, phase="Running") == 0
+    assert cluster.count(DEPLOYMENTS, ready=True) == 1
+
+
+async def test_the_field_ready_of_a_job_is_still_a_number(cluster):
+    await cluster.kubectl("create job work --image=busybox -- sleep 60")
+    await cluster.run_for(20)
+    assert (cluster.count(JOBS, ready=1), cluster.count(JOBS, ready=2)) == (1, 0)
+
+
+async def test_an_omitted_field_matches_its_zero_value_and_none(cluster):
+    await cluster.kubectl("create deployment web --image=nginx --replicas=0")
+    await cluster.run_for(1)
+    assert [cluster.count(DEPLOYMENTS, readyReplicas=each) for each in (0, None, 1)] == [1, 1, 0]
+
+
+@pytest.mark.parametrize(
+    ("kind", "status", "message"),
+    [
+        ("pods", {"nodeName": "node-1"}, 'unknown field "nodeName" in the status of pods'),
+        ("deploy", {"ready_replicas": 1}, 'did you mean "readyReplicas"'),
+        ("deploy", {"ready": 3}, "there are .*readyReplicas"),
+        ("configmaps", {"phase": "Active"}, "there are none"),
+    ],
+)
+async def test_a_field_that_the_kind_cannot_have_is_an_error_even_without_objects(cluster, kind, status, message):
+    with pytest.raises(LookupError, match=message):
+        cluster.count(kind, **status)
+
+
+async def test_the_fields_of_a_custom_kind_come_from_its_schema(cluster):
+    await create_custom(cluster, {"properties": {"ready": {"type": "boolean"}}}, {"ready": False})
+    assert (cluster.count("sites", ready=True), cluster.count("sites", ready=False)) == (0, 1)
+    with pytest.raises(LookupError, match="there are ready;"):
+        cluster.count("sites", phase="Done")
+
+
+@pytest.mark.parametrize(
+    "schema", [{"x-kubernetes-preserve-unknown-fields": True}, {"additionalProperties": {"type": "string"}}]
+)
+async def test_a_status_without_declared_fields_can_have_any_field(cluster, schema):
+    await create_custom(cluster, schema, {"phase": "Done"})
+    assert [cluster.count("sites", **each) for each in ({"phase": "Done"}, {"other": 1}, {"ready": True})] == [1, 0, 0]
