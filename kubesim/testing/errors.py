@@ -5,9 +5,11 @@ from __future__ import annotations
 import sys
 import traceback
 
+from kubesim.kubectl import ManifestError
 from kubesim.private_names import UnsupportedVersionError
 
 BROKEN_INVARIANTS = "broken invariants:"
+PARSERS = ("msgspec", "pydantic", "yaml")  # The libraries that kubesim calls with a test's values.
 
 
 class BrokenInvariantError(AssertionError):
@@ -67,6 +69,27 @@ def is_finding(error: BaseException) -> bool:
     if kind.__module__.startswith(("hypothesis.", "unittest.")):
         return False
     return isinstance(error, Exception) or kind.__name__ == "Failed"  # That of `pytest.fail`.
+
+
+def is_raised_in_kubesim(error: BaseException) -> bool:
+    """Whether kubesim has failed, or has rejected an argument. Such an error says nothing about a property.
+
+    The errors with which kubesim reports what the cluster did, such as NotFoundError, are not of this kind.
+    """
+    if isinstance(error.__cause__, StopIteration):  # Python replaces this error when it leaves a coroutine.
+        error = error.__cause__
+    frames = traceback.walk_tb(error.__traceback__)
+    packages = (frame.f_globals.get("__name__", "").partition(".")[0] for frame, _ in frames)
+    callers = [name for name in packages if name not in sys.stdlib_module_names and name not in PARSERS]
+    if callers[-1:] != ["kubesim"] or isinstance(error, TimeoutError) or str(error).startswith(BROKEN_INVARIANTS):
+        return False
+    is_rejection = isinstance(error, LookupError | TypeError | ValueError | ManifestError | SimulatorError)
+    return is_rejection or not type(error).__module__.startswith("kubesim.")
+
+
+def is_counterexample(error: BaseException) -> bool:
+    """Whether an error shows that the test's property does not hold."""
+    return is_finding(error) and not is_raised_in_kubesim(error)
 
 
 def is_internal(error: BaseException) -> bool:

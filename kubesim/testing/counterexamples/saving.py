@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from itertools import count
 from pathlib import Path
 
+from kubesim.cluster.reader import ClusterReader
 from kubesim.history.appendix import appendix_of
 from kubesim.history.recording.scope import APPENDIX
 from kubesim.lessons.scenario.counterexample import end_of_failure, reads_of
@@ -25,23 +26,30 @@ from kubesim.testing.counterexamples.scenario import (
     scenario_files,
     write_files,
 )
+from kubesim.testing.errors import is_raised_in_kubesim
 from kubesim.testing.recorder import ClusterRecorder
 from kubesim.testing.tested_cluster import TestedCluster
 
 RECORDING = "recording.jsonl.gz"
 PAGE = "counterexample.html"
+RAISED_IN_KUBESIM = (
+    "No counterexample is saved, because this error was raised inside kubesim and says nothing about the property.\n"
+    "Check the arguments of your call. If they are correct, this is a bug in kubesim."
+)
 
 
 class FinalRun:
-    """Follows a booted cluster. `test` is the function that Hypothesis runs."""
+    """Follows a booted cluster. `test` is the function that Hypothesis runs, and `reader` what it reads instead."""
 
-    def __init__(self, cluster: TestedCluster, test: Callable[..., object]) -> None:
+    def __init__(
+        self, cluster: TestedCluster, test: Callable[..., object], reader: ClusterReader | None = None
+    ) -> None:
         self.is_permuted = False
         self._cluster = cluster
         self._test = test
         self._step_numbers = count()
         self._recorder = ClusterRecorder(cluster, "Counterexample", has_appendix=True, more_meta={COUNTEREXAMPLE: True})
-        self._reads = ReadLog(cluster)
+        self._reads = ReadLog(reader or cluster)
         self._journal = Journal(cluster, self._record_command)
 
     def save(self, error: BaseException, *, machine: type | None = None, case: str = "") -> str:
@@ -49,6 +57,8 @@ class FinalRun:
         self._recorder.stop()
         if is_misspelling(error) and not self._cluster.custom_components:  # The crash of a component is a finding.
             return "No counterexample is saved, because this error is in the test's own code."
+        if is_raised_in_kubesim(error):
+            return RAISED_IN_KUBESIM
         failure = failure_of_machine(error, machine) if machine else failure_of_test(error, self._test, case)
         try:
             return self._save(self._with_unique_name(failure, case))

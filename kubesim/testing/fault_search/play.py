@@ -39,6 +39,7 @@ from kubesim.testing.errors import (
     SimulatorError,
     ThreadCrashError,
     is_internal,
+    is_raised_in_kubesim,
 )
 from kubesim.testing.fault import Fault, InjectionPoints
 from kubesim.testing.fault_search.life_cycle import LIFE, default_life_cycle
@@ -308,6 +309,7 @@ class Runner:
         except Exception as error:
             is_bad_file = self._subject.only_applies_files and isinstance(error, (ApiError, *SETUP_ERRORS))
             is_setup = is_bad_file or (isinstance(error, SETUP_ERRORS) and not process.writes)
+            is_setup |= is_raised_in_kubesim(error) and not is_internal(error)  # Such as an unknown field.
             if self._planned or not (is_setup or isinstance(error, ImportError) or is_from_webhook(error)):
                 raise
             raise MistakeError(str(error)) from error

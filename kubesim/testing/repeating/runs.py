@@ -7,7 +7,7 @@ from traceback import walk_tb
 from kubesim.client.observer import Observer
 from kubesim.cluster import NotReachedError
 from kubesim.testing.counterexamples.naming import COLOURS
-from kubesim.testing.errors import BrokenInvariantError, is_finding
+from kubesim.testing.errors import BrokenInvariantError, is_counterexample
 from kubesim.testing.repeating.places import own_lines
 from kubesim.testing.repeating.portable_world import PortableWorld
 from kubesim.testing.repeating.verdict import Ending, Failure, Run
@@ -20,7 +20,7 @@ def run_of(error: BaseException | None, world: PortableWorld) -> Run:
     ending = world.ending or Ending()
     if error is None:
         return Run(ending=ending)
-    if not is_finding(error):
+    if not is_counterexample(error):
         return Run(ending=ending, problem=f"it ended with {message_of(error)}")
     return Run(failure_of(error), ending)
 
