@@ -12,6 +12,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.client.observer import Change, Observer, is_heartbeat
+from kubesim.interop.realcluster.preparation import PULL_ERRORS
 from kubesim.interop.realcluster.requirements import images_in
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.testing.repeating.verdict import REACTION_SECONDS, Ending
@@ -20,6 +21,7 @@ from kubesim.testing.repeating.visibility import is_cached
 WATCH_SECONDS = 10  # After the end of a run. A real kubelet reports some progress of a container within this time.
 QUIET_SECONDS = 0.3  # Real controllers react to each other's writes within this time.
 CATCH_UP_SECONDS_MAX = 1.0
+CONTAINER_LISTS = {"spec.initContainers": "status.initContainerStatuses", "spec.containers": "status.containerStatuses"}
 INSUFFICIENT = re.compile(r"Insufficient ([\w./-]*\w)")
 
 
@@ -32,6 +34,7 @@ class Activity:
         self.insufficient: set[str] = set()  # The resources for which a Pod did not fit on a node.
         self.largest_milli_cpu = 0
         self.has_cron_jobs = False
+        self._failed_pulls: dict[tuple[str, str, str], None] = {}  # The Pod's UID, the container and its image.
         self._observer = observer
         self._clock = observer.sim.clock
         self._began = self._clock.now()
@@ -44,6 +47,11 @@ class Activity:
     def seconds(self) -> float:
         """The cluster's time since the run began."""
         return self._clock.now() - self._began
+
+    @property
+    def missing_images(self) -> list[str]:
+        """The images that a kubelet could not pull, also when it tried again."""
+        return list(dict.fromkeys(image for _, _, image in self._failed_pulls))
 
     def note_write(self) -> None:
         """Called after each write of the test."""
@@ -85,6 +93,17 @@ class Activity:
             self.images.update(dict.fromkeys(images_in([pod])))
             self.insufficient.update(INSUFFICIENT.findall(condition(pod, "PodScheduled").get("message", "")))
             self.largest_milli_cpu = max(self.largest_milli_cpu, total_requests(pod["spec"], "cpu"))
+            self._note_pulls(pod)
+
+    def _note_pulls(self, pod: Object) -> None:
+        for containers, statuses in CONTAINER_LISTS.items():
+            images = {container["name"]: container.get("image", "") for container in field(pod, containers) or ()}
+            for status in field(pod, statuses) or ():
+                pull = (pod["metadata"]["uid"], status["name"], images.get(status["name"], ""))
+                if field(status, "state.waiting.reason") in PULL_ERRORS:
+                    self._failed_pulls[pull] = None
+                elif status.get("imageID") and field(status, "state.waiting") is None:
+                    self._failed_pulls.pop(pull, None)
 
 
 def _is_busy(pod: Object) -> bool:

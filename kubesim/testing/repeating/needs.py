@@ -44,9 +44,12 @@ class Needs:
         self.nodes: tuple[NodeConfig, ...] = ()
         self.folder = Path()
         self.kinds: dict[Resource, None] = {}
+        self.custom_kinds: dict[Resource, None] = {}
         self.faults: dict[Operation, Fault] = {}
         self.insufficient: set[str] = set()
         self.has_cron_jobs = False
+        self.pulled_images: set[str] = set()
+        self.assumed_images: set[str] = set()  # The pulled ones that `strict_images` would refuse.
         self._images: dict[str, None] = {}
         self._cluster: Object = {}
         self._milli_cpu_per_node = 0  # Only if the Pods fill the nodes.
@@ -61,9 +64,12 @@ class Needs:
             raise RealClusterError(f"the real nodes have too little free {min(activity.insufficient)} for its Pods")
         self.seconds = max(self.seconds, activity.seconds)
         self.kinds |= rehearsal.kinds
+        self.custom_kinds |= dict.fromkeys(kind for kind in rehearsal.simulated.observer.resources if kind.custom)
         self.faults |= rehearsal.faults
         self.insufficient |= activity.insufficient
         self.has_cron_jobs |= activity.has_cron_jobs
+        self.pulled_images |= activity.images.keys() - activity.missing_images
+        self.assumed_images.update(rehearsal.simulated.registries.assumed_images)
         self._images |= activity.images
         self._writes_cluster_wide |= rehearsal.writes_cluster_wide
         if reason := self._why_impossible():

@@ -28,6 +28,7 @@ class Rehearsal(PortableWorld):
         nodes = {"nodes": [load.as_config(name) for name, load in self.loads.items()]} if loads else {}
         super().__init__(options | nodes, driver, may_disrupt=may_disrupt)
         self.kinds: dict[Resource, None] = {}  # Those that the test has read from the cache.
+        self.has_late_events = False  # Whether the test has delayed watch events.
 
     def read(self, resource: Resource) -> ClusterReader:
         """Notes a kind that the test reads."""
@@ -60,4 +61,9 @@ class Rehearsal(PortableWorld):
         assert connect is not None, "a simulated cluster's client has one"
         cluster = PortableCluster(self, inner.observer, inner.client, connect, inner.nodes, inner.kubectl.folder)
         cluster.cache_listeners = inner.cache_listeners
+        cluster.faults.delay_events = self._delay_events
         return cluster
+
+    def _delay_events(self, name: str, seconds: float) -> None:
+        self.simulated.faults.late_events(name, seconds)
+        self.has_late_events |= seconds > 0

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import product
 from typing import Any, NamedTuple
 
 import pytest
@@ -19,13 +21,26 @@ from kubesim.testing.counterexamples.naming import slug
 from kubesim.testing.repeating.examples import Example, Recorded, steps_in
 from kubesim.testing.repeating.needs import Needs
 from kubesim.testing.repeating.portable_world import PortableWorld
+from kubesim.testing.repeating.races import DELAYS, Delay, DelayedRehearsal, Expected
 from kubesim.testing.repeating.real_nodes import NodeLoad, by_test_name
 from kubesim.testing.repeating.real_world import RealWorld
 from kubesim.testing.repeating.rehearsal import Rehearsal
 from kubesim.testing.repeating.reruns import Reruns
 from kubesim.testing.repeating.runs import is_timeout, run_of
 from kubesim.testing.repeating.steady_example import SECONDS_MAX, SteadySearch
-from kubesim.testing.repeating.verdict import Failure, Judgement, Run, default_runs, judge, most_common_failure, tally
+from kubesim.testing.repeating.verdict import (
+    TOO_EARLY,
+    Failure,
+    Judgement,
+    Run,
+    Verdict,
+    default_runs,
+    fails_too_early,
+    judge,
+    most_common_failure,
+    reproduces,
+    tally,
+)
 
 FIRST_SEED = 1000
 STEADY_SHARE = 0.9  # With 18 of 20 runs, three real runs can show a difference.
@@ -57,6 +72,8 @@ class Rehearsed(NamedTuple):
     """An example with its simulated runs."""
 
     example: Example
+    seed: int  # That of the first run.
+    first_loads: dict[str, NodeLoad]  # Those of the first run.
     printed: list[str]  # By Hypothesis, during the first run.
     first: Run  # The run for which the example was chosen.
     runs: list[Run]
@@ -68,12 +85,28 @@ class Rehearsed(NamedTuple):
         """How often it fails as in its first run."""
         return tally(self.runs, self.first.failure).failed / len(self.runs)
 
+    @property
+    def found(self) -> Run | None:
+        """The first run, if it fails."""
+        return None if self.first.failure is None else self.first
+
+
+class Outcome(NamedTuple):
+    """One run of an example."""
+
+    run: Run
+    world: PortableWorld
+    printed: list[str]  # By Hypothesis.
+    error: BaseException | None
+
 
 class Repetition:
-    """`lines` are the report so far, and `tell` is called with the progress."""
+    """`lines` are the report so far, `notes` follow the verdict, and `tell` is called with the progress."""
 
     def __init__(self, item: pytest.Function, reruns: Reruns, target: Target, tell: Callable[[str], None]) -> None:
         self.lines: list[str] = []
+        self.notes: list[str] = []
+        self._more_options: dict[str, Any] = {}  # For the simulated clusters.
         self._item = item
         self._reruns = reruns
         self._target = target
@@ -95,16 +128,7 @@ class Repetition:
     def _rehearse(self, recorded: Recorded, failure: Failure | None, *, is_steady: bool = False) -> Rehearsed:
         """The search ran on the test's own nodes, and that for a steady example on nodes like the real ones."""
         needs = Needs(slug(self._item.name.removeprefix("test_"))[:40].strip("-"))
-
-        def rehearse(seed: int, loads: dict[str, NodeLoad], expected: list[str]) -> tuple[Run, list[str]]:
-            run, world, printed = self._run(recorded.example, lambda each: self._simulate(each, seed, loads), expected)
-            assert isinstance(world, Rehearsal)
-            try:
-                needs.add(world)
-            except RealClusterError as error:
-                raise NotRunError(str(error)) from None
-            return run, printed
-
+        rehearse = partial(self._rehearse_once, recorded.example, needs)
         first, printed = rehearse(recorded.seed, {}, [])
         loads = {}
         if not needs.fills_nodes and len(needs.nodes) == len(self._target.loads):
@@ -116,7 +140,19 @@ class Repetition:
             result = first.problem or first.result
             raise NotRunError(f"its result changes when kubesim repeats it with the limits of a real run ({result})")
         runs = [rehearse(FIRST_SEED + number, loads, printed)[0] for number in range(self._target.seeds)]
-        return Rehearsed(recorded.example, printed, first, runs, needs, loads)
+        first_loads = loads if is_steady else {}
+        return Rehearsed(recorded.example, recorded.seed, first_loads, printed, first, runs, needs, loads)
+
+    def _rehearse_once(
+        self, example: Example, needs: Needs, seed: int, loads: dict[str, NodeLoad], expected: list[str]
+    ) -> tuple[Run, list[str]]:
+        run, world, printed, _ = self._run(example, lambda options: self._simulate(options, seed, loads), expected)
+        assert isinstance(world, Rehearsal)
+        try:
+            needs.add(world)
+        except RealClusterError as error:
+            raise NotRunError(str(error)) from None
+        return run._replace(has_late_events=world.has_late_events), printed
 
     def _prefer_steady(self, shrunk: Rehearsed, failure: Failure) -> Rehearsed:
         """Replaces an example that depends on chance, or in which a state machine has drawn another number of nodes."""
@@ -143,39 +179,110 @@ class Repetition:
     def _run_on_cluster(self, chosen: Rehearsed) -> Judgement:
         target = self._target
         context = target.access.context
-        found = chosen.first if chosen.first.failure is not None else None
         seconds = chosen.needs.seconds + SETUP_SECONDS + (30 if chosen.needs.has_cron_jobs else 0)
-        runs_max = target.runs or default_runs(judge(found, chosen.runs, []).simulated)
         real: list[Run] = []
+        if fails_too_early(chosen.found, chosen.runs):
+            self._tell(f"a real run will probably not decide: {TOO_EARLY}")
 
         def connect(options: dict[str, Any]) -> RealWorld:
             return RealWorld(target.access, target.options, chosen.needs, options.get("settle", True), self._tell)
 
         while True:
             number = len(real) + 1
-            self._tell(f"run {number} of at most {runs_max} on {context}; it takes about {duration(seconds)}")
+            self._tell(
+                f"run {number} of at most {self._runs_max(chosen)} on {context}; it takes about {duration(seconds)}"
+            )
             began = wall_seconds()
-            run, world, _ = self._run(chosen.example, connect, chosen.printed)
+            run, world, *_ = self._run(chosen.example, connect, chosen.printed)
             assert isinstance(world, RealWorld)
             seconds = wall_seconds() - began
             real.append(run)
-            judgement = judge(found, chosen.runs, real)
-            self.lines.append(f"run {number} on {context} ({duration(seconds)}): {run.result}")
-            self._tell(self.lines[-1])
-            if judgement.exclusions[-1]:
-                self.lines.append(f"  not counted: {judgement.exclusions[-1]}")
+            self._report(f"run {number} on {context} ({duration(seconds)}): {run.result}")
+            chosen = self._match_images(chosen, world.activity.missing_images)
+            judgement = judge(chosen.found, chosen.runs, real)
+            if exclusion := judgement.exclusions[-1]:
+                self._report(f"  not counted: {exclusion}")
             if judgement.verdict.is_difference:
                 self.lines += ["  its last events:", *(f"  {line}" for line in world.last_events())]
-            if judgement.is_final or number == runs_max:
+            if judgement.verdict is Verdict.ONLY_REAL and run.failure is not None:
+                self._look_for_race(chosen, run.failure)
+            if judgement.is_final:
+                return judgement
+            if target.runs is None and (exclusion or fails_too_early(chosen.found, chosen.runs)):
+                self.notes.append("Further real runs would probably end in the same way; --kubesim-runs N tries them.")
+                return judgement
+            if number >= self._runs_max(chosen):
                 return judgement
 
+    def _runs_max(self, chosen: Rehearsed) -> int:
+        if self._target.runs is not None:
+            return self._target.runs
+        if fails_too_early(chosen.found, chosen.runs):
+            return 1
+        return default_runs(judge(chosen.found, chosen.runs, []).simulated)
+
+    def _match_images(self, chosen: Rehearsed, missing: Sequence[str]) -> Rehearsed:
+        """Repeats the simulated runs with `strict_images`, if that removes an image that the real cluster lacks."""
+        context = self._target.access.context
+        needs = chosen.needs
+        only_pulled = [image for image in missing if image in needs.pulled_images]
+        needs.pulled_images.difference_update(only_pulled)  # Each is reported once.
+        assumed = [image for image in only_pulled if image in needs.assumed_images]
+        if others := [image for image in only_pulled if image not in assumed]:
+            self.notes.append(f"{context} could not pull {', '.join(others)}, unlike kubesim, so the runs may differ.")
+        if not assumed or self._more_options:
+            return chosen
+        self._report(f"{context} could not pull {', '.join(assumed)}, so kubesim runs again with strict_images=True")
+        self._more_options = {"strict_images": True}
+        rehearse = partial(self._rehearse_once, chosen.example, needs)
+        first = rehearse(chosen.seed, chosen.first_loads, chosen.printed)[0]
+        runs = [rehearse(FIRST_SEED + number, chosen.loads, chosen.printed)[0] for number in range(len(chosen.runs))]
+        shown = first.failure or most_common_failure(runs)
+        self.lines.append(f"in kubesim, with strict_images=True: {shown.message if shown else first.result}")
+        place = "@pytest.mark.cluster" if chosen.example.machine is None else "the machine's `options`"
+        self.notes.append(
+            f"This verdict is for strict_images=True. Add that option to {place}, and run the test again."
+        )
+        return chosen._replace(first=first, runs=runs)
+
+    def _look_for_race(self, chosen: Rehearsed, failure: Failure) -> None:
+        """The test's own nodes come first, because only a run on those can be saved as a scenario."""
+        self._tell("repeating it in kubesim with late watch events")
+        seeds = range(FIRST_SEED, FIRST_SEED + self._target.seeds)
+        for loads, delay, seed in product([{}, chosen.loads] if chosen.loads else [{}], DELAYS, seeds):
+            open_world = partial(self._simulate_delay, delay, seed, loads)
+            try:
+                run, _, _, error = self._run(chosen.example, partial(open_world, None), chosen.printed)
+                if error is None or not reproduces(run, failure, chosen.runs):
+                    continue
+                expected = Expected(
+                    self._item.function, error, chosen.example.machine, self._item.name.partition("[")[2]
+                )
+                again, world, *_ = self._run(chosen.example, partial(open_world, expected), chosen.printed)
+            except NotRunError:  # With the delay, the test has done something that a real run does not offer.
+                continue
+            assert isinstance(world, DelayedRehearsal)
+            self.notes.append(f"A race may be the cause: kubesim fails in the same way with seed={seed} and {delay}.")
+            self.notes += world.saved.splitlines() if again.fails_as(failure) else ()
+            return
+        self.notes.append("With late watch events, kubesim does not fail in this way either.")
+
     def _simulate(self, options: dict[str, Any], seed: int, loads: dict[str, NodeLoad]) -> Rehearsal:
+        options = options | self._more_options | {"seed": seed}
+        return Rehearsal(options, self._target.driver, may_disrupt=self._target.options.allow_disruption, loads=loads)
+
+    def _simulate_delay(
+        self, delay: Delay, seed: int, loads: dict[str, NodeLoad], expected: Expected | None, options: dict[str, Any]
+    ) -> DelayedRehearsal:
+        options = options | self._more_options | {"seed": seed}
         may_disrupt = self._target.options.allow_disruption
-        return Rehearsal(options | {"seed": seed}, self._target.driver, may_disrupt=may_disrupt, loads=loads)
+        return DelayedRehearsal(
+            options, self._target.driver, delay, may_disrupt=may_disrupt, loads=loads, expected=expected
+        )
 
     def _run(
         self, example: Example, open_world: Callable[[dict[str, Any]], PortableWorld], expected: list[str]
-    ) -> tuple[Run, PortableWorld, list[str]]:
+    ) -> Outcome:
         """Runs the example once. `expected` is what Hypothesis printed during its first run."""
         worlds: list[PortableWorld] = []
         printed: list[str] = []
@@ -203,8 +310,12 @@ class Repetition:
             raise NotRunError(f"its cluster does not start ({error!r})")
         steps = steps_in(expected)
         if isinstance(error, OutOfChoicesError) or (error is None and steps_in(printed)[: len(steps)] != steps):
-            return Run(problem="a precondition or a draw led to other steps"), world, printed
-        return run_of(error, world), world, printed
+            return Outcome(Run(problem="a precondition or a draw led to other steps"), world, printed, error)
+        return Outcome(run_of(error, world), world, printed, error)
+
+    def _report(self, line: str) -> None:
+        self.lines.append(line)
+        self._tell(line)
 
     def _show(self, label: str, rehearsed: Rehearsed) -> None:
         if rehearsed.example != Example():

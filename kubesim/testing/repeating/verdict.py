@@ -16,6 +16,7 @@ RUNS_MAX = 100
 DEFAULT_RUNS = 3
 DEFAULT_RUNS_MAX = 10
 ADVICE = "allow more time, or check every state with `always`"
+TOO_EARLY = f"kubesim fails within {REACTION_SECONDS} s of a write, which depends on its speed; {ADVICE}"
 
 
 class Verdict(Enum):
@@ -60,6 +61,7 @@ class Run(NamedTuple):
     failure: Failure | None = None
     ending: Ending = Ending()
     problem: str = ""
+    has_late_events: bool = False  # The test has delayed watch events, which a real run cannot do.
 
     @property
     def result(self) -> str:
@@ -113,8 +115,8 @@ def tally(runs: Sequence[Run], wanted: Failure | None) -> Tally:
 
 def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run]) -> Judgement:
     """`found` is the failing run of the search. It is not counted, because the example was selected for its seed."""
-    wanted = most_common_failure([found] if found else simulated)
-    alike = [run for run in (found, *simulated) if run and run.fails_as(wanted)]
+    alike = _failing_alike(found, simulated)
+    wanted = alike[0].failure if alike else None
     reference = [run.ending for run in alike or simulated]
     exclusions = [_why_not_counted(run, wanted, alike or simulated) for run in real]
     counted = [run for run, reason in zip(real, exclusions, strict=True) if not reason]
@@ -130,9 +132,25 @@ def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run]) -> J
         missed = f"a failure that occurs in {1 - 0.05 ** (1 / theirs.runs):.0%} of all runs"
         verdict = Verdict.NO_FAILURE
         sentence = f"{pluralize(theirs.runs, 'real run')} can miss {missed}."
+    elif all(run.has_late_events for run in alike):
+        verdict = Verdict.UNDECIDED
+        sentence = "kubesim fails with `late_events`, which has no effect on a real cluster."
     else:
         verdict, sentence = _after_passes(ours, counted, reference)
     return Judgement(verdict, sentence, ours, theirs, exclusions)
+
+
+def fails_too_early(found: Run | None, simulated: Sequence[Run]) -> bool:
+    """Whether a real run can hardly decide: a pass shows nothing, and the same failure would not be counted."""
+    alike = _failing_alike(found, simulated)
+    return bool(alike) and all(
+        _is_reacting(run.ending) and run.failure is not None and not run.failure.is_at_change for run in alike
+    )
+
+
+def reproduces(delayed: Run, failure: Failure, simulated: Sequence[Run]) -> bool:
+    """Whether a run with late events has the real failure. Like a real run, it must not be merely slow."""
+    return delayed.fails_as(failure) and not _why_not_counted(delayed, failure, simulated)
 
 
 def chance_of_none(simulated: Tally, real_runs: int) -> float:
@@ -148,6 +166,12 @@ def runs_to_decide(simulated: Tally) -> int | None:
 def default_runs(simulated: Tally) -> int:
     """The most real runs, unless the user chooses. A failure that depends on chance gets more attempts."""
     return min(max(runs_to_decide(simulated) or 0, DEFAULT_RUNS), DEFAULT_RUNS_MAX)
+
+
+def _failing_alike(found: Run | None, simulated: Sequence[Run]) -> list[Run]:
+    """The runs with the failure that the real runs are compared with."""
+    wanted = most_common_failure([found] if found else simulated)
+    return [run for run in (found, *simulated) if run and run.fails_as(wanted)]
 
 
 def _why_not_counted(run: Run, wanted: Failure | None, simulated: Sequence[Run]) -> str:
@@ -195,8 +219,7 @@ def _after_failure(run: Run, reference: Sequence[Ending], *, is_known: bool) -> 
 
 def _after_passes(ours: Tally, real: Sequence[Run], reference: Sequence[Ending]) -> tuple[Verdict, str]:
     if all(map(_is_reacting, reference)):
-        early = f"kubesim fails within {REACTION_SECONDS} s of a write, which depends on its speed"
-        return Verdict.UNDECIDED, f"{early}; {ADVICE}."
+        return Verdict.UNDECIDED, f"{TOO_EARLY}."
     chance = chance_of_none(ours, len(real))
     if chance <= CHANCE_MAX:
         sentence = f"if both sides failed equally often, this result would have a chance of {chance:.2%}."

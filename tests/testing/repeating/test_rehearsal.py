@@ -9,6 +9,7 @@ from kubesim.api.resources import CONFIG_MAPS, LEASES, PODS, SERVICES
 from kubesim.interop.realcluster.drivers import Driver
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.testing import always, eventually
 from kubesim.testing.repeating.limits import NotPortable
 from kubesim.testing.repeating.needs import Needs
@@ -141,3 +142,41 @@ def test_a_condition_that_is_false_from_the_start_is_not_broken_by_a_change(pods
     with rehearsal() as world, pytest.raises(AssertionError) as caught:
         world.run(test(world.cluster))
     assert failure_of(caught.value).is_at_change == is_at_change
+
+
+def test_the_name_of_a_kind_has_the_limits_of_that_kind():
+    with rehearsal() as world:
+        assert world.cluster.count("cm") == len(world.run(world.cluster.client.list("cm")).items) == 1
+        assert CONFIG_MAPS in world.kinds
+        with pytest.raises(NotPortable, match="only the Leases of nodes"):
+            world.cluster.get("lease", "default/lock")
+
+
+@pytest.mark.parametrize("seconds", [0, 2])
+def test_a_test_may_delay_watch_events(seconds):
+    with rehearsal(may_disrupt=False) as world:
+        world.cluster.faults.late_events("scheduler", seconds)
+        assert bool(active_faults(world.simulated)) == world.has_late_events == bool(seconds)
+
+
+@pytest.mark.parametrize(("strict_images", "missing"), [(False, []), (True, ["nginx:1.161"])])
+def test_a_run_notes_the_images_that_cannot_be_pulled(strict_images, missing):
+    with rehearsal(strict_images=strict_images) as world:
+        world.run(world.cluster.kubectl("run web --image=nginx:1.161"))
+        world.run(world.cluster.run_for(10))
+    needs = Needs("test")
+    needs.add(world)
+    assert world.activity.missing_images == missing
+    assert needs.pulled_images == needs.assumed_images == {"nginx:1.161"} - set(missing)
+
+
+def test_an_image_is_not_missing_if_a_later_pull_succeeds():
+    with rehearsal() as world:
+        cluster = world.cluster
+        world.simulated.registries.down("docker.io")
+        world.run(cluster.kubectl("run web --image=nginx"))
+        world.run(cluster.run_for(5))
+        assert world.activity.missing_images == ["nginx"]
+        world.simulated.registries.up("docker.io")
+        world.run(cluster.run_for(60))
+        assert world.activity.missing_images == []

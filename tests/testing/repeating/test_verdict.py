@@ -2,7 +2,17 @@
 
 import pytest
 
-from kubesim.testing.repeating.verdict import Ending, Failure, Run, Tally, Verdict, default_runs, judge
+from kubesim.testing.repeating.verdict import (
+    Ending,
+    Failure,
+    Run,
+    Tally,
+    Verdict,
+    default_runs,
+    fails_too_early,
+    judge,
+    reproduces,
+)
 
 FAILURE = Failure(("AssertionError", "test_a.py:3"), "3 Pods")
 PASS = Run()
@@ -76,3 +86,28 @@ def test_a_failure_that_needs_the_speed_of_kubesim_is_no_difference():
 
 def test_a_rarer_failure_gets_more_runs():
     assert [default_runs(Tally(failed, 20)) for failed in (0, 20, 15, 9)] == [3, 3, 5, 10]
+
+
+@pytest.mark.parametrize(
+    ("found", "simulated", "is_too_early"),
+    [
+        (EARLY, seeds(9, EARLY), True),
+        (None, seeds(1, EARLY), True),
+        (None, seeds(0), False),
+        (EARLY, seeds(20), False),
+        (None, seeds(20, Run(FAILURE._replace(is_at_change=True), EARLY.ending)), False),
+    ],
+)
+def test_it_is_known_before_a_real_run_whether_kubesim_fails_too_early(found, simulated, is_too_early):
+    assert fails_too_early(found, simulated) == is_too_early
+
+
+def test_a_failure_that_the_test_causes_with_late_events_is_no_difference_but_can_be_confirmed():
+    late = FAIL._replace(has_late_events=True)
+    assert judge(late, seeds(20, late), [PASS] * 3).verdict is Verdict.UNDECIDED
+    assert judge(late, seeds(20, late), [FAIL]).verdict is Verdict.CONFIRMED
+
+
+def test_a_delayed_run_that_is_merely_slow_shows_no_race():
+    delayed = (FAIL, PASS, OTHER, CHANGING, STARTING)
+    assert [reproduces(run, FAILURE, seeds(0)) for run in delayed] == [True, False, False, False, False]

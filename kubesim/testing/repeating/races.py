@@ -1,0 +1,68 @@
+"""Simulated runs with late watch events, for a failure that only the real cluster has shown.
+
+A seed breaks ties, but never slows a component. So a failure that needs a race does not occur with any seed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+
+from kubesim.interop.realcluster.drivers import Driver
+from kubesim.testing.counterexamples.saving import FinalRun
+from kubesim.testing.repeating.cluster import PortableCluster
+from kubesim.testing.repeating.real_nodes import NodeLoad
+from kubesim.testing.repeating.rehearsal import Rehearsal
+
+
+class Delay(NamedTuple):
+    """The watch events of a component arrive up to `seconds` late."""
+
+    component: str
+    seconds: float
+
+    def __str__(self) -> str:
+        return f'cluster.faults.late_events("{self.component}", {self.seconds:g})'
+
+
+DELAYS = tuple(Delay(name, seconds) for seconds in (2, 5) for name in ("controller-manager", "scheduler"))
+
+
+class Expected(NamedTuple):
+    """The failure that a run has had before, and that names its counterexample."""
+
+    test: Callable[..., object]
+    error: BaseException
+    machine: type | None
+    case: str
+
+
+class DelayedRehearsal(Rehearsal):
+    """Has the delay from its start. With `expected`, it is saved when the test ends, and `saved` says where."""
+
+    def __init__(
+        self, options: dict[str, Any], driver: Driver, delay: Delay, *, may_disrupt: bool,
+        loads: Mapping[str, NodeLoad], expected: Expected | None = None,
+    ) -> None:  # fmt: skip
+        super().__init__(options, driver, may_disrupt=may_disrupt, loads=loads)
+        self.saved = ""
+        self._delay = delay
+        self._expected = expected
+        self._recording: FinalRun | None = None
+
+    def end_conditions(self) -> None:
+        """Saves first, because finding the run's ending advances the time."""
+        if self._recording is not None and self._expected is not None and not self.saved:
+            _, error, machine, case = self._expected
+            self.saved = self._recording.save(error, machine=machine, case=case)
+        super().end_conditions()
+
+    def _connect(self) -> PortableCluster:
+        cluster = super()._connect()
+        if self._expected is not None:
+            self.simulated.kubectl = cluster.kubectl  # The recording wraps this one.
+            self._recording = FinalRun(self.simulated, self._expected.test, reader=cluster)
+            self._recording.is_permuted = self._permute_seed is not None
+            cluster.kubectl = self.simulated.kubectl
+        self.simulated.faults.late_events(*self._delay)
+        return cluster
