@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from kubesim.api.errors import ConflictError
+from kubesim.cli.cluster import component
 from kubesim.serve.control.components import switch
+from kubesim.sim import Simulation, run
 from tests.cli.conftest import Call
 
 KUBECONFIG = """\
@@ -59,6 +62,27 @@ def test_bad_options_are_refused(arguments: tuple[str, ...], words: str, call: C
     assert code == 2
     assert words in err
     assert err.count("\n") == 1
+
+
+@pytest.mark.parametrize("flags", [(), ("--strict-images",)])
+def test_strict_images_reach_the_runtime_of_a_kubelet(
+    flags: tuple[str, ...], call: Call, file: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    has_image = []
+
+    def install_only(_name, _access, install, **_) -> int:
+        async def main() -> None:
+            host = Mock()
+            install(Simulation(1), host, Mock(), print)
+            runtime = host.add.call_args_list[0].args[1].__self__
+            has_image.append(runtime.registries.has("nginx:1.161"))
+
+        run(main)
+        return 0
+
+    monkeypatch.setattr(component, "run", install_only)
+    assert call("component", "kubelet", "--node-name", "a", *flags, "--kubeconfig", file).code == 0
+    assert has_image == [not flags]
 
 
 def test_a_missing_kubeconfig_is_rejected(call: Call) -> None:

@@ -310,3 +310,27 @@ async def test_a_saved_rollback_removes_the_service_account(cluster: SimCluster)
     files = await saved_scenario(cluster, "lesson", {}, {})
     assert "serviceAccount: null" not in files["steps/02-web.yaml"]
     assert "serviceAccount: null" in files["steps/03-web.yaml"]
+
+
+def test_a_saved_scenario_has_the_image_rules_of_its_cluster(tmp_path: Path) -> None:
+    """Strict images refuse the missing tag. Only the loaded image has to be deleted from its registry."""
+
+    async def first() -> tuple[dict[str, str], dict[str, tuple[str, str]]]:
+        async with SimCluster(1, strict_images=True) as cluster:
+            await Control(cluster).handle(ADMIN, "POST", PREFIX + "images", {"name": "loaded"})
+            for name, image in (("missing", "nginx:1.161"), ("local", "my-app:1.0"), ("loaded", "loaded")):
+                await cluster.kubectl.run(f"run {name} --image={image}")
+            await cluster.run_for(30)
+            return await saved_scenario(cluster, "lesson", {}, {}), pods(cluster)
+
+    async def again() -> dict[str, tuple[str, str]]:
+        scenario = ScenarioRun(load_scenario(write(files, tmp_path)), lambda _: None)
+        async with scenario.cluster:
+            await scenario.play()
+            return pods(scenario.cluster)
+
+    files, outcome = run(first)
+    section = yaml.safe_load(files["scenario.yaml"])["spec"]["cluster"]
+    assert (section["strictImages"], section["registries"]) == (True, [{"delete": "loaded"}])
+    assert [key for key, (_, phase) in outcome.items() if phase == "Running"] == ["default/local"]
+    assert run(again) == outcome
