@@ -21,10 +21,11 @@ from kubesim.labs.library import library
 SOLUTIONS = Path(__file__).with_name("solutions")
 LABS = list(library())
 MISTAKES = {lab: yaml.safe_load((SOLUTIONS / lab / "wrong.yaml").read_text()) for lab in LABS}
-CORRECT = [
-    pytest.param(lab, directory, id=f"{lab}-{directory.name}")
+REFERENCES = [pytest.param(lab, SOLUTIONS / lab / "reference", id=f"{lab}-reference") for lab in LABS]
+OTHERS = [
+    pytest.param(lab, directory, id=f"{lab}-{directory.name}", marks=pytest.mark.full("searches"))
     for lab in LABS
-    for directory in (SOLUTIONS / lab / "reference", *sorted((SOLUTIONS / lab).glob("other/*/")))
+    for directory in sorted((SOLUTIONS / lab).glob("other/*/"))
 ]
 WRONG = [pytest.param(lab, mistake, id=f"{lab}-{mistake['name']}") for lab in LABS for mistake in MISTAKES[lab]]
 
@@ -47,7 +48,7 @@ def test_the_starter_fails_the_first_stage_without_crashing(name: str) -> None:
     assert lab.hints(stage.failure.rule)
 
 
-@pytest.mark.parametrize(("name", "directory"), CORRECT)
+@pytest.mark.parametrize(("name", "directory"), [*REFERENCES, *OTHERS])
 def test_a_correct_solution_passes_every_stage(name: str, directory: Path, tmp_path: Path) -> None:
     solutions = shutil.copytree(SOLUTIONS, tmp_path / "solutions")
     copy = solutions / directory.relative_to(SOLUTIONS)
@@ -62,6 +63,7 @@ def test_a_correct_solution_passes_every_stage(name: str, directory: Path, tmp_p
     assert bool(result.score) == (lab.definition.score is not None)
 
 
+@pytest.mark.full("searches")
 @pytest.mark.parametrize(("name", "mistake"), WRONG)
 def test_a_wrong_solution_fails_first_at_its_stage(name: str, mistake: dict[str, Any], tmp_path: Path) -> None:
     # All solutions are copied, because one may refer to the files of another lab.
