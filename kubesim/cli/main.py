@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 import click
 
 from kubesim.cli.visible import visible
-from kubesim.system.interrupts import discard_output, termination_as_interrupt
+from kubesim.system.interrupts import discard_output, ignoring_closed_output, termination_as_interrupt
 from kubesim.system.streams import prepare_streams
 
 if TYPE_CHECKING:
@@ -278,11 +278,14 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
         error.show()
         sys.exit(BAD_INPUT)
     except click.ClickException as error:
-        sys.stdout.flush()  # The narration comes before the error, also through a pipe.
-        click.echo(f"Error: {visible(error.format_message())}", err=True)
+        with ignoring_closed_output():
+            sys.stdout.flush()  # The narration comes before the error, also through a pipe.
+        with ignoring_closed_output():
+            click.echo(f"Error: {visible(error.format_message())}", err=True)
         sys.exit(BAD_INPUT)
     except (KeyboardInterrupt, click.Abort):
-        click.echo("\ninterrupted", err=True)
+        with ignoring_closed_output():
+            click.echo("\ninterrupted", err=True)
         # If an exec() was interrupted, as in namedtuple, `python -m` would kill itself with SIGINT. This resets that.
         exec("")
         sys.exit(INTERRUPTED)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from typing import Any
+from typing import Any, Literal
 
 import pytest
 
@@ -43,6 +43,20 @@ def tear_down_until(item: pytest.Item, nextitem: pytest.Item | None) -> pytest.T
                 stack.enter_context(capture.item_capture("teardown", item))
         call = pytest.CallInfo.from_call(tear_down, when="teardown", reraise=KeyboardInterrupt)
     return None if call.excinfo is None else pytest.TestReport.from_item_and_call(item, call)
+
+
+def run_phase_unreported(item: pytest.Function, when: Literal["setup", "teardown"]) -> pytest.TestReport:
+    """Sets up or ends a test's function-scoped fixtures, in the middle of a run protocol that is not ours."""
+    with needed_to("run a test several times", "pytest"):
+        from _pytest.runner import call_and_report
+
+        forget_fixtures = item._initrequest
+    if when == "setup":
+        forget_fixtures()
+        return call_and_report(item, when, log=False)
+    report = call_and_report(item, when, log=False, nextitem=item.parent)
+    forget_fixtures()
+    return report
 
 
 @contextmanager

@@ -1,15 +1,18 @@
-"""Turns SIGTERM and SIGHUP into Ctrl-C, so that a command has one way to clean up."""
+"""Turns SIGTERM and SIGHUP into Ctrl-C, so that a command has one way to clean up, even if it cannot print any more."""
 
 from __future__ import annotations
 
 import os
 import signal
+import sys
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from types import FrameType
 
 TERMINATION_SIGNALS = tuple(number for number in signal.Signals if number.name in ("SIGTERM", "SIGHUP"))
+
+_on_termination: list[Callable[[], None]] = []
 
 
 @contextmanager
@@ -20,17 +23,24 @@ def termination_as_interrupt() -> Iterator[None]:
     """
     terminals = [descriptor for descriptor in (1, 2) if os.isatty(descriptor)]
     is_interrupted = False
+    pid = os.getpid()
 
     def interrupt(number: int, _: FrameType | None) -> None:
         nonlocal is_interrupted
+        if os.getpid() != pid:  # A forked process has nothing to clean up.
+            restore_termination()
+            signal.raise_signal(number)
         if number != signal.SIGTERM:  # Every write to a closed terminal fails.
             discard_output(terminals)
         if is_interrupted:
             return
         is_interrupted = True
-        if not callable(signal.getsignal(signal.SIGINT)):  # A shell ignores SIGINT for a background command.
+        if _on_termination:
+            _on_termination[-1]()
+        elif callable(signal.getsignal(signal.SIGINT)):
+            signal.raise_signal(signal.SIGINT)
+        else:  # A shell ignores SIGINT for a background command.
             raise KeyboardInterrupt
-        signal.raise_signal(signal.SIGINT)
 
     is_main_thread = threading.current_thread() is threading.main_thread()
     handled = [
@@ -45,11 +55,36 @@ def termination_as_interrupt() -> Iterator[None]:
             signal.signal(number, signal.SIG_DFL)
 
 
+@contextmanager
+def on_termination(callback: Callable[[], None]) -> Iterator[None]:
+    """Makes `termination_as_interrupt` call this instead. After a real Ctrl-C, another one would abort the cleanup."""
+    _on_termination.append(callback)
+    try:
+        yield
+    finally:
+        _on_termination.remove(callback)
+
+
 def restore_termination() -> None:
     """Lets SIGTERM and SIGHUP end a forked process, which has inherited the handler."""
     for number in TERMINATION_SIGNALS:
         if callable(signal.getsignal(number)):
             signal.signal(number, signal.SIG_DFL)
+
+
+@contextmanager
+def ignoring_closed_output() -> Iterator[None]:
+    """Ends the block without an error if it cannot print, and discards the text that is still buffered."""
+    try:
+        yield
+    except OSError:
+        for stream in (sys.stdout, sys.stderr):
+            try:
+                stream.flush()
+            except OSError:  # Python would try again at its exit, and then change the exit code to 120.
+                with suppress(OSError):
+                    discard_output([stream.fileno()])
+                    stream.flush()
 
 
 def discard_output(descriptors: list[int]) -> None:

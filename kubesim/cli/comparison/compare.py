@@ -13,6 +13,7 @@ from click.shell_completion import CompletionItem
 from typing_extensions import override
 
 from kubesim.cli.comparison.options import ACCESS, CLUSTER, RULES, comparison_rules, options, real_runs
+from kubesim.cli.comparison.real_options import reporting_failed_cleanups
 from kubesim.cli.shared.completion_items import scenario_names
 from kubesim.cli.shared.output import output_option
 from kubesim.cli.shared.output_files import YAML_SUFFIXES
@@ -94,7 +95,8 @@ def reporting_errors() -> Iterator[None]:
     from kubesim.interop.realcluster.interruption import InterruptedRunError
 
     try:
-        yield
+        with reporting_failed_cleanups():
+            yield
     except ComparisonError as error:
         raise click.ClickException(str(error)) from None
     except InterruptedRunError:

@@ -14,6 +14,7 @@ from kubesim.cli.main import FAILED
 from kubesim.cli.shared.service_options import print_json
 from kubesim.extras import install_advice
 from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.recorded_run import AGAINST_KUBESIM
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.random_comparison.search import Verdict
 from kubesim.interop.random_comparison.seeds import compare_seeds
@@ -57,3 +58,5 @@ def print_summary(results: list[dict[str, Any]], counts: Counter[str]) -> None:
         click.echo(f"✔ no differences; scenarios: {len(results)}, steps compared: {steps}")
     if counts[Verdict.RACE]:
         click.echo(f"{counts[Verdict.RACE]} of them had a race: one run differed, but its repeat did not")
+    if any(result.get("againstKubesim") for result in results):
+        click.echo(AGAINST_KUBESIM)

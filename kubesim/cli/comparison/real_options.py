@@ -1,8 +1,10 @@
-"""Shared by `kubesim replay` and `kubesim record`: the options for a real cluster, and Ctrl-C handling."""
+"""Shared by `kubesim replay` and `kubesim record`: the options for a real cluster, and how a run ends."""
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -11,6 +13,7 @@ from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.shared.context_options import kubeconfig_options
 from kubesim.cli.shared.service_options import Number
 from kubesim.cli.visible import visible
+from kubesim.system.interrupts import ignoring_closed_output
 
 if TYPE_CHECKING:
     from kubesim.interop.realcluster.plan import Plan
@@ -58,9 +61,33 @@ def until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, int]]) ->
     from kubesim.interop.realcluster.interruption import InterruptedRunError, run_until_interrupted
 
     try:
-        return run_until_interrupted(main)
+        with reporting_failed_cleanups():
+            return run_until_interrupted(main, print_message)
     except InterruptedRunError:
         return INTERRUPTED
+
+
+@contextmanager
+def reporting_failed_cleanups() -> Iterator[None]:
+    """Ends a command with the commands that finish its cleanup, and with an error, if that has failed."""
+    from kubesim.interop.realcluster.cleaner import collecting_failed_cleanups
+
+    context = click.get_current_context(silent=True)
+    given = context.params if context is not None else {}
+    with collecting_failed_cleanups(given.get("kubeconfig") or given.get("kubeconfig_file")) as failed:
+        try:
+            yield
+        except BrokenPipeError:  # `main` would exit with 0.
+            if not failed:
+                raise
+        finally:
+            with ignoring_closed_output():
+                sys.stdout.flush()
+            for line in failed.report():
+                with ignoring_closed_output():
+                    print_message(line)
+    if failed:
+        raise click.ClickException("not everything could be cleaned up; the commands above finish the cleanup")
 
 
 def print_message(text: str) -> None:

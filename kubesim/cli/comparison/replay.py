@@ -18,8 +18,10 @@ from kubesim.cli.shared.output_files import check_trace_path
 from kubesim.cli.shared.timeline import Timeline
 from kubesim.cli.shared.trust import load_with_consent
 from kubesim.cluster import NotReachedError
+from kubesim.history.compare.recorded_run import AGAINST_KUBESIM
 from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict
 from kubesim.sim.clock import wall_seconds
+from kubesim.system.interrupts import ignoring_closed_output
 
 if TYPE_CHECKING:
     from kubesim.client.kubeconfig import Access
@@ -48,7 +50,8 @@ def replay(
     """Run a scenario on a real cluster, and check its expectations.
 
     The run uses a temporary namespace, which is deleted at the end, also after Ctrl-C. The exit code is 0 if all
-    expectations pass, 1 if one fails, and 2 if the scenario is invalid or the cluster cannot be used.
+    expectations pass, 1 if one fails, and 2 if the scenario is invalid, the cluster cannot be used, or the cleanup
+    fails.
 
     \b
     Example:
@@ -83,13 +86,10 @@ def load(scenario: str, overrides: Sequence[str] = (), *, force: bool) -> Loaded
 
 async def remove_leftovers(sim: Simulation, access: Access, options: Options) -> int:
     """Implements `--clean-up`: removes what earlier runs left in the cluster."""
-    from kubesim.interop.realcluster.errors import RealClusterError
     from kubesim.interop.realcluster.session import Session
 
     async with Session(sim, access, options, print_message) as session:
-        problems = await session.clean_leftovers(everything=True)
-    if problems:
-        raise RealClusterError("; ".join(problems))
+        await session.clean_leftovers(everything=True)
     return 0
 
 
@@ -98,7 +98,7 @@ async def play(
     dry_run: bool, quiet: bool, tell: Callable[[str], None] = print_message,
 ) -> int:  # fmt: skip
     """Runs the scenario once. `tell` receives the messages about the run."""
-    from kubesim.interop.realcluster.errors import RealClusterError
+    from kubesim.interop.realcluster.errors import LostConnectionError, RealClusterError
     from kubesim.interop.realcluster.session import Session
 
     recording = io.BytesIO()
@@ -122,11 +122,17 @@ async def play(
             result = await session.play(loaded, plan, timeline.show_line, trace_to=recording)
         except (ScenarioError, NotReachedError) as error:
             raise RealClusterError(str(error)) from None
+        except LostConnectionError:
+            trace_file = None  # A comparison would take the recording's gap for the cluster's behavior.
+            raise
         finally:
-            timeline.end_progress()
+            with ignoring_closed_output():
+                timeline.end_progress()
             if trace_file is not None and recording.tell():
                 write_trace(trace_file, recording.getvalue())
     timeline.verdicts(result, wall_seconds() - started, is_changed_lesson=loaded.variation.is_changed_lesson)
+    if session.version.is_kubesim:
+        timeline.paragraph(AGAINST_KUBESIM)
     if not result.ok and not loaded.variation.may_differ:
         timeline.failures([entry for entry in result.judged if entry.verdict is Verdict.FAILED], result.last_lines)
         return FAILED

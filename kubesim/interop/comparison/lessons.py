@@ -86,7 +86,7 @@ class LessonComparison:
             return batch.results
 
         with connect(self._request) as (access, options):
-            self.replayed |= run_until_interrupted(replay)
+            self.replayed |= run_until_interrupted(replay, self._progress)
         if self._runs:
             self._progress("running the same in simulation")
 

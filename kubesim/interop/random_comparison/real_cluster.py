@@ -19,6 +19,7 @@ class RealNodes(NamedTuple):
     specs: list[Object]
     choices: Nodes
     is_older_release: bool  # See `for_older_release`.
+    is_kubesim: bool
 
 
 async def inspect_nodes(session: Session) -> RealNodes:
@@ -35,7 +36,7 @@ async def inspect_nodes(session: Session) -> RealNodes:
         choices = Nodes(usable, usable, tuple(node.name for node in nodes if node.name in usable and _is_empty(node)))
     # A replay keeps the names of a scenario's nodes only if all of them are schedulable.
     specs = [node_spec(node, node.name, CpuFit(), [IMAGE, SHELL_IMAGE]) for node in nodes if node.is_schedulable]
-    return RealNodes(specs, choices, session.version.is_older_than("v1.36"))
+    return RealNodes(specs, choices, session.version.is_older_than("v1.36"), session.version.is_kubesim)
 
 
 def _hostname(node: RealNode) -> str | None:

@@ -60,7 +60,7 @@ def read_nodes(request: RealRuns, progress: Progress) -> RealNodes:
             return await inspect_nodes(session)
 
     with connect(request) as (access, options):
-        nodes = run_until_interrupted(main)
+        nodes = run_until_interrupted(main, progress)
     progress(f"comparing with context {access.context}; a scenario takes about a minute")
     return nodes
 
@@ -110,7 +110,8 @@ class Comparisons:
         ]
         steps = comparison.plan.case.steps
         verdict = comparison.verdict.value
-        return {"seed": seed, "verdict": verdict, "steps": steps, "differences": differences, "file": file}
+        result = {"seed": seed, "verdict": verdict, "steps": steps, "differences": differences, "file": file}
+        return {**result, "againstKubesim": True} if self._nodes.is_kubesim else result
 
     def _compare_scenarios(self, scenarios: dict[str, Loaded]) -> list[LessonResult]:
         directories = {name: loaded.folder for name, loaded in scenarios.items()}

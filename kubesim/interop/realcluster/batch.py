@@ -16,6 +16,7 @@ from kubesim.client.kubeconfig import Access
 from kubesim.cluster import NotReachedError
 from kubesim.history.narration.events import What
 from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
+from kubesim.interop.realcluster.interruption import run_uninterrupted
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.interop.realcluster.settling import Predict
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
@@ -85,7 +86,8 @@ class Batch:
         """Replays every scenario that the cluster can run. Raises RealClusterError if the cluster cannot be used."""
         waiting = await self._plan()
         total = len(waiting)
-        async with Tasks("batch") as tasks:
+        tasks = Tasks("batch")
+        try:
             while waiting or self._running:
                 demand = next_to_start(waiting, self._running, self._free_milli_cpu)
                 if demand is None or len(self._running) >= parallel:
@@ -98,6 +100,8 @@ class Batch:
                 self._print(f"[{total - len(waiting)}/{total}] {demand.name}: starting; it takes about {minutes}")
                 tasks.spawn(self._replay(demand, runs), demand.name)
                 await asyncio.sleep(STAGGER_SECONDS)
+        finally:
+            await run_uninterrupted(tasks.stop())  # Each replay cleans up.
 
     async def _plan(self) -> list[Demand]:
         """Checks all scenarios before the first one starts."""
@@ -143,6 +147,7 @@ class Batch:
         loaded = self._scenarios[name]
         recording = io.BytesIO()
         async with Session(sim, self._access, self._options, self._tell_once) as session:
+            await session.retry_failed_cleanups()
             plan = await session.plan(loaded)
             await session.check(plan)
             for note in (*plan.warnings, *plan.adaptations):

@@ -10,20 +10,20 @@ import asyncio
 import os
 import shlex
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 
+from kubesim.api import json_codec
 from kubesim.api.conditions import is_ready
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.meta import field
 from kubesim.api.resources import BY_PLURAL, LEASES, NAMESPACES, NODES, Resource
 from kubesim.api.stored import Stored
-from kubesim.api.wire import Options
 from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Operation
 from kubesim.interop.realcluster.drivers.driver import COMPONENTS, RUNTIME, STATIC_PODS, run_command
-from kubesim.interop.realcluster.journal import Undo, read_undo, repair_patch
+from kubesim.interop.realcluster.journal import NodeBefore, Undo, repair_patch
 from kubesim.interop.realcluster.progress import DELETING, RESTORING
 from kubesim.interop.realcluster.renaming import NODE_LEASES
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL, is_created_by, run_of
@@ -169,19 +169,37 @@ async def wait_until_deleted(client: Client, namespace: str, tell: Tell) -> None
         tell(f"clean up: namespace {namespace} is still terminating; the cluster will finish deleting it")
 
 
-def manual_commands(access: Access, driver: Driver, namespace: str, undo: Undo) -> list[str]:
+def manual_commands(
+    access: Access, driver: Driver, namespace: str, undo: Undo, kubectl_options: Sequence[str] = ()
+) -> list[str]:
     """The commands with which the user can finish the cleanup."""
-    kubectl = f"kubectl --context {shlex.quote(access.context)}"
+    kubectl = shlex.join(["kubectl", *kubectl_options, "--context", access.context])
     driver = driver.with_fields(namespace=namespace)
     lines = [
         shlex.join(command)
         for operation in undo.repairs()
         for command in driver.commands(operation, operation.node) or ()
     ]
-    lines += [f"{kubectl} uncordon {name}" for name, before in undo.nodes.items() if not before.unschedulable]
+    for name, before in undo.nodes.items():
+        lines.append(f"{kubectl} patch node {name} --type=json -p {shlex.quote(restoring_patch(before))}")
+        lines.append(f"{kubectl} {'cordon' if before.unschedulable else 'uncordon'} {name}")
     kinds = dict.fromkeys(resource_of(api_version, plural).qualified for api_version, plural, _ in undo.made)
     lines += [f"{kubectl} delete {kind} -l {RUN_LABEL}={run_of(namespace)}" for kind in kinds]
     return [*lines, f"{kubectl} delete namespace {namespace}"]
+
+
+def restoring_patch(before: NodeBefore) -> str:
+    """A JSON patch that replaces all labels and taints, because the node's current ones may be unknown.
+
+    The node lifecycle controller adds its own taints again.
+    """
+    values = {"/metadata/labels": before.labels, "/spec/taints": before.taints}
+    return json_codec.dumps([{"op": "add", "path": path, "value": value} for path, value in values.items()]).decode()
+
+
+def is_own(namespace: Stored) -> bool:
+    """Whether this process has created a namespace."""
+    return local_owner(namespace) == os.getpid()
 
 
 def is_abandoned(namespace: Stored) -> bool:
@@ -199,17 +217,3 @@ def local_owner(namespace: Stored) -> int | None:
 def owner() -> str:
     """Identifies this process in the namespace's annotation."""
     return f"{socket.gethostname()}/{os.getpid()}"
-
-
-async def clean_leftovers(client: Client, driver: Driver, tell: Tell, *, everything: bool = False) -> list[str]:
-    """Cleans up after earlier replays; with `everything`, also after those that may still be running elsewhere."""
-    found = (await client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))).items
-    running = {each.name: pid for each in found if (pid := local_owner(each)) and is_running(pid)}
-    problems: list[str] = []
-    for namespace in found if everything else filter(is_abandoned, found):
-        if pids := [pid for name, pid in running.items() if is_created_by(name, namespace.object)]:
-            tell(f"keeping the namespace {namespace.name}, because its process {pids[0]} is still running")
-            continue
-        tell(f"an earlier run has left the namespace {namespace.name} behind")
-        problems += await clean(client, driver, namespace.name, read_undo(namespace.object), tell)
-    return problems

@@ -60,6 +60,7 @@ class ServerVersion(msgspec.Struct, frozen=True):
     text: str  # v1.36.2
     major: int
     minor: int
+    is_kubesim: bool = False  # Only the server can tell: its context may have any name.
 
     def skew(self) -> int:
         """How many minor releases the server is ahead of kubesim; negative if it is behind."""
@@ -96,7 +97,8 @@ def version_of(answer: object, where: str) -> ServerVersion:
     found = re.match(r"v?(\d+)\.(\d+)", text)
     if found is None:
         raise RealClusterError(f"{where} does not report its version")
-    return ServerVersion(text, int(found[1]), int(found[2]))
+    is_kubesim = isinstance(answer, dict) and answer.get("gitCommit") == "kubesim"
+    return ServerVersion(text, int(found[1]), int(found[2]), is_kubesim)
 
 
 def skew_warning(version: ServerVersion, *, any_version: bool = False, skew_max: int = SKEW_MAX) -> str:

@@ -21,5 +21,9 @@ class UnsuitableClusterError(RealClusterError):
         self.summary = summary
 
 
+class LostConnectionError(RealClusterError):
+    """The connection was lost or stalled during a run, so its result must not be used."""
+
+
 class RefusedWriteError(ForbiddenError):
     """A write was not sent, because a replay may not make it."""

@@ -15,13 +15,13 @@ from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import field
 from kubesim.api.resources import NAMESPACES, NODES, Resource
 from kubesim.api.stored import Object
-from kubesim.api.wire import Request
+from kubesim.api.wire import Options, Request
 from kubesim.client.client import Client
 from kubesim.history.scenario_writer import AUTOMATIC_TAINT
 from kubesim.interop.realcluster.drivers import Operation, undo_of
 from kubesim.interop.realcluster.drivers.driver import NODE
 from kubesim.interop.realcluster.errors import RefusedWriteError
-from kubesim.interop.realcluster.safety import UNDO_ANNOTATION, is_created_by
+from kubesim.interop.realcluster.safety import RUN_LABEL, UNDO_ANNOTATION, is_created_by
 from kubesim.interop.realcluster.storage import provisioned_for
 
 
@@ -63,7 +63,7 @@ class Journal:
     async def record(self, operation: Operation) -> None:
         """Records a fault before it is injected, or a repair after it. A restarted machine may rejoin as a new Node."""
         if operation.what == NODE and operation.node not in self.undo.nodes:
-            self.undo.nodes = {**self.undo.nodes, operation.node: await self.look(operation.node)}
+            await self._keep_node(operation.node, await self.look(operation.node))
         self.undo.operations = [*self.undo.operations, (operation.what, operation.verb, operation.node)]
         await self._write()
 
@@ -90,8 +90,19 @@ class Journal:
                 f'{resource.qualified} "{name}": a replay may not {request.verb} an object that it did not create'
             )
         if name not in self.undo.nodes:
-            self.undo.nodes = {**self.undo.nodes, name: node_before(existing)}
+            await self._keep_node(name, node_before(existing))
             await self._write()
+
+    async def _keep_node(self, name: str, before: NodeBefore) -> None:
+        """Refuses a node that another run has changed. This run's cleanup would restore that change."""
+        for other in (await self._client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))).items:
+            is_active = other.name != self._namespace and not field(other.object, "metadata.deletionTimestamp")
+            if is_active and name in read_undo(other.object).nodes:
+                raise RefusedWriteError(
+                    f'nodes "{name}": the run in the namespace {other.name} has changed it; wait for that run, '
+                    "or remove it with `kubesim replay --clean-up`"
+                )
+        self.undo.nodes = {**self.undo.nodes, name: before}
 
     def _owns(self, obj: Object) -> bool:
         return is_created_by(self._namespace, obj) or provisioned_for(obj) in self.undo.namespaces(self._namespace)

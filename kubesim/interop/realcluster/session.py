@@ -5,13 +5,13 @@
         result = await session.play(loaded, plan, narrate, trace_to=file)
 
 Opening checks that the cluster is allowed and reachable, has a supported version and grants the required permissions.
-Closing undoes everything, however the replay ended, and reports the commands for whatever it could not undo.
+Closing undoes everything, however the replay ended; `cleaner.py` collects whatever it could not undo. If the connection
+is lost or stalls, a run raises LostConnectionError instead of returning a result.
 """
 
 from __future__ import annotations
 
 import asyncio
-import shlex
 from collections.abc import Awaitable, Callable
 from functools import partial
 from types import TracebackType
@@ -30,6 +30,7 @@ from kubesim.history.compare.recorded_run import LESSON, REPLAY
 from kubesim.history.recording import Lines
 from kubesim.interop.realcluster import cleanup as cleaning
 from kubesim.interop.realcluster import safety
+from kubesim.interop.realcluster.cleaner import Cleaner
 from kubesim.interop.realcluster.cluster_time import (
     REPLAY_SKEW_MAX,
     ServerVersion,
@@ -37,6 +38,7 @@ from kubesim.interop.realcluster.cluster_time import (
     get_server_version,
     skew_warning,
 )
+from kubesim.interop.realcluster.connection_monitor import ConnectionMonitor
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, choose, operations
 from kubesim.interop.realcluster.drivers.driver import (
     CONTROL_PLANE,
@@ -56,10 +58,12 @@ from kubesim.interop.realcluster.fitting import (
     seconds_until_start,
     without_skipped_commands,
 )
+from kubesim.interop.realcluster.interruption import never_failing
 from kubesim.interop.realcluster.journal import Journal, NodeBefore, Undo, repair_patch
 from kubesim.interop.realcluster.new_cluster import new_cluster_for
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
+from kubesim.interop.realcluster.progress import kubesim_warning
 from kubesim.interop.realcluster.real_flags import fit_flags, is_default, read_flags, required_flags
 from kubesim.interop.realcluster.renamed_connection import RenamedConnection
 from kubesim.interop.realcluster.renaming import RenamedTransport, Substitutions
@@ -81,7 +85,6 @@ from kubesim.sim.blocking_work import off_loop
 Result = TypeVar("Result")
 
 ACCOUNT_SECONDS_MAX = 60.0
-LOST_SECONDS_MAX = 30.0  # A run is aborted after this many real seconds without an API server.
 SUFFIX_DIGITS = 5
 LABEL_LENGTH_MAX = 63
 POLL_SECONDS = 0.2
@@ -109,19 +112,20 @@ class Session:
         self.version: ServerVersion
         self.speed = 1.0
         self._sim = sim
-        self._tell = tell
+        self._tell = never_failing(tell)
         self._transport = HttpTransport(access)
         self.client = Client(self._transport, USER_AGENT)
         self._connections = [self._transport]
         self._namespace = ""
         self._journal: Journal | None = None
         self._stopped: dict[str, NodeBefore] = {}  # The powered-off nodes, with their earlier state.
-        self._lost: asyncio.Future[None] = sim.loop.create_future()
-        self._watchdog: asyncio.TimerHandle | None = None
+        self._monitor: ConnectionMonitor | None = None
 
     async def __aenter__(self) -> Self:
         try:
             self.version = await get_server_version(self._transport)
+            if self.version.is_kubesim:
+                self._tell(kubesim_warning(self.access.context))
             if warning := skew_warning(self.version, any_version=self.options.any_version, skew_max=REPLAY_SKEW_MAX):
                 self._tell(f"warning: {warning}")
             self.speed = await adopt_cluster_time(self._sim, self._transport)
@@ -136,10 +140,8 @@ class Session:
     ) -> None:
         try:
             if self._namespace:
-                await self._clean()
+                await self._cleaner().clean(self._namespace, self._journal.undo if self._journal else Undo())
         finally:
-            if self._watchdog is not None:
-                self._watchdog.cancel()
             for transport in self._connections:
                 await transport.close()
         if isinstance(error, ApiError | TransportError):
@@ -198,10 +200,12 @@ class Session:
 
     async def clean_leftovers(self, *, everything: bool = False) -> list[str]:
         """Cleans up after earlier replays, and returns the problems."""
-        problems = await cleaning.clean_leftovers(self.client, self.driver, self._tell, everything=everything)
-        if problems and not everything:
-            self._tell(f"warning: not everything could be cleaned up: {'; '.join(problems)}")
-        return problems
+        await self.retry_failed_cleanups()
+        return await self._cleaner().clean_leftovers(everything=everything)
+
+    async def retry_failed_cleanups(self) -> None:
+        """Cleans up after the earlier runs of this process. Raises RealClusterError if a node may still be changed."""
+        await self._cleaner().retry_own()
 
     # -- the run ----------------------------------------------------------------------------------------
 
@@ -223,7 +227,7 @@ class Session:
                 trace_to=trace_to, everything=everything,
             )  # fmt: skip
             played.server = self.version.text
-            described = {**description, "cluster": safety.kind_of(self.access)}
+            described = {**description, "cluster": self._kind()}
             played.recording_meta = {REPLAY: described, LESSON: Outline.of(loaded).as_object()}
             if predict is not None:
                 predicted = await off_loop(partial(predict, loaded, description))
@@ -237,7 +241,17 @@ class Session:
             await self._write_static_pods(plan, stage)
             return await played.play()
 
-        return await self.run(loaded, plan, replay)
+        result = await self.run(loaded, plan, replay)
+        if not result.ok and self._monitor is not None:
+            self._monitor.check_no_delay()
+        return result
+
+    def _kind(self) -> str:
+        """The kind of cluster for a recording. The server decides whether it is a kubesim."""
+        if self.version.is_kubesim:
+            return safety.KUBESIM
+        kind = safety.kind_of(self.access)
+        return "" if kind == safety.KUBESIM else kind
 
     async def run(self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]) -> Result:
         """Prepares the scenario's namespace and nodes, and calls `work` with them and with their description."""
@@ -260,12 +274,20 @@ class Session:
             substitutions=Substitutions(namespaces, settings.stand_ins, plan.cpu.percent, values),
         )  # fmt: skip
         stage.client.make_transport = partial(self._connect_as, stage.transport)
+
+        async def observe_and_work() -> Result:
+            await stage.observer.wait_synced()
+            return await work(stage, describe_replay(plan, real_images, failed_pulls))
+
+        self._monitor = ConnectionMonitor(self.client, stage.namespace_observer, self.access.context, self.speed)
         async with Tasks("stage") as tasks:
             tasks.spawn(stage.observer.run(), "observer")
-            await stage.observer.wait_synced()
-            # Not one of `tasks`, whose exceptions end the event loop: a rejected step is an ordinary error.
-            working = asyncio.ensure_future(work(stage, describe_replay(plan, real_images, failed_pulls)))
-            return await self._until_lost(working)
+            return await self._monitor.guard(observe_and_work)
+
+    @property
+    def connection_problem(self) -> str:
+        """Why the run has no verdict; "" while the connection works."""
+        return self._monitor.problem if self._monitor is not None else ""
 
     async def _prepare(self, plan: Plan, images: list[str], run: str) -> list[Pull]:
         """Pulls the images and reserves surplus CPU. Returns the pulls that failed."""
@@ -302,25 +324,13 @@ class Session:
         login = login._replace(user=renamed.substituted(login.user))
         transport = HttpTransport(access_of(login, self.access))
         transport.patience = self._transport.patience
+        transport.on_reachable = self._reachable
         self._connections.append(transport)
         return renamed.over(transport)
 
     def _related_namespace(self, name: str) -> str:
         """The real name of another namespace of this replay."""
         return f"{self._namespace}-{name}"[:LABEL_LENGTH_MAX].rstrip("-")
-
-    async def _until_lost(self, playing: asyncio.Future[Result]) -> Result:
-        """Waits for the result, unless the cluster becomes unreachable first."""
-        self._lost.add_done_callback(lambda _: playing.cancel())
-        try:
-            return await playing
-        except asyncio.CancelledError:
-            if not self._lost.done():
-                raise
-            raise RealClusterError(
-                f"the cluster of context {self.access.context} has not responded for {LOST_SECONDS_MAX:g} s: "
-                "aborting the replay"
-            ) from None
 
     async def inject(self, plan: Plan, fault: Fault) -> None:
         """Injects a fault with the driver's commands. Raises RealClusterError if it is not planned, or not allowed."""
@@ -341,7 +351,9 @@ class Session:
                 await self._journal.record(operation._replace(node=node))
             link = {"target": CONTROL_PLANE} if operation.what == LINK else {}
             self._sim.trace.emit("fault", verb=operation.verb, name=operation.target, **link)
-            await run_commands(commands, operation.text)
+            assert self._monitor is not None, "a fault is injected during a run"
+            async with self._monitor.during_fault(is_repair=is_repair):
+                await run_commands(commands, operation.text)
             if is_repair:  # The cleanup must repeat a repair that failed or was interrupted.
                 await self._journal.record(operation._replace(node=node))
             if operation.verb == "restart" and operation.what == NODE and node in self._stopped:
@@ -384,40 +396,22 @@ class Session:
 
     # -- after ------------------------------------------------------------------------------------------
 
-    async def _clean(self) -> None:
-        undo = self._journal.undo if self._journal is not None else Undo()
-        problems: list[str] = []
-        try:
-            problems = await cleaning.clean(self.client, self.driver, self._namespace, undo, self._tell)
-        except asyncio.CancelledError:
-            problems = ["interrupted"]
-            raise
-        finally:
-            if problems:
-                self._tell(f"not everything could be cleaned up: {'; '.join(problems)}. To finish manually:")
-                for line in cleaning.manual_commands(self.access, self.driver, self._namespace, undo):
-                    self._tell(f"  {line}")
-                self._tell(f"or: {self._cleanup_command()}")
-
-    def _cleanup_command(self) -> str:
-        words = ["kubesim", "replay", "--clean-up", "--context", self.access.context]
+    def _cleaner(self) -> Cleaner:
+        words = []
         if self.access.context in self.options.allowed_contexts:
             words += ["--allow-context", self.access.context]
         if self.options.driver != "auto":
             words += ["--driver", self.options.driver]
-        return shlex.join(words)
+        if self.options.any_version:
+            words.append("--any-version")
+        return Cleaner(self.client, self.access, self.driver, words, self.speed, self._tell)
 
     def _reachable(self, lost: TransportError | None) -> None:
-        if self._watchdog is not None:
-            self._watchdog.cancel()
-            self._watchdog = None
-        if lost is not None:
-            self._tell(f"the cluster does not respond: {lost}")
-            self._watchdog = self._sim.loop.call_later(LOST_SECONDS_MAX * self.speed, self._give_up)
-
-    def _give_up(self) -> None:
-        if not self._lost.done():
-            self._lost.set_result(None)
+        if lost is None:
+            return
+        self._tell(f"the cluster does not respond: {lost}")
+        if self._monitor is not None:
+            self._monitor.note_failed_request(lost)
 
 
 async def run_commands(commands: list[list[str]], purpose: str) -> None:

@@ -8,12 +8,13 @@ every scenario expects in its namespace.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
 
 from kubesim.api.resources import ENDPOINT_SLICES, ENDPOINTS, EVENTS, NAMESPACES, SERVICES, Resource
 from kubesim.api.wire import ADDED, DELETED, MODIFIED, Transport
 from kubesim.client.client import Client
-from kubesim.client.informer import Informers
+from kubesim.client.informer import Informer, Informers, Selection
 from kubesim.client.observer import RECORDED, Change, Observer
 from kubesim.cluster import NotReachedError
 from kubesim.interop.realcluster.journal import Journal
@@ -26,6 +27,14 @@ OBSERVED = tuple(resource for resource in RECORDED if resource != NAMESPACES)
 OF_THE_API_SERVICE = (SERVICES, ENDPOINTS, ENDPOINT_SLICES)  # Each has an object `kubernetes` in `default`.
 
 
+class Watch(NamedTuple):
+    """A cache, and the client that fills it."""
+
+    client: Client
+    selection: Selection
+    informer: Informer
+
+
 class NamespaceObserver(Observer):
     """Watches one namespace and the nodes, but not the rest of the cluster."""
 
@@ -34,6 +43,8 @@ class NamespaceObserver(Observer):
         resources: Iterable[Resource] = OBSERVED, more_namespaces: Iterable[str] = (),
     ) -> None:  # fmt: skip
         self._beside = Informers(sim, whole)  # For the other namespaces of the real cluster.
+        self._client = client
+        self._whole = whole
         self._more_namespaces = tuple(more_namespaces)
         super().__init__(sim, client, resources)
         for namespace in self._more_namespaces:
@@ -58,6 +69,17 @@ class NamespaceObserver(Observer):
             on_update=lambda old, new: self._add(MODIFIED, resource, old, new),
             on_delete=lambda last: self._add(DELETED, resource, last, last),
         )
+
+    def watches(self) -> Iterator[Watch]:
+        """Yields all that it watches so far."""
+        for client, informers in ((self._client, self.informers), (self._whole, self._beside)):
+            for selection, informer in informers.all():
+                yield Watch(client, selection, informer)
+
+    def reconnect(self) -> None:
+        """Reopens all watches now."""
+        self.informers.reconnect()
+        self._beside.reconnect()
 
     async def run(self) -> None:
         """Watches until cancelled."""
@@ -86,10 +108,11 @@ class RealStage:
         )  # fmt: skip
         whole = RenamedTransport(transport, nodes, "", run, may_disrupt=False, substitutions=substitutions)
         self.client = Client(self.transport, USER_AGENT, field_manager="")
-        self.observer: Observer = NamespaceObserver(
+        self.namespace_observer = NamespaceObserver(
             sim, self.client, Client(whole, USER_AGENT), is_default=namespace == DEFAULT,
             more_namespaces=substitutions.namespaces.values(),
         )  # fmt: skip
+        self.observer: Observer = self.namespace_observer
 
     async def run_until(
         self, holds: Callable[[], bool], *, timeout_seconds: float, what: str, needs_heartbeats: bool = True

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, suppress
 
 import pytest
 
 from kubesim import KUBERNETES_VERSION
+from kubesim.api.errors import ForbiddenError
 from kubesim.client.kubeconfig import KubeconfigError, access_of, load
+from kubesim.history.compare.recorded_run import AGAINST_KUBESIM
+from kubesim.interop.realcluster.cleaner import collecting_failed_cleanups
 from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.interruption import InterruptedRunError, run_until_interrupted
@@ -16,12 +20,15 @@ from kubesim.interop.realcluster.safety import check_context
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.plurals import pluralize
 from kubesim.private_names import UnsupportedVersionError
-from kubesim.private_names.pytest import tear_down_until, uncaptured
+from kubesim.private_names.pytest import tear_down_until
 from kubesim.sim import Simulation
-from kubesim.testing.errors import BROKEN_INVARIANTS, is_finding
+from kubesim.system.interrupts import termination_as_interrupt
+from kubesim.testing.errors import BROKEN_INVARIANTS, is_counterexample
 from kubesim.testing.items import cluster_options, is_given
+from kubesim.testing.plugin import has_world
 from kubesim.testing.repeating.examples import Example, Recorded, Recorder
 from kubesim.testing.repeating.limits import only_simulated, with_pytest_options
+from kubesim.testing.repeating.output import Output
 from kubesim.testing.repeating.places import place_of
 from kubesim.testing.repeating.real_nodes import read_loads
 from kubesim.testing.repeating.repetition import NotRunError, Repetition, Target
@@ -68,20 +75,35 @@ class Repeating:
         self._reruns = Reruns()
         self._summary: list[str] = []
         self._told: set[str] = set()
-        self._other_tests = 0
-        config.pluginmanager.register(self._reruns)
+        self._other_tests: set[str] = set()
+        self._is_kubesim = False
+        self._output = Output(config)
+        ending = ExitStack()
+        config.add_cleanup(ending.close)
+        ending.enter_context(termination_as_interrupt())
+        self._failed_cleanups = ending.enter_context(collecting_failed_cleanups())
+        self._has_summary = False
+        config.pluginmanager.register(self._output)
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
         """Reads the nodes. That also shows whether the cluster can be reached, before any search takes time."""
 
+        def tell(text: str) -> None:
+            self._tell(text, indent="")
+
         async def connect(sim: Simulation) -> None:
-            async with Session(sim, self._target.access, self._target.options, lambda _: None) as opened:
+            async with Session(sim, self._target.access, self._target.options, tell) as opened:
+                self._is_kubesim = opened.version.is_kubesim
+                with suppress(ForbiddenError):  # Each real run reports the missing permission.
+                    await opened.clean_leftovers()  # Their Pods would count as the load of the nodes.
                 other_version = opened.version.text if opened.version.skew() else ""
                 self._target = self._target._replace(loads=await read_loads(opened.client), other_version=other_version)
 
+        if not self._config.pluginmanager.is_registered(self._reruns):
+            self._config.pluginmanager.register(self._reruns)  # After every conftest.py, to be outside its hooks.
         if session.items and not self._config.option.collectonly:
             try:
-                run_until_interrupted(connect)
+                run_until_interrupted(connect, tell)
             except RealClusterError as error:
                 raise pytest.UsageError(with_pytest_options(str(error))) from None
             except InterruptedRunError:
@@ -89,17 +111,17 @@ class Repeating:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
-        """The fixtures of wider scopes stay until the last repetition has ended."""
-        if not isinstance(item, pytest.Function):
+        """Runs a test with the fixture `cluster`. The fixtures of wider scopes stay until its last repetition."""
+        if not isinstance(item, pytest.Function) or not has_world(item):
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         recorder = Recorder(item, len(self._target.loads))
         (*reports, teardown), error = self._reruns.run(item, recorder.open_world, around=recorder.run_example)
         try:
-            if len(reports) == 2 and (not reports[1].skipped or hasattr(reports[1], "wasxfail")):
+            if len(reports) == 2 and _has_result(reports[1]):
                 self._repeat(item, recorder, error, reports[1])
-            elif reports[0].failed and recorder.has_cluster:
-                self._summary += ["", item.nodeid, f"  NOT RUN on {self._context}: one of its fixtures fails."]
+            else:
+                self._note_setup(item, recorder, reports[0])
         finally:
             for report in reports:
                 item.ihook.pytest_runtest_logreport(report=report)
@@ -108,32 +130,88 @@ class Repeating:
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
         return True
 
+    @pytest.hookimpl(specname="pytest_runtest_protocol", wrapper=True)
+    def pytest_runtest_protocol_of_others(self, item: pytest.Item) -> Generator[None, object, object]:
+        """Any other test keeps the protocol of pytest or another plugin. It may still get a cluster while it runs."""
+        if not isinstance(item, pytest.Function) or has_world(item):
+            return (yield)
+        recorder = Recorder(item, len(self._target.loads))
+        failed_teardowns: list[pytest.TestReport] = []
+
+        def on_report(report: pytest.TestReport) -> pytest.TestReport:
+            if report.when == "setup":
+                self._note_setup(item, recorder, report)
+            elif report.when == "teardown":
+                return failed_teardowns.pop() if failed_teardowns else report
+            elif _has_result(report) and recorder.has_cluster:
+                failed_teardowns.extend(self._repeat_before_teardown(item, recorder, report))
+            elif _has_result(report):
+                self._repeat(item, recorder, self._reruns.error, report)  # This only says why it is not repeated.
+            return report
+
+        with self._reruns.following(recorder.open_world, recorder.run_example, on_report):
+            return (yield)
+
+    def _repeat_before_teardown(
+        self, item: pytest.Function, recorder: Recorder, report: pytest.TestReport
+    ) -> list[pytest.TestReport]:
+        """Returns the report of the first run's teardown, if that fails."""
+        try:
+            with self._reruns.between_call_and_teardown(item) as ended:
+                self._repeat(item, recorder, ended.error, report)
+        except KeyboardInterrupt:
+            item.ihook.pytest_runtest_logreport(report=report)  # The test keeps its result in kubesim.
+            raise
+        return [teardown for teardown in ended.reports if teardown.failed]
+
+    def _note_setup(self, item: pytest.Function, recorder: Recorder, report: pytest.TestReport) -> None:
+        if report.failed and recorder.has_cluster:
+            self._summary += ["", item.nodeid, f"  NOT RUN on {self._context}: one of its fixtures fails."]
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        """A run that has left something in the cluster is no success. This follows the last fixture's teardown."""
+        if self._failed_cleanups and session.exitstatus == pytest.ExitCode.OK:
+            session.exitstatus = pytest.ExitCode.TESTS_FAILED
+
+    def pytest_unconfigure(self) -> None:
+        """The commands that finish a cleanup must reach the user, also without a summary."""
+        if not self._has_summary or self._output.is_closed:
+            for line in self._failed_cleanups.report():
+                self._output.print_error(line)
+
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        """Prints the verdicts."""
-        lines = list(self._summary)
+        """Prints the verdicts, and the cleanups that have failed."""
+        self._has_summary = True
+        lines = ["", AGAINST_KUBESIM, *self._summary] if self._is_kubesim else list(self._summary)
         if self._other_tests:
-            tests = pluralize(self._other_tests, "test")
+            tests = pluralize(len(self._other_tests), "test")
             lines += ["", f"Not repeated: {tests} without a cluster from the fixture or a ClusterMachine."]
         if lines:
             terminalreporter.section(f"kubesim and {self._context}")
             terminalreporter.line("\n".join(lines[1:]))
+        if self._failed_cleanups:
+            terminalreporter.section(f"the cleanup on {self._context} has failed", red=True, bold=True)
+            terminalreporter.line("\n".join(self._failed_cleanups.report()))
 
     def _repeat(
         self, item: pytest.Function, recorder: Recorder, error: BaseException | None, report: pytest.TestReport
     ) -> None:
         if not (recorder.has_cluster or _why_only_simulated(item)):
-            self._other_tests += 1
+            self._other_tests.add(item.nodeid)
             return
         for failure in _leaves(error):
             heading = f"{item.nodeid} {'passes' if failure is None else 'fails'} in kubesim"
             repetition = Repetition(item, self._reruns, self._target, self._tell)
             result = [f"INTERRUPTED on {self._context}."]
+            verdict = ""
             try:
-                self._print(heading)
+                self._output.print(heading)
                 recorded = _example_of(item, recorder, failure)
                 judgement = repetition.run(recorded, None if failure is None else failure_of(failure))
                 counts = f"It fails in {judgement.simulated} in kubesim, and in {judgement.real} on {self._context}."
-                result = [counts, f"{judgement.verdict.value}: {judgement.sentence}"]
+                verdict = judgement.verdict.value
+                result = [counts, f"{verdict}: {judgement.sentence}", *repetition.notes]
                 if judgement.verdict.is_difference:
                     result.append(advice_on_difference(self._target))
                 is_plain_pass = failure is None and report.passed and not hasattr(report, "wasxfail")
@@ -145,24 +223,18 @@ class Repeating:
                 place = getattr(reason, "place", "") or place_of(recorder.machine or item.function)
                 result = [f"NOT RUN on {self._context}: {place}: {reason}."]
             finally:
-                self._tell(result[-1].partition(":")[0].removesuffix("."))
+                self._tell(verdict or result[-1].partition(":")[0].removesuffix("."))
                 self._summary += ["", heading, *(f"  {line}" for line in (*repetition.lines, *result))]
 
-    def _tell(self, text: str) -> None:
+    def _tell(self, text: str, indent: str = "  ") -> None:
         if text not in self._told and not text.startswith(ROUTINE_CLEANUP):
-            self._print(f"  {text}")
+            self._output.print(f"{indent}{text}")
         if text.startswith("warning: "):
             self._told.add(text)
 
-    def _print(self, line: str) -> None:
-        reporter = self._config.pluginmanager.get_plugin("terminalreporter")
-        if reporter is not None:
-            with uncaptured(self._config):
-                reporter.ensure_newline()
-                if self._config.get_terminal_writer().width_of_current_line:  # With -q, after the results so far.
-                    reporter.line("")
-                reporter.line(line)
-                reporter.flush()
+
+def _has_result(call: pytest.TestReport) -> bool:
+    return not call.skipped or hasattr(call, "wasxfail")
 
 
 def _leaves(error: BaseException | None) -> Iterator[BaseException | None]:
@@ -189,7 +261,7 @@ def _example_of(item: pytest.Function, recorder: Recorder, error: BaseException 
         raise NotRunError("subtests cannot be repeated; use `pytest.mark.parametrize`")
     if recorder.has_uncopied_arguments:
         raise NotRunError("its arguments cannot be copied with `copy.deepcopy`")
-    if error is not None and not is_finding(error):
+    if error is not None and not is_counterexample(error):
         raise NotRunError(f"it ended with {message_of(error)}")
     if str(error).startswith(BROKEN_INVARIANTS):
         raise NotRunError("it breaks the invariants that kubesim checks in a simulated cluster")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import signal
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
@@ -19,6 +18,7 @@ from kubesim.history.recording.moments import Moment, follow
 from kubesim.interop.realcluster.drivers import Operation, choose
 from kubesim.interop.realcluster.errors import RealClusterError, RefusedWriteError
 from kubesim.interop.realcluster.fitting import seconds_until_start
+from kubesim.interop.realcluster.interruption import Interruption, never_failing
 from kubesim.interop.realcluster.plan import Plan
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.interop.realcluster.stage import RealStage
@@ -44,17 +44,22 @@ class RealWorld(PortableWorld):
 
     def __init__(self, access: Access, options: Options, needs: Needs, settles: bool, tell: Callable[[str], None]):
         super().__init__({"settle": settles}, choose(options.driver, access), may_disrupt=options.allow_disruption)
-        self.is_interrupted = False
         self._access = access
         self._permissions = options
         self._needs = needs
-        self._tell = tell
+        self._tell = never_failing(tell)
+        self._interruption = Interruption(self._loop, partial(self.abort, "it was interrupted"), tell)
         self._opened: asyncio.Future[PortableCluster] = self._loop.create_future()
         self._is_over = asyncio.Event()
         self._holder: asyncio.Task[None] | None = None
         self._last_fault: asyncio.Task[None] | None = None
         self._moments: list[Moment] = []
         self._began_ns = 0
+
+    @property
+    def is_interrupted(self) -> bool:
+        """Whether Ctrl-C, SIGTERM or SIGHUP has ended the run."""
+        return self._interruption.has_begun
 
     def last_events(self) -> list[str]:
         """What the cluster did before the test ended."""
@@ -91,8 +96,9 @@ class RealWorld(PortableWorld):
                 self._release()
 
     def _connect(self) -> PortableCluster:
-        self._loop.add_signal_handler(signal.SIGINT, self._interrupt)
-        self._holder = self._holder or self._loop.create_task(self._hold(), name="session")
+        if self._holder is None:
+            self._ending.enter_context(self._interruption.handling_signals())
+            self._holder = self._loop.create_task(self._hold(), name="session")
 
         async def opened() -> PortableCluster:
             return await asyncio.shield(self._opened)
@@ -123,10 +129,14 @@ class RealWorld(PortableWorld):
         self._waiter = Waiter(stage.sim, stage.observer)
         connect = partial(self._session.connection, stage.transport)
         needs = self._needs
-        self._opened.set_result(PortableCluster(self, stage.observer, stage.client, connect, needs.nodes, needs.folder))
+        self._opened.set_result(
+            PortableCluster(self, stage.observer, stage.client, connect, needs.nodes, needs.folder, needs.custom_kinds)
+        )
         try:
             await self._show_progress()
         finally:
+            if not self._is_over.is_set():  # The test must not go on during the cleanup.
+                self.abort(self._session.connection_problem or "it was interrupted")
             if self._last_fault is not None:  # The cleanup must not overtake a driver's command.
                 await self._last_fault
 
@@ -145,7 +155,7 @@ class RealWorld(PortableWorld):
         if holder is None:
             return
         self._is_over.set()
-        if not self._opened.done():
+        if self.refusal or not self._opened.done():  # Otherwise the session first checks its connection.
             holder.cancel()
 
         async def cleaned() -> None:
@@ -154,14 +164,6 @@ class RealWorld(PortableWorld):
         while not holder.done():  # An error in a task that the test has left behind must not end the cleanup.
             with suppress(BaseException):
                 resume(self._loop, cleaned())
-
-    def _interrupt(self) -> None:
-        if self.is_interrupted and self._holder is not None:
-            self._holder.cancel()
-        elif not self.is_interrupted:
-            self._tell("interrupted: cleaning up; press Ctrl-C again to stop at once")
-        self.is_interrupted = True
-        self.abort("it was interrupted")
 
     async def _when_ready(self) -> None:
         if self._last_fault is not None:

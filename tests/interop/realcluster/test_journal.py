@@ -66,13 +66,19 @@ def test_the_manual_cleanup_commands_are_exact(minikube: Callable[[str], None]) 
     access = Access("minikube", "c", "u", "https://127.0.0.1:1")
     undo = Undo(
         operations=[("node", "crash", "m02"), ("node", "pause", "m03")],
-        nodes={"m04": NodeBefore(), "m05": NodeBefore(unschedulable=True)},
+        nodes={"m04": NodeBefore(labels={"a": "b"}), "m05": NodeBefore(unschedulable=True, taints=[{"key": "c"}])},
         made=[("scheduling.k8s.io/v1", "priorityclasses", "high")],
     )
     assert manual_commands(access, choose("auto", access), "kubesim-x", undo) == [
         "docker unpause m03",
         "minikube node start m02 -p minikube",
+        "kubectl --context minikube patch node m04 --type=json -p "
+        """'[{"op":"add","path":"/metadata/labels","value":{"a":"b"}},{"op":"add","path":"/spec/taints","value":[]}]'""",
         "kubectl --context minikube uncordon m04",
+        "kubectl --context minikube patch node m05 --type=json -p "
+        """'[{"op":"add","path":"/metadata/labels","value":{}},"""
+        """{"op":"add","path":"/spec/taints","value":[{"key":"c"}]}]'""",
+        "kubectl --context minikube cordon m05",
         "kubectl --context minikube delete priorityclasses.scheduling.k8s.io -l kubesim.dev/run=x",
         "kubectl --context minikube delete namespace kubesim-x",
     ]

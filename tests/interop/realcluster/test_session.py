@@ -25,9 +25,9 @@ from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import ADMIN, SimCluster
 from kubesim.history.recording import decode_lines
-from kubesim.interop.realcluster import cleanup
-from kubesim.interop.realcluster import session as session_module
+from kubesim.interop.realcluster import cleanup, retrying_transport
 from kubesim.interop.realcluster.batch import Batch
+from kubesim.interop.realcluster.cleaner import collecting_failed_cleanups
 from kubesim.interop.realcluster.drivers import Driver, choose
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.journal import NodeBefore, Undo
@@ -335,7 +335,7 @@ def test_the_next_run_removes_the_leftovers_of_a_killed_run(tmp_path: Path) -> N
                 assert await session.clean_leftovers() == []
             assert await here.is_clean()
             assert here.log.read_text() == "restart node-2\n"
-            assert here.told[0] == "an earlier run has left the namespace kubesim-old behind"
+            assert here.told[1] == "an earlier run has left the namespace kubesim-old behind"
 
     play(main)
 
@@ -349,7 +349,7 @@ def test_disruptive_and_impossible_steps_are_rejected_before_the_run(tmp_path: P
             with pytest.raises(RealClusterError, match=words):
                 await here.play(driver="none")
             assert await here.is_clean()
-            assert not here.told
+            assert set(here.told) == {'warning: context "kind-test" is a kubesim cluster, not a real one'}
             await here.play(driver="none", skip_impossible=True)
             assert "left out: crash node-2" in here.told
 
@@ -407,21 +407,22 @@ def test_missing_permissions_are_named_all_at_once(tmp_path: Path) -> None:
 def test_losing_the_cluster_aborts_the_run_and_prints_the_cleanup_commands(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(session_module, "LOST_SECONDS_MAX", 0.2)
+    monkeypatch.setattr(retrying_transport, "WAIT_SECONDS_MAX", 0.2)
 
     async def main() -> None:
         async with playground(tmp_path) as here:
             running = asyncio.ensure_future(here.play(SCENARIO.replace("until: 20s", "until: 1h")))
             await until(here.log.exists)
             await here.http_server.stop()
-            with pytest.raises(RealClusterError, match=r"has not responded for 0.2 s: aborting the replay"):
+            with pytest.raises(RealClusterError, match=r"was lost .*, so the run has no verdict"):
                 await running
             namespace = next(
                 item.name for item in (await here.cluster.client.list(NAMESPACES)).items if "kubesim-" in item.name
             )
             label = f"{RUN_LABEL}={namespace.removeprefix('kubesim-')}"
-            at = next(place for place, text in enumerate(here.told) if text.startswith("not everything could be"))
-            assert here.told[at + 1 :] == [
+            heading, *commands = failed.report()
+            assert heading.startswith(f"The cleanup of {namespace} has failed: the cluster has not responded for 0.2 s")
+            assert [line for line in commands if " patch node " not in line] == [
                 f"  sh -c 'echo restart node-2 >> {here.log}'",
                 "  kubectl --context kind-test uncordon node-1",
                 "  kubectl --context kind-test uncordon node-2",
@@ -431,7 +432,8 @@ def test_losing_the_cluster_aborts_the_run_and_prints_the_cleanup_commands(
                 f"or: kubesim replay --clean-up --context kind-test --driver {here.options.driver}",
             ]
 
-    play(main)
+    with collecting_failed_cleanups() as failed:
+        play(main)
 
 
 def test_a_namespace_is_recorded_without_changes_and_becomes_a_draft(tmp_path: Path) -> None:

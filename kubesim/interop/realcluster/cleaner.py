@@ -1,0 +1,144 @@
+"""Runs the cleanup of a run and of earlier ones, and keeps the failures for the end of the command.
+
+with collecting_failed_cleanups() as failed:
+...  # Any number of sessions.
+print("\\n".join(failed.report()))
+"""
+
+from __future__ import annotations
+
+import asyncio
+import shlex
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from pathlib import Path
+
+from kubesim.api.meta import field
+from kubesim.api.resources import NAMESPACES, PODS
+from kubesim.api.stored import Stored
+from kubesim.api.wire import Options
+from kubesim.client.client import Client
+from kubesim.client.kubeconfig import Access
+from kubesim.interop.realcluster import cleanup
+from kubesim.interop.realcluster.drivers import Driver
+from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.interruption import run_uninterrupted
+from kubesim.interop.realcluster.journal import Undo, read_undo
+from kubesim.interop.realcluster.retrying_transport import RetryingTransport
+from kubesim.interop.realcluster.safety import RUN_LABEL, is_created_by
+from kubesim.system.processes import is_running
+
+
+class FailedCleanups:
+    """The cleanups that a command could not finish. `kubeconfig` is the file that the user has named."""
+
+    def __init__(self, kubeconfig: Path | None = None) -> None:
+        self.kubeconfig = kubeconfig
+        self.by_namespace: dict[str, list[str]] = {}  # The lines of the report.
+
+    def __bool__(self) -> bool:
+        return bool(self.by_namespace)
+
+    def report(self) -> list[str]:
+        """The problems, and the commands that finish each cleanup."""
+        return [line for lines in self.by_namespace.values() for line in lines]
+
+
+_FAILED: ContextVar[FailedCleanups] = ContextVar("kubesim_failed_cleanups")
+
+
+@contextmanager
+def collecting_failed_cleanups(kubeconfig: Path | None = None) -> Iterator[FailedCleanups]:
+    """Collects the failures of all sessions. The caller must report them, and must not exit with 0."""
+    failed = FailedCleanups(kubeconfig)
+    token = _FAILED.set(failed)
+    try:
+        yield failed
+    finally:
+        _FAILED.reset(token)
+
+
+class Cleaner:
+    """Cleans up one cluster. `replay_options` are those that `kubesim replay --clean-up` needs for it."""
+
+    def __init__(
+        self, client: Client, access: Access, driver: Driver, replay_options: Sequence[str], speed: float,
+        tell: Callable[[str], None],
+    ) -> None:  # fmt: skip
+        self._client = client
+        self._retrying = Client(RetryingTransport(client.transport, speed, tell), client.name)
+        self._access = access
+        self._driver = driver
+        self._replay_options = replay_options
+        self._tell = tell
+        self._failed = _FAILED.get(FailedCleanups())
+
+    async def clean(self, namespace: str, undo: Undo) -> list[str]:
+        """Undoes one run, even if the caller is cancelled. Returns the problems."""
+        return await run_uninterrupted(self._clean(namespace, undo))
+
+    async def clean_leftovers(self, *, everything: bool = False) -> list[str]:
+        """Cleans up after earlier runs; with `everything`, also after those that may still be running elsewhere."""
+        found = await self._run_namespaces()
+        running = {each.name: pid for each in found if (pid := cleanup.local_owner(each)) and is_running(pid)}
+        problems: list[str] = []
+        for namespace in found:
+            pids = [pid for name, pid in running.items() if is_created_by(name, namespace.object)]
+            if pids and everything:
+                self._tell(f"keeping the namespace {namespace.name}, because its process {pids[0]} is still running")
+            elif everything or cleanup.is_abandoned(namespace):
+                self._tell(f"an earlier run has left the namespace {namespace.name} behind")
+                problems += await self.clean(namespace.name, read_undo(namespace.object))
+            elif not pids and _is_terminating(namespace):
+                await self._wait_for_pods(namespace.name)
+        return problems
+
+    async def retry_own(self) -> None:
+        """Repeats the failed cleanups of this process. Raises RealClusterError if a node may still be changed."""
+        if not self._failed:
+            return
+        for namespace in await self._run_namespaces():
+            if namespace.name not in self._failed.by_namespace or not cleanup.is_own(namespace):
+                continue
+            undo = read_undo(namespace.object)
+            if await self.clean(namespace.name, undo) and (undo.nodes or undo.repairs()):
+                raise RealClusterError(f"the cleanup of {namespace.name} has failed, which could change the result")
+
+    async def _run_namespaces(self) -> Sequence[Stored]:
+        return (await self._client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))).items
+
+    async def _wait_for_pods(self, namespace: str) -> None:
+        """The Pods of a run that was killed during its cleanup would count as the load of their nodes."""
+        if (await self._client.list(PODS, namespace)).items:
+            self._tell(f"waiting until the namespace {namespace} of an earlier run is deleted")
+            await cleanup.wait_until_deleted(self._client, namespace, self._tell)
+
+    async def _clean(self, namespace: str, undo: Undo) -> list[str]:
+        problems = ["internal error"]
+        try:
+            problems = await cleanup.clean(self._retrying, self._driver, namespace, undo, self._tell)
+        except asyncio.CancelledError:
+            problems = ["it was interrupted"]
+            raise
+        finally:
+            self._failed.by_namespace.pop(namespace, None)
+            if problems:
+                self._failed.by_namespace[namespace] = self._report(namespace, undo, problems)
+                self._tell(f"warning: not everything could be cleaned up: {'; '.join(problems)}")
+        return problems
+
+    def _report(self, namespace: str, undo: Undo, problems: list[str]) -> list[str]:
+        file = self._failed.kubeconfig
+        kubeconfig = ["--kubeconfig", str(file)] if file else []
+        commands = cleanup.manual_commands(self._access, self._driver, namespace, undo, kubeconfig)
+        replay = ["kubesim", "replay", "--clean-up", *kubeconfig, "--context", self._access.context]
+        return [
+            f"The cleanup of {namespace} has failed: {'; '.join(problems)}. To finish it manually:",
+            *(f"  {command}" for command in commands),
+            f"or: {shlex.join([*replay, *self._replay_options])}",
+        ]
+
+
+def _is_terminating(namespace: Stored) -> bool:
+    return bool(field(namespace.object, "metadata.deletionTimestamp"))
