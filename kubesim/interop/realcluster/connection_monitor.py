@@ -66,7 +66,7 @@ class ConnectionMonitor:
         self._response_seconds: deque[float] = deque(maxlen=RESPONSE_TIMES)
         self._probes: list[Probe] = []  # In the order of both fields.
         self._followed: dict[Informer, None] = {}
-        self._delay = ""  # Describes the last one that was too short to abort the run.
+        self._delay = ""  # Describes the last stall or outage that has not aborted the run.
         self._faults = 0  # How many have begun.
         self._is_driver_running = False
         self._expects_outage = False  # From the start of a driver's command to the first answer after its end.
@@ -142,6 +142,7 @@ class ConnectionMonitor:
         self._response_seconds.append(self._seconds - began)
         if self._has_planned_outage:
             self._has_planned_outage = False
+            self._delay = "was interrupted by a fault"
             self._probes.clear()
             self._observer.reconnect()  # The watches would wait for their back-off.
         if follows_fault == self._faults:
@@ -215,6 +216,8 @@ class ConnectionMonitor:
         return result
 
     async def _confirm_caches(self) -> None:
+        if self._has_planned_outage:
+            self._abort("had not recovered from a fault at the end")
         while not await self._probe():
             await self._sleep(PROBE_SECONDS)
         await asyncio.gather(*(self._confirm(watch) for watch in self._observer.watches() if watch.informer.synced))

@@ -263,6 +263,12 @@ async def test_the_cleanup_starts_an_api_server_that_a_fault_has_stopped_for_too
     assert await target.leftovers() == []
 
 
+async def test_a_run_that_ends_during_a_planned_outage_has_no_verdict(target) -> None:
+    target.on_command = lambda verb: setattr(target, "state", "lost" if verb == "crash" else "up")
+    with pytest.raises(LostConnectionError, match="had not recovered from a fault"):
+        await target.replay(target.scenario(CRASH, until="5s"))
+
+
 async def test_a_fault_does_not_excuse_a_later_stall(target) -> None:
     target.between(5.1, 25, state="stalled")
     with pytest.raises(LostConnectionError):

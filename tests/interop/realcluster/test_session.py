@@ -414,7 +414,7 @@ def test_losing_the_cluster_aborts_the_run_and_prints_the_cleanup_commands(
             running = asyncio.ensure_future(here.play(SCENARIO.replace("until: 20s", "until: 1h")))
             await until(here.log.exists)
             await here.http_server.stop()
-            with pytest.raises(RealClusterError, match=r"was lost .*, so the run has no verdict"):
+            with pytest.raises(RealClusterError, match="so the run has no verdict"):
                 await running
             namespace = next(
                 item.name for item in (await here.cluster.client.list(NAMESPACES)).items if "kubesim-" in item.name

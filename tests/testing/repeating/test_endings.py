@@ -143,7 +143,7 @@ def test_a_failed_cleanup_is_reported_at_the_end_and_fails_the_command(user, nam
     done = user.try_(*COMMANDS[name], driver, seconds=SECONDS_MAX)
     assert done.code == (1 if name == "pytest" else 2), done.output
     assert done.output.startswith(FIRST_LINE)
-    before, _, report = done.output.partition("has failed: `false node-2` failed with exit code 1. To finish it")
+    before, _, report = done.output.partition("has failed: `false node-2` failed with exit code 1")
     assert SUMMARY in " ".join(before.split())
     assert "\n  false node-2\n  kubectl --context minikube patch node node-2 " in report
 
