@@ -24,6 +24,7 @@ spec:
           figure: scheduler
           title: A cache
           say: Pod {pod} runs a cache on {chosen}. A web server can reach it fastest from the same node.
+          note: These Pods request no CPU, so the next stops list them below the name of their node.
     - at: 15s
       kubectl: apply -f manifests/web.yaml
       stops:
@@ -53,9 +54,11 @@ spec:
           mark: score
           title: Affinity wins
           say: >-
-            For Pod {pod}, the sum on {chosen} is 100 − 2 × 30 = 40, which is still the highest. Two replicas share a
-            node despite their anti-affinity.
-          note: The first replica counts twice, because its own anti-affinity also applies to the new Pod.
+            For Pod {pod}, the sum on {chosen} is 100 − 2 × 30 = 40, which is still the highest and gets the 200
+            points. Two replicas share a node despite their anti-affinity.
+          note: >-
+            The first replica counts twice, because its anti-affinity also applies to the new Pod. Another plugin,
+            PodTopologySpread, prefers the empty nodes, but by only 100 points.
     - at: 30s
       kubectl: scale deployment/web --replicas=3
       stops:
