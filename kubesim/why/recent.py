@@ -112,7 +112,7 @@ def _describe_edit(past: History, edit: Edit) -> Statement:
         text += f" {TEMPLATE_EFFECTS[change.kind]}"
     elif change.kind in ROLLING_KINDS and not edit.changes_template:
         text += f" {TEMPLATE_UNCHANGED}"
-    return Statement(text, time_ns=change.time_ns)
+    return Statement(text, time_ns=change.time_ns, is_edit=True)
 
 
 def _latest_dependent_change(past: History, owner: Stored) -> list[Statement]:

@@ -39,6 +39,7 @@ class Statement(msgspec.Struct, frozen=True):
     is_attempt: bool = False  # Whether its decision is an action that has not been carried out.
     root: RootCause | None = None  # The cause that a fact states.
     is_repetition: bool = False  # Whether it only lists other objects to which the statements before it apply.
+    is_edit: bool = False  # Whether it reports a client's change to an object.
 
     @property
     def rule(self) -> str:

@@ -367,3 +367,81 @@ def test_a_job_creates_its_parallel_pods_until_the_limit_is_exceeded():
         assert len(cluster.pods()) <= 3, "A Job creates at most backoffLimit + 1 Pods"
 
     assert "as its parallelism allows" in text_of(stops_after(body)[-2])
+
+
+@pytest.mark.parametrize("idle_seconds", [0, 5])
+def test_the_scaling_that_sets_up_a_test_is_no_reason(idle_seconds):
+    async def body(cluster):
+        await cluster.run_for(idle_seconds)
+        await cluster.apply(workload(2))
+        await cluster.kubectl("scale deployment/web --replicas=3")
+        await cluster.run_for(15)
+        await cluster.kubectl("drain node-1")
+        await cluster.run_for(10)
+        await cluster.kubectl("uncordon node-1")
+        await cluster.run_for(20)
+        assert len(set(nodes_of(cluster))) == 3, "Two replicas share a node"
+
+    cause = stops_after(body)[-2]
+    assert "does not move running Pods" in cause.words.say
+    assert "kubectl changed" not in text_of(cause)
+
+
+def test_what_the_last_manifest_changes_follows_the_decision_that_it_causes():
+    async def body(cluster):
+        await cluster.apply(workload(1))
+        await cluster.run_for(10)
+        await cluster.apply(workload(1, nodeSelector={"disk": "ssd"}))
+        await cluster.run_for(10)
+        assert all(pod.object["spec"].get("nodeName") for pod in cluster.pods()), "The test changes the nodeSelector"
+
+    cause = stops_after(body)[-2].words
+    assert "disk=ssd" in cause.say
+    assert "The test changes" not in cause.say
+
+
+def test_a_command_shows_a_few_fields_of_its_manifests_and_first_those_that_the_claim_names():
+    term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "web"}}}
+    preferred = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 50, "podAffinityTerm": term}]}
+    container = {"name": "web", "image": "nginx", "resources": {"requests": {"cpu": "100m", "memory": "64Mi"}}}
+
+    async def body(cluster):
+        affinity = {"podAffinity": preferred, "podAntiAffinity": preferred}
+        await cluster.apply(workload(4, affinity=affinity, containers=[container]))
+        await cluster.run_for(10)
+        assert len(set(nodes_of(cluster))) == 4, "There is not enough memory"
+
+    assert stops_after(body)[0].words.note == (
+        "Deployment web has `replicas: 4`, `affinity.podAffinity…topologyKey: kubernetes.io/hostname`, "
+        "`affinity.podAffinity…weight: 50`, `affinity.podAntiAffinity…topologyKey: kubernetes.io/hostname`. "
+        "Container web of Deployment web has `resources.requests.memory: 64Mi`. The test sets 5 more fields."
+    )
+
+
+def test_a_command_that_changes_many_objects_shows_a_few_fields_in_all():
+    def config_maps(value):
+        data = dict.fromkeys("abc", value)
+        return [
+            {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": each}, "data": data} for each in "uvwxyz"
+        ]
+
+    async def body(cluster):
+        await cluster.apply(workload(1), *config_maps("old"))
+        await cluster.run_for(5)
+        await cluster.apply(*config_maps("new"))
+        await cluster.run_for(5)
+        assert not cluster.pods()
+
+    note = next(stop.words.note for stop in stops_after(body) if stop.seconds >= 5)
+    assert note.count("old → new") == 4
+    assert note.endswith("The test also changes 2 other objects.")
+
+
+def test_a_remedy_keeps_the_fix_that_follows_its_first_sentence():
+    async def body(cluster):
+        await cluster.kubectl("create job work --image=busybox -- false")
+        await cluster.run_for(900)
+        assert cluster.get(JOBS, "default/work").object["status"]["failed"] <= 6, "It exceeds backoffLimit"
+
+    note = stops_after(body)[-2].words.note
+    assert "Possible fix: A failed Job is never retried. Fix the cause, then delete the Job and create it again" in note

@@ -135,7 +135,8 @@ class Causes:
             best.setdefault(_topic_of(reason), reason)
         if not best:
             return []
-        first, *others = list(best.values())[:REASONS_MAX]
+        first = _headline_of(list(best.values()))
+        others = [each for each in best.values() if each is not first][: REASONS_MAX - 1]
         others = [each for each in others if not each.is_routine or (first.is_routine and each.rule)]
         links = self._chain_of(first) or [first]
         linked = [each.rule for each in links if each.rule]
@@ -309,8 +310,8 @@ class Causes:
                 yield Reason(score, statement.text, [f"Pod {pod.key}"])
         writes = self._last_action.writes if self._last_action else []
         applied = [each for each in writes if any(str(cause).startswith(FILE_COMMANDS) for cause in each.origin.causes)]
-        for key, text in changes_of(applied, self._relevance.reads):
-            yield Reason(DISRUPTION + of_text(text), text, [key])
+        for edit in changes_of(applied, self._relevance.reads):
+            yield Reason(DISRUPTION + of_text(edit.text), edit.text, [edit.key], is_command=not edit.sets_defaults)
 
 
 def score_of(record: DecisionRecord) -> float:
@@ -338,6 +339,13 @@ def _is_of_boot(source: Source) -> bool:
     return source.change.initial if isinstance(source, Write) else not isinstance(source, StepStart)
 
 
+def _headline_of(ranked: Sequence[Reason]) -> Reason:
+    """The best reason. A command already has a stop, so it is the headline only if the others are ordinary steps."""
+    if not ranked[0].is_command:
+        return ranked[0]
+    return next((each for each in ranked if not (each.is_command or each.is_routine)), ranked[0])
+
+
 def _topic_of(reason: Reason) -> str:
     """What the same statement about several replicas has in common."""
     if reason.rule.startswith("pod-ranking."):
@@ -347,6 +355,7 @@ def _topic_of(reason: Reason) -> str:
 
 def _is_finding(statement: Statement) -> bool:
     """Whether a statement without a decision is more than a step of the history, or the state of another object."""
-    is_history = bool(statement.event or statement.time_ns) and not statement.text.endswith(EDITS_WITHOUT_EFFECT)
+    is_past = statement.is_edit or bool(statement.event or statement.time_ns)  # The first commands have the time 0.
+    is_history = is_past and not statement.text.endswith(EDITS_WITHOUT_EFFECT)
     is_state = statement.depth > 0 and not statement.remedy
     return statement.is_cause or not (is_history or is_state or statement.concise == "")

@@ -124,7 +124,7 @@ class CounterexampleStops:
 
     def _cue_of(self, episode: Episode) -> Cue:
         if episode.is_action:
-            return replace(episode.cue, spec=texts.spec_of_action(episode, self._reads))
+            return replace(episode.cue, spec=texts.spec_of_action(episode, self._relevance))
         return replace(episode.cue, spec=self._with_figure(texts.spec_of_news(episode, self._placement)))
 
     def _with_figure(self, spec: StopSpec) -> StopSpec:

@@ -56,6 +56,7 @@ class Reason(NamedTuple):
     remedy: str = ""
     is_routine: bool = False  # An ordinary step of a component, about which the claim says little.
     is_result: bool = False  # It follows from the reason before it.
+    is_command: bool = False  # It only says what a command has changed, as the stop of that command does.
 
 
 class Relevance:

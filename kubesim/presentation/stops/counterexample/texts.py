@@ -13,7 +13,6 @@ from kubesim.presentation.figures.scheduler import SchedulerFigure
 from kubesim.presentation.stops.counterexample.edits import describe_edits
 from kubesim.presentation.stops.counterexample.episodes import Episode
 from kubesim.presentation.stops.counterexample.placement import Placement, tolerated_taints
-from kubesim.presentation.stops.counterexample.reads import Reads
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance, stems_of
 from kubesim.presentation.stops.news_text import SENTENCE_END
 from kubesim.presentation.stops.selection import StopSpec
@@ -25,12 +24,12 @@ QUOTED_COMMANDS_MAX = 2  # The page also lists them, with their output.
 REGULAR_RATIO_MAX = 1.5  # Between the longest and the shortest period of a loop.
 
 
-def spec_of_action(episode: Episode, reads: Reads) -> StopSpec:
+def spec_of_action(episode: Episode, relevance: Relevance) -> StopSpec:
     """Adds what the action sets or changes."""
     spec = episode.cue.spec
     if len(episode.commands) > QUOTED_COMMANDS_MAX and spec.title.startswith("kubectl"):
         spec = replace(spec, title="Commands", say=f"You run {len(episode.commands)} kubectl commands.")
-    return replace(spec, note=f"{spec.note} {_as_markdown(describe_edits(episode, reads))}".strip())
+    return replace(spec, note=f"{spec.note} {_as_markdown(describe_edits(episode, relevance))}".strip())
 
 
 def spec_of_news(episode: Episode, placement: Placement) -> StopSpec:
@@ -63,7 +62,7 @@ def spec_of_repetitions(cycle: Sequence[Episode], main: Episode) -> StopSpec:
 
 
 def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
-    """Gives the first reason. Its note has the results, the other reasons and the remedy, as far as there is room."""
+    """Gives the first reason. Its note has the results and the other reasons that have room, and the remedy."""
     first, *others = reasons
     sentences = SENTENCE_END.split(first.text)
     said = max(n for n in range(1, len(sentences) + 1) if n == 1 or _count_words(sentences[:n]) <= SAY_WORDS_MAX)
@@ -82,9 +81,8 @@ def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
             say += ["As a result:", *more]
         elif _count_words(note + more) <= NOTE_WORDS_MAX:
             note += ["As a result:" if reason.is_result else "Also:", *more]
-    remedy, *details = SENTENCE_END.split(first.remedy)
-    if remedy and "`kubesim " not in first.remedy:  # The test's cluster is not served.
-        note += ["Possible fix:", remedy, *_essential(details[:1], relevance)]
+    if first.remedy and "`kubesim " not in first.remedy:  # The test's cluster is not served.
+        note += ["Possible fix:", first.remedy]  # It is never shortened, because any of its sentences can be the fix.
     return StopSpec("Why this happens", _as_markdown(say), _as_markdown(note))
 
 
