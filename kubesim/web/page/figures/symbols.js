@@ -73,7 +73,8 @@ export function pod(key, x, y, view, options = {}) {
     state in POD_BADGES && badge("badge", right - 2, 2 - bottom + badgeDrop, POD_BADGES[state], Math.min(1, size / 46)),
   ];
   const name = `Pod ${view.letter}, ${view.key.split("/").at(-1)}, ${view.caption}`;
-  return group(key, x, y, shapes, { motion, legend: state, ...(hasLetter && { object: view.key, name, pod: view }) });
+  const meaning = { legend: state, podColour: view.colour, ...(hasLetter && { object: view.key, name, pod: view }) };
+  return group(key, x, y, shapes, { motion, ...meaning });
 }
 
 /** Without room for all Pods, a figure leaves these out first. @param {Pod} view */

@@ -32,6 +32,7 @@
  * @property {boolean} [isCopy] The keyboard skips it, because another shape selects the same object.
  * @property {string} [legend] The entry of the legend that explains it.
  * @property {Pod} [pod]
+ * @property {number} [podColour] For the legend. A Pod without a letter has it too.
  * @property {number} [fit] The maximum width of a text, beyond which it ends in an ellipsis.
  */
 /** @typedef {Shape | false | "" | 0 | null | undefined | ShapeList} Shapes Nested lists, in which falsy items are skipped. */

@@ -34,19 +34,27 @@ function entry(symbol, width, words) {
   return make("li", {}, /** @type {any} */ (svg), words);
 }
 
+/**
+ * The colour of a drawn Pod in this state. Grey is the last choice, because it also means "other Pod".
+ * @param {Shape[]} shapes @param {PodState} state
+ */
+export const colourOf = (shapes, state) =>
+  shapes.find((shape) => shape.legend === state && shape.podColour)?.podColour ?? 0;
+
 /** @param {Shape[]} shapes */
 export function legendOf(shapes) {
   const used = new Set(shapes.map((shape) => shape.legend));
   const states = /** @type {PodState[]} */ (Object.keys(POD_STATES)).filter((state) => used.has(state));
   const kinds = /** @type {MessageKind[]} */ (Object.keys(MESSAGE_KINDS)).filter((kind) => used.has(kind));
-  const colour = shapes.find((shape) => shape.pod?.colour)?.pod?.colour ?? 1;
-  const blank = { key: "", letter: "", suffix: "", caption: "", colour };
-  const other = pod("pod", 0, 0, { ...blank, state: "ready", colour: 0 }, { size: 38, hasLetter: false });
+  const blank = { key: "", letter: "", suffix: "", caption: "" };
+  const sample = (/** @type {PodState} */ state, colour = colourOf(shapes, state)) =>
+    pod("pod", 0, 0, { ...blank, state, colour }, { size: 38, hasLetter: false });
+  const hasOthers = shapes.some((shape) => shape.pod?.colour === 0);
+  // If only the other Pods are ready, both entries would have the same symbol.
+  const explained = states.filter((state) => !(state === "ready" && hasOthers && colourOf(shapes, state) === 0));
   return [
-    ...states.map((state) =>
-      entry(pod("pod", 0, 0, { ...blank, state }, { size: 38, hasLetter: false }), 44, POD_STATES[state]),
-    ),
-    ...(shapes.some((shape) => shape.pod?.colour === 0) ? [entry(other, 44, "other Pod")] : []),
+    ...explained.map((state) => entry(sample(state), 44, POD_STATES[state])),
+    ...(hasOthers ? [entry(sample("ready", 0), 44, "other Pod")] : []),
     ...kinds.map((kind) => entry(token("token", 0, 0, kind, ""), 48, MESSAGE_KINDS[kind] ?? "")),
     ...(used.has("stale") ? [entry(badge("badge", 0, 0, "stale", 1.5), 40, "out of date")] : []),
   ];
