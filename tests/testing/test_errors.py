@@ -89,10 +89,9 @@ def test_a_missing_object_or_a_timeout_is_saved(action):
 
 
 def test_a_counterexample_has_the_kind_that_the_test_read_by_its_name():
-    notes_of(first_pod)
-    assert load_scenario(next(Path().glob(".kubesim/*/*/scenario.yaml"))).scenario.spec.counterexample.read_objects == [
-        "Pod"
-    ]
+    notes_of(lambda c: c.get("jobs", "default/work").object["failed"])
+    found = load_scenario(Path(".kubesim/test_errors/belief/scenario.yaml")).scenario.spec.counterexample
+    assert (found.read_objects, found.read_fields) == (["Job default/work"], ["failed"])
 
 
 def test_a_fault_search_reports_an_unknown_field_as_a_mistake_in_the_test():

@@ -48,6 +48,7 @@ class ReadLog:
         self._clock = cluster.observer.sim.clock
         self._objects: dict[str, float] = {}  # Each with the time of its last read, in that order.
         self._fields: dict[str, float] = {}
+        self._no_fields = set(SECTIONS)  # Also the kinds in calls such as `cluster.get("jobs", key)`.
         self._callers: dict[tuple[CodeType, int], tuple[float, Caller]] = {}
         for owner, names in (
             (cluster, ("get", "all", "all_ready", "count", "pods")),
@@ -67,7 +68,7 @@ class ReadLog:
         names = [name for name, seconds in self._fields.items() if self._is_recent(seconds)]
         for seconds, caller in self._callers.values():
             names += _fields_in(caller, set()) if self._is_recent(seconds) else ()
-        kept = (name for name in dict.fromkeys(names) if FIELD_NAME.fullmatch(name) and name not in SECTIONS)
+        kept = (name for name in dict.fromkeys(names) if FIELD_NAME.fullmatch(name) and name not in self._no_fields)
         return list(kept)[:FIELDS_MAX]
 
     def note_command(self, line: str) -> None:
@@ -92,6 +93,7 @@ class ReadLog:
         given = inspect.signature(method).bind(*arguments, **named).arguments
         resource = given.get("resource", PODS)
         if isinstance(resource, str):
+            self._no_fields.add(resource)
             resource = kind_named(resource, self._observer.resources)
         key = given.get("key") or given.get("name", "")
         if is_client and key and resource.namespaced:

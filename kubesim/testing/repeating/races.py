@@ -25,7 +25,8 @@ class Delay(NamedTuple):
         return f'cluster.faults.late_events("{self.component}", {self.seconds:g})'
 
 
-DELAYS = tuple(Delay(name, seconds) for seconds in (2, 5) for name in ("controller-manager", "scheduler"))
+# Controllers wait for each other's events, so their delays add up. With 5 s, a rollout is often merely unfinished.
+DELAYS = (Delay("controller-manager", 2), Delay("scheduler", 5), Delay("scheduler", 2), Delay("controller-manager", 5))
 
 
 class Expected(NamedTuple):

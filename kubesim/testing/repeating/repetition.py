@@ -29,6 +29,7 @@ from kubesim.testing.repeating.reruns import Reruns
 from kubesim.testing.repeating.runs import is_timeout, run_of
 from kubesim.testing.repeating.steady_example import SECONDS_MAX, SteadySearch
 from kubesim.testing.repeating.verdict import (
+    DEFAULT_RUNS,
     TOO_EARLY,
     Failure,
     Judgement,
@@ -219,6 +220,8 @@ class Repetition:
             return self._target.runs
         if fails_too_early(chosen.found, chosen.runs):
             return 1
+        if chosen.first.has_late_events:  # No number of passing runs would decide.
+            return DEFAULT_RUNS
         return default_runs(judge(chosen.found, chosen.runs, []).simulated)
 
     def _match_images(self, chosen: Rehearsed, missing: Sequence[str]) -> Rehearsed:

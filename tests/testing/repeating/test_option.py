@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.sim import run
 from tests.e2e.conftest import Served
 
 PROJECTS = Path(__file__).parent / "projects"
@@ -150,3 +152,43 @@ def test_an_unknown_context_must_be_allowed_and_is_never_used_without_the_option
     assert "--kubesim-allow-context production" in other.try_(*command).output
     assert "cannot be reached" in other.try_(*command, "--kubesim-allow-context=production").output
     assert other.try_(*command[:-1]).code == 0
+
+
+def test_a_failure_on_the_real_cluster_alone_is_repeated_with_late_events_and_saved(served):
+    parts = repeat(served, "race.py", "--kubesim-seeds=1")[2]
+    for part in parts["test_plain"], parts["test_given"], parts["TestMachine::runTest"]:
+        assert "It fails in 0 of 1 run in kubesim, and in 1 of 1 run on real.\n  FAILS ONLY ON THE REAL CLUSTER" in part
+        assert "A race may be the cause: kubesim fails in the same way with seed=1000" in part
+        loaded = load_scenario(Path(part.partition("kubesim run ")[2].split()[0], "scenario.yaml"))
+        spec = loaded.scenario.spec
+        assert spec.steps[0].fault.late_events == "controller-manager"
+        assert "ReplicaSet" in spec.counterexample.read_objects
+    assert not run(lambda: run_scenario(loaded, lambda _: None)).ok
+    assert "kubesim does not fail in this way either" in parts["test_no_race"]
+    assert not Path(".kubesim/race/no-race").exists()
+
+
+@pytest.mark.full("real-time")
+def test_an_image_that_only_the_real_cluster_lacks_is_no_difference(served):
+    parts = repeat(served, "explained.py", "-k", "image or false", "--kubesim-seeds=2", "--kubesim-runs=1")[2]
+    for name, verdict in [("test_missing_image", "CONFIRMED"), ("test_false_counterexample", "NO FAILURE SEEN")]:
+        assert "real could not pull nginx:1.161, so kubesim runs again with strict_images=True" in parts[name]
+        assert verdict in parts[name]
+    assert "NO FAILURE SEEN" in parts["test_strict_images"]
+    assert "runs again" not in parts["test_strict_images"]
+
+
+@pytest.mark.full("real-time")
+def test_the_advice_precedes_the_only_real_run_of_a_test_that_fails_too_early(served):
+    command = (*PYTEST, "explained.py::test_too_early", "--kubesim-context=real", "--kubesim-seeds=2")
+    output = served.try_(*command, seconds=SECONDS_MAX).output
+    assert output.index("allow more time") < output.index("run 1 of at most 1")
+    assert "run 2" not in output
+    assert "run 2 on real" in served.try_(*command, "--kubesim-runs=2", seconds=SECONDS_MAX).output
+
+
+@pytest.mark.full("real-time")
+def test_a_delay_of_the_test_is_repeatable_and_a_wrong_call_is_not(served):
+    parts = repeat(served, "explained.py", "-k", "delay or wrong", "--kubesim-seeds=2")[2]
+    assert "in 0 of 3 runs on real.\n  UNDECIDED: kubesim fails with `late_events`" in parts["test_own_delay"]
+    assert 'it ended with UnknownKindError: unknown resource type "jbos"' in parts["test_wrong_call"]
