@@ -53,6 +53,7 @@ def run_phase_unreported(item: pytest.Function, when: Literal["setup", "teardown
         forget_fixtures = item._initrequest
     if when == "setup":
         forget_fixtures()
+        _ = item.instance  # The teardown of a unittest case deletes it, and usually the call has created it.
         return call_and_report(item, when, log=False)
     report = call_and_report(item, when, log=False, nextitem=item.parent)
     forget_fixtures()

@@ -19,6 +19,11 @@ def cluster_options(item: pytest.Item) -> dict[str, Any]:
     return {"seed": SEED, **marker.kwargs, **swept()}
 
 
+def names_world(item: pytest.Item) -> bool:
+    """Whether a test's fixtures include `cluster` or `sim` of kubesim's plugin, before it runs."""
+    return "_kubesim_world" in getattr(item, "fixturenames", ())
+
+
 def is_given(item: pytest.Item) -> bool:
     """Whether Hypothesis calls this test, with many examples."""
     return hasattr(getattr(item, "obj", None), "hypothesis")

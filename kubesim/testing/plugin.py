@@ -25,7 +25,7 @@ import pytest
 
 from kubesim.private_names.pytest import is_overridden, skip_assertion_rewriting
 from kubesim.testing.items import SEED as SEED
-from kubesim.testing.items import cluster_options, is_given
+from kubesim.testing.items import cluster_options, is_given, names_world
 
 if TYPE_CHECKING:  # At run time only where a test needs it: the plugin is loaded in every run of an environment.
     from kubesim.cluster import SimCluster
@@ -204,7 +204,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
 
 def has_world(item: pytest.Item) -> bool:
     """Whether a test asks for `cluster` or `sim` of this plugin, itself or through a fixture."""
-    return "_kubesim_world" in getattr(item, "fixturenames", ()) or WORLD in item.stash
+    return names_world(item) or WORLD in item.stash
 
 
 def make_world(item: pytest.Item) -> World:

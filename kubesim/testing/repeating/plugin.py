@@ -24,8 +24,7 @@ from kubesim.private_names.pytest import tear_down_until
 from kubesim.sim import Simulation
 from kubesim.system.interrupts import termination_as_interrupt
 from kubesim.testing.errors import BROKEN_INVARIANTS, is_counterexample
-from kubesim.testing.items import cluster_options, is_given
-from kubesim.testing.plugin import has_world
+from kubesim.testing.items import cluster_options, is_given, names_world
 from kubesim.testing.repeating.examples import Example, Recorded, Recorder
 from kubesim.testing.repeating.limits import only_simulated, with_pytest_options
 from kubesim.testing.repeating.output import Output
@@ -112,7 +111,7 @@ class Repeating:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
         """Runs a test with the fixture `cluster`. The fixtures of wider scopes stay until its last repetition."""
-        if not isinstance(item, pytest.Function) or not has_world(item):
+        if not isinstance(item, pytest.Function) or not names_world(item):
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         recorder = Recorder(item, len(self._target.loads))
@@ -133,7 +132,7 @@ class Repeating:
     @pytest.hookimpl(specname="pytest_runtest_protocol", wrapper=True)
     def pytest_runtest_protocol_of_others(self, item: pytest.Item) -> Generator[None, object, object]:
         """Any other test keeps the protocol of pytest or another plugin. It may still get a cluster while it runs."""
-        if not isinstance(item, pytest.Function) or has_world(item):
+        if not isinstance(item, pytest.Function) or names_world(item):
             return (yield)
         recorder = Recorder(item, len(self._target.loads))
         failed_teardowns: list[pytest.TestReport] = []
