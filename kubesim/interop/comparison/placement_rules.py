@@ -42,7 +42,7 @@ def placements_of(rows: Sequence[Object]) -> dict[StepAndWorkload, Placement]:
     for row in rows:
         if "step" in row:
             step += 1
-        if row.get("kind") not in ("Pod", "Node") or row["namespace"].startswith("kube-"):
+        if "verb" not in row or row["kind"] not in ("Pod", "Node") or row["namespace"].startswith("kube-"):
             continue
         if row["kind"] == "Pod" and _is_leaving(row):
             break
