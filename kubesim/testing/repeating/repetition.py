@@ -199,10 +199,11 @@ class Repetition:
             seconds = wall_seconds() - began
             real.append(run)
             self._report(f"run {number} on {context} ({duration(seconds)}): {run.result}")
+            below_run = len(self.lines)
             chosen = self._match_images(chosen, world.activity.missing_images)
             judgement = judge(chosen.found, chosen.runs, real)
             if exclusion := judgement.exclusions[-1]:
-                self._report(f"  not counted: {exclusion}")
+                self.lines.insert(below_run, f"  not counted: {exclusion}")
             if judgement.verdict.is_difference:
                 self.lines += ["  its last events:", *(f"  {line}" for line in world.last_events())]
             if judgement.verdict is Verdict.ONLY_REAL and run.failure is not None:
