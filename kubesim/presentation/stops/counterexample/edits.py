@@ -97,11 +97,12 @@ def _settings_of(key: str, obj: Object) -> list[Setting]:
 
 
 def _abbreviated(path: str) -> str:
-    """Leaves out the middle of a long path, as in `affinity.podAffinity…weight`."""
+    """Leaves out the middle of a long path, as in `affinity.podAffinity.preferred…weight`."""
     parts = path.split(".")
     if len(path) <= PATH_CHARACTERS_MAX or len(parts) <= 3:
         return path
-    return f"{parts[0]}.{parts[1]}…{parts[-1]}"
+    first_word = re.split("[A-Z[]", parts[2])[0]
+    return f"{parts[0]}.{parts[1]}.{first_word}…{parts[-1]}"
 
 
 def changes_of(writes: Sequence[Write], reads: Reads, fields_max: int = CHANGES_MAX) -> Iterator[Edit]:
