@@ -69,7 +69,7 @@ def _placement_of(pod: Stored, world: MutableWorld, bound: Sequence[str]) -> Pla
     others = [each for each in running if stable_name_of(each) != name]
     related = [each for each in others if _selects(pod, each) or _selects(each, pod)]
     names = {name, *map(stable_name_of, related)}
-    order = tuple(each for each in bound if each in names)
+    order = tuple(each if each in names else "" for each in bound)  # Unrelated Pods change the scores for resources.
     layout = Counter(_describe_node(node, pod, related) for node in nodes.values())
     return Placement(dict(_results(pod, own, others, nodes)), (len(own), order, frozenset(layout.items())))
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 
 from kubesim.api import json_codec
@@ -34,7 +33,11 @@ SEEDS_IF_BY_CHANCE = 30  # If those seeds have different results, the real one m
 
 
 class SimulationError(ComparisonError):
-    """kubesim could not run a step."""
+    """kubesim could not run a step. `recording` has the run until then."""
+
+    def __init__(self, message: str, recording: bytes) -> None:
+        super().__init__(message)
+        self.recording = recording
 
 
 def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: Rules) -> Report:
@@ -92,9 +95,11 @@ def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> Non
         refused = images_to_refuse(whole, recorded.rows)
         for index in range(max(2, SEEDS_WITH_OTHER_PODS // len(paths))):
             pods = [each.as_pod(one_container_each=bool(index % 2)) for each in others]
-            with suppress(SimulationError):  # The additional Pods can make a step fail, such as a drain.
+            try:
                 recording = simulate(shortened, loaded.scenario.spec.seed + index, Outline(), pods, refused)
-                save_recording(simulated / f"{OTHER_PODS_PREFIX}{number}-{index + 1}{SUFFIX}", recording)
+            except SimulationError as error:  # These Pods make a drain fail. Later placements are not compared.
+                recording = error.recording
+            save_recording(simulated / f"{OTHER_PODS_PREFIX}{number}-{index + 1}{SUFFIX}", recording)
 
 
 def predict(loaded: Loaded, replay: Object) -> list[State]:
@@ -150,5 +155,6 @@ def simulate(
     try:
         run(play)
     except (ScenarioError, NotReachedError) as error:
-        raise SimulationError(f"the real cluster ran every step, but kubesim did not: {error}") from None
+        message = f"the real cluster ran every step, but kubesim did not: {error}"
+        raise SimulationError(message, recording.getvalue()) from None
     return recording.getvalue()

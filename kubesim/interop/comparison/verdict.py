@@ -29,8 +29,8 @@ from kubesim.lessons.scenario.expectations import track_expectations
 from kubesim.lessons.scenario.outline import Outline
 
 OTHER_PODS_MAY_DECIDE = (
-    "The real nodes also ran other Pods, which change the scheduler's scores; `kubesim compare scenario` checks "
-    "whether they decide the placement."
+    "The real nodes also ran other Pods, which change the scheduler's scores. Only `kubesim compare scenario` "
+    "without --strict checks whether they decide the placement."
 )
 
 

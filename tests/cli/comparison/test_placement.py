@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from pathlib import Path
 
 import pytest
@@ -84,3 +85,11 @@ def test_a_placement_that_the_system_pods_decide_is_not_compared(tmp_path):
         ("2 + 1", "1 + 1 + 1")
     ]
     assert "The real nodes also ran other Pods" in on_empty_nodes.basis
+
+
+def test_a_placement_is_not_compared_if_the_runs_with_other_pods_cannot_reach_it(tmp_path):
+    copy = shutil.copytree(RECORDED / "loose-spread", tmp_path / "drained")
+    file = copy / "scenario.yaml"
+    file.write_text(file.read_text().replace("apply -f web.yaml", "[drain node-1, uncordon node-1, apply -f web.yaml]"))
+    report = compare_with_simulation(load_scenario(file), copy, tmp_path, Rules())
+    assert report.placements == {"Deployment/web": ()}

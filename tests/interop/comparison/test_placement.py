@@ -102,6 +102,7 @@ def test_a_workload_without_rules_is_not_compared_and_neither_is_a_daemon_set(ru
         pytest.param(["cache:1 web:2"], ["cache:1 web:1", "cache:1 web:3"], [], id="seeds"),
         pytest.param(["cache:1 web:2"], ["cache:1 web:1"], ["cache:1 web:3"], id="other-pods"),
         pytest.param(["web:2 cache:1"], ["cache:1 web:1"], [], id="order"),
+        pytest.param(["mail:2 cache:1 web:3"], ["cache:1 web:1 mail:2"], [], id="order-of-unrelated-pods"),
         pytest.param(["cache:1 cache:1 web:3"], ["cache:1 cache:2 web:1"], [], id="related-pods"),
         pytest.param(["cache:1 web:2", "web:2 cache:1"], ["cache:1 web:1"], [], id="one-real-run"),
     ],
