@@ -10,10 +10,11 @@ from __future__ import annotations
 import asyncio
 import shlex
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from pathlib import Path
 
+from kubesim.api.conditions import has_terminated
 from kubesim.api.meta import field
 from kubesim.api.resources import NAMESPACES, PODS
 from kubesim.api.stored import Stored
@@ -27,7 +28,10 @@ from kubesim.interop.realcluster.interruption import run_uninterrupted
 from kubesim.interop.realcluster.journal import Undo, read_undo
 from kubesim.interop.realcluster.retrying_transport import RetryingTransport
 from kubesim.interop.realcluster.safety import RUN_LABEL, is_created_by
+from kubesim.sim.clock import NANOSECONDS_PER_SECOND, Clock, parse_timestamp
 from kubesim.system.processes import is_running
+
+OVERDUE_SECONDS = 30  # A Pod that still runs this long after its deletionTimestamp is stuck.
 
 
 class FailedCleanups:
@@ -64,13 +68,14 @@ class Cleaner:
 
     def __init__(
         self, client: Client, access: Access, driver: Driver, replay_options: Sequence[str], speed: float,
-        tell: Callable[[str], None],
+        clock: Clock, tell: Callable[[str], None],
     ) -> None:  # fmt: skip
         self._client = client
         self._retrying = Client(RetryingTransport(client.transport, speed, tell), client.name)
         self._access = access
         self._driver = driver
         self._replay_options = replay_options
+        self._clock = clock
         self._tell = tell
         self._failed = _FAILED.get(FailedCleanups())
 
@@ -91,7 +96,7 @@ class Cleaner:
                 self._tell(f"an earlier run has left the namespace {namespace.name} behind")
                 problems += await self.clean(namespace.name, read_undo(namespace.object))
             elif not pids and _is_terminating(namespace):
-                await self._wait_for_pods(namespace.name)
+                await self._wait_for_pods(namespace)
         return problems
 
     async def retry_own(self) -> None:
@@ -108,11 +113,20 @@ class Cleaner:
     async def _run_namespaces(self) -> Sequence[Stored]:
         return (await self._client.list(NAMESPACES, options=Options(label_selector=RUN_LABEL))).items
 
-    async def _wait_for_pods(self, namespace: str) -> None:
+    async def _wait_for_pods(self, namespace: Stored) -> None:
         """The Pods of a run that was killed during its cleanup would count as the load of their nodes."""
-        if (await self._client.list(PODS, namespace)).items:
-            self._tell(f"waiting until the namespace {namespace} of an earlier run is deleted")
-            await cleanup.wait_until_deleted(self._client, namespace, self._tell)
+        if not await self._has_ending_pods(namespace):
+            return
+        self._tell(f"waiting until the Pods of an earlier run in the namespace {namespace.name} have terminated")
+        with suppress(TimeoutError):
+            async with asyncio.timeout(cleanup.GONE_SECONDS_MAX):
+                while await self._has_ending_pods(namespace):  # noqa: ASYNC110
+                    await asyncio.sleep(cleanup.POLL_SECONDS)
+
+    async def _has_ending_pods(self, namespace: Stored) -> bool:
+        pods = (await self._client.list(PODS, namespace.name)).items
+        now = self._clock.unix_ns() / NANOSECONDS_PER_SECOND
+        return any(_can_still_end(pod, namespace, now) for pod in pods)
 
     async def _clean(self, namespace: str, undo: Undo) -> list[str]:
         problems = ["internal error"]
@@ -140,5 +154,13 @@ class Cleaner:
         ]
 
 
-def _is_terminating(namespace: Stored) -> bool:
-    return bool(field(namespace.object, "metadata.deletionTimestamp"))
+def _can_still_end(pod: Stored, namespace: Stored, now: float) -> bool:
+    """Whether a Pod of a terminating namespace occupies a node, and is not stuck."""
+    if not field(pod.object, "spec.nodeName") or has_terminated(pod.object):
+        return False
+    deleted = pod if _is_terminating(pod) else namespace
+    return now < parse_timestamp(deleted.object["metadata"]["deletionTimestamp"]) + OVERDUE_SECONDS
+
+
+def _is_terminating(stored: Stored) -> bool:
+    return bool(field(stored.object, "metadata.deletionTimestamp"))

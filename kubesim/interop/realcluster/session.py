@@ -404,7 +404,7 @@ class Session:
             words += ["--driver", self.options.driver]
         if self.options.any_version:
             words.append("--any-version")
-        return Cleaner(self.client, self.access, self.driver, words, self.speed, self._tell)
+        return Cleaner(self.client, self.access, self.driver, words, self.speed, self._sim.clock, self._tell)
 
     def _reachable(self, lost: TransportError | None) -> None:
         if lost is None:

@@ -11,6 +11,7 @@ from unittest.mock import AsyncMock
 import click
 import pytest
 
+from kubesim.api.conditions import has_terminated
 from kubesim.api.errors import ForbiddenError, ServiceUnavailableError, TransportError
 from kubesim.api.resources import DEPLOYMENTS, NODES, PODS
 from kubesim.api.wire import Request
@@ -337,7 +338,26 @@ async def test_the_pods_of_a_run_that_was_killed_during_its_cleanup_are_waited_f
     await target.cluster.run_for(20)
     await target.cluster.kubectl("delete namespace old --wait=false")
     await target.session().clean_leftovers()
-    assert not (await target.cluster.client.list(PODS, "old")).items
+    assert all(has_terminated(pod.object) for pod in (await target.cluster.client.list(PODS, "old")).items)
+
+
+@pytest.mark.parametrize("cause", ["finalizer", "unbound", "node-off"])
+async def test_a_namespace_that_is_stuck_in_terminating_is_not_waited_for(target, cause) -> None:
+    await target.leave("old", KILLED)
+    await target.cluster.run_for(1)
+    node = "none" if cause == "unbound" else "node-2"
+    spec = {"nodeSelector": {"kubernetes.io/hostname": node}, "containers": [{"name": "a", "image": "nginx"}]}
+    metadata = {"name": "stuck", "namespace": "old", "finalizers": ["example.com/keep"]}
+    await target.cluster.client.create(PODS, {"metadata": metadata, "spec": spec})
+    await target.cluster.run_for(20)
+    if cause == "node-off":
+        target.cluster.sim.faults.crash("node-2")
+    await target.cluster.kubectl("delete namespace old --wait=false")
+    await target.cluster.run_for(70 if cause == "node-off" else 15)
+    began = target.cluster.sim.clock.now()
+    await target.session().clean_leftovers()
+    assert target.cluster.sim.clock.now() - began < 1
+    assert (target.messages, await target.names("pods -n old")) == ([], ["pod/stuck"])
 
 
 async def test_a_node_that_another_run_has_changed_is_refused(target) -> None:
