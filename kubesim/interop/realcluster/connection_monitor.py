@@ -22,7 +22,7 @@ from statistics import median_low
 from typing import NamedTuple, TypeVar
 
 from kubesim.api.errors import ApiError, TransportError
-from kubesim.api.resources import EVENTS, EVENTS_V1, NAMESPACES
+from kubesim.api.resources import EVENTS, EVENTS_V1, NAMESPACES, PERSISTENT_VOLUMES
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Options
 from kubesim.client.client import Client, ListResult
@@ -241,6 +241,8 @@ def is_behind(informer: Informer, listed: ListResult) -> bool:
     """Whether a cache lacks a change that a list has. Later changes do not matter."""
     if any(item.revision > informer.revision for item in listed.items):
         return True
+    if informer.resource == PERSISTENT_VOLUMES:
+        return False  # A volume also leaves the list, without a watch event, when another namespace binds it.
     keys = {item.key for item in listed.items}
     return any(cached.key not in keys and cached.revision <= listed.revision for cached in informer.list())
 

@@ -13,7 +13,7 @@ import pytest
 
 from kubesim.api.conditions import has_terminated
 from kubesim.api.errors import ForbiddenError, ServiceUnavailableError, TransportError
-from kubesim.api.resources import DEPLOYMENTS, NODES, PODS
+from kubesim.api.resources import DEPLOYMENTS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from kubesim.api.wire import Request
 from kubesim.cli.comparison import replay
 from kubesim.cli.comparison.real_options import reporting_failed_cleanups
@@ -215,6 +215,20 @@ async def test_a_deletion_that_a_watch_has_not_reported_gives_no_verdict(target)
     target.between(15, 1000, broken_watch=DEPLOYMENTS)
     with pytest.raises(LostConnectionError, match="the watch of deployments"):
         await target.replay(target.scenario(CREATE, {"at": "20s", "kubectl": "delete deployment web"}, until="22s"))
+
+
+async def test_a_volume_that_another_namespace_binds_is_not_a_late_watch(target) -> None:
+    client = target.cluster.client
+    size, modes = {"storage": "1Gi"}, ["ReadWriteOnce"]
+    volume = {"capacity": size, "accessModes": modes, "hostPath": {"path": "/data"}}
+    claim = {"resources": {"requests": size}, "accessModes": modes, "storageClassName": ""}
+    await client.create(PERSISTENT_VOLUMES, {"metadata": {"name": "data"}, "spec": volume})
+    loaded = target.scenario({"say": "hello"}, until="60s", expect=[{"eventually": {"get": "pv/data"}}])
+    running = asyncio.ensure_future(target.replay(loaded))
+    await asyncio.sleep(20)
+    await client.create(PERSISTENT_VOLUME_CLAIMS, {"metadata": {"name": "data", "namespace": "default"}, "spec": claim})
+    assert (await running).ok
+    assert (await client.get(PERSISTENT_VOLUMES, "data")).object["status"]["phase"] == "Bound"
 
 
 async def test_a_step_that_waits_in_vain_for_a_stalled_watch_is_not_blamed(target) -> None:
