@@ -32,6 +32,7 @@ from kubesim.sim.clock import NANOSECONDS_PER_SECOND, Clock, parse_timestamp
 from kubesim.system.processes import is_running
 
 OVERDUE_SECONDS = 30  # A Pod that still runs this long after its deletionTimestamp is stuck.
+INTERRUPTED = "it was interrupted"
 
 
 class FailedCleanups:
@@ -83,6 +84,10 @@ class Cleaner:
         """Undoes one run, even if the caller is cancelled. Returns the problems."""
         return await run_uninterrupted(self._clean(namespace, undo))
 
+    def skip(self, namespace: str, undo: Undo) -> None:
+        """Leaves the cleanup of one run to the user, who gets its commands."""
+        self._note_result(namespace, undo, [INTERRUPTED])
+
     async def clean_leftovers(self, *, everything: bool = False) -> list[str]:
         """Cleans up after earlier runs; with `everything`, also after those that may still be running elsewhere."""
         found = await self._run_namespaces()
@@ -133,14 +138,17 @@ class Cleaner:
         try:
             problems = await cleanup.clean(self._retrying, self._driver, namespace, undo, self._tell)
         except asyncio.CancelledError:
-            problems = ["it was interrupted"]
+            problems = [INTERRUPTED]
             raise
         finally:
-            self._failed.by_namespace.pop(namespace, None)
-            if problems:
-                self._failed.by_namespace[namespace] = self._report(namespace, undo, problems)
-                self._tell(f"warning: not everything could be cleaned up: {'; '.join(problems)}")
+            self._note_result(namespace, undo, problems)
         return problems
+
+    def _note_result(self, namespace: str, undo: Undo, problems: list[str]) -> None:
+        self._failed.by_namespace.pop(namespace, None)
+        if problems:
+            self._failed.by_namespace[namespace] = self._report(namespace, undo, problems)
+            self._tell(f"warning: not everything could be cleaned up: {'; '.join(problems)}")
 
     def _report(self, namespace: str, undo: Undo, problems: list[str]) -> list[str]:
         file = self._failed.kubeconfig

@@ -21,12 +21,26 @@ from kubesim.system.interrupts import ignoring_closed_output, on_termination
 Result = TypeVar("Result")
 Tell = Callable[[str], None]
 DUPLICATE_SECONDS = 0.25  # `timeout` and other wrappers forward a Ctrl-C that this process has also received itself.
+CLEANING_UP = "interrupted: cleaning up; press Ctrl-C again to stop at once"
 
-_uninterrupted: list[asyncio.Task[Any]] = []  # Signals belong to the process, and so does this list.
+_uninterrupted: list[asyncio.Task[Any]] = []  # Signals belong to the process, and so do these lists.
+_pending: list[PendingCleanup] = []
 
 
 class InterruptedRunError(Exception):
     """The user stopped the run."""
+
+
+class PendingCleanup:
+    """The cleanup that a run owes its cluster. A second Ctrl-C aborts it even before it has started."""
+
+    def __init__(self) -> None:
+        self.is_aborted = False
+        _pending.append(self)
+
+    def close(self) -> None:
+        """The cleanup has ended, or was skipped."""
+        _pending.remove(self)
 
 
 class Interruption:
@@ -54,6 +68,8 @@ class Interruption:
         if self._began_at is None:
             self._begin()
         elif wall_seconds() - self._began_at >= DUPLICATE_SECONDS:
+            for cleanup in _pending:
+                cleanup.is_aborted = True
             for task in tuple(_uninterrupted):
                 task.cancel()
 
@@ -62,7 +78,8 @@ class Interruption:
         if self._began_at is None:
             self._began_at = wall_seconds()
             self._loop.call_soon_threadsafe(self._stop)
-            self._loop.call_soon_threadsafe(self._tell, "interrupted: cleaning up; press Ctrl-C again to stop at once")
+            if _pending or _uninterrupted:
+                self._loop.call_soon_threadsafe(self._tell, CLEANING_UP)
 
 
 def run_until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, Result]], tell: Tell) -> Result:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from contextlib import closing
 from functools import partial
 from types import TracebackType
 from typing import Self, TypeVar
@@ -58,7 +59,7 @@ from kubesim.interop.realcluster.fitting import (
     seconds_until_start,
     without_skipped_commands,
 )
-from kubesim.interop.realcluster.interruption import never_failing
+from kubesim.interop.realcluster.interruption import PendingCleanup, never_failing
 from kubesim.interop.realcluster.journal import Journal, NodeBefore, Undo, repair_patch
 from kubesim.interop.realcluster.new_cluster import new_cluster_for
 from kubesim.interop.realcluster.plan import Plan, fit_plan
@@ -117,6 +118,7 @@ class Session:
         self.client = Client(self._transport, USER_AGENT)
         self._connections = [self._transport]
         self._namespace = ""
+        self._cleanup: PendingCleanup | None = None
         self._journal: Journal | None = None
         self._stopped: dict[str, NodeBefore] = {}  # The powered-off nodes, with their earlier state.
         self._monitor: ConnectionMonitor | None = None
@@ -139,8 +141,7 @@ class Session:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         try:
-            if self._namespace:
-                await self._cleaner().clean(self._namespace, self._journal.undo if self._journal else Undo())
+            await self._clean_up()
         finally:
             for transport in self._connections:
                 await transport.close()
@@ -257,6 +258,7 @@ class Session:
         """Prepares the scenario's namespace and nodes, and calls `work` with them and with their description."""
         suffix = self._sim.chance.uid().replace("-", "")[:SUFFIX_DIGITS]
         self._namespace = safety.run_namespace(loaded.scenario.metadata.name, suffix)
+        self._cleanup = self._cleanup or PendingCleanup()
         run = safety.run_of(self._namespace)
         await self._create_namespace(self._namespace, run, {safety.OWNER_ANNOTATION: cleaning.owner()})
         self._journal = Journal(self.client, self._namespace, self.driver.name)
@@ -395,6 +397,16 @@ class Session:
                 await asyncio.sleep(POLL_SECONDS)
 
     # -- after ------------------------------------------------------------------------------------------
+
+    async def _clean_up(self) -> None:
+        if self._cleanup is None:
+            return
+        undo = self._journal.undo if self._journal else Undo()
+        with closing(self._cleanup):
+            if self._namespace and self._cleanup.is_aborted:
+                self._cleaner().skip(self._namespace, undo)
+            elif self._namespace:
+                await self._cleaner().clean(self._namespace, undo)
 
     def _cleaner(self) -> Cleaner:
         words = []

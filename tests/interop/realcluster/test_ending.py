@@ -20,8 +20,9 @@ from kubesim.cli.comparison.real_options import reporting_failed_cleanups
 from kubesim.interop.realcluster import cleanup, interruption, session
 from kubesim.interop.realcluster.batch import Batch
 from kubesim.interop.realcluster.cleaner import collecting_failed_cleanups
+from kubesim.interop.realcluster.drivers import driver
 from kubesim.interop.realcluster.errors import LostConnectionError, RealClusterError
-from kubesim.interop.realcluster.interruption import Interruption
+from kubesim.interop.realcluster.interruption import CLEANING_UP, Interruption
 from kubesim.interop.realcluster.journal import Journal, node_before
 from kubesim.interop.realcluster.safety import RUN_LABEL
 from kubesim.sim.tasks import next_turn
@@ -175,6 +176,27 @@ async def test_only_a_second_ctrl_c_aborts_the_cleanup(target, monkeypatch, dupl
         work = target.replay(target.scenario(CHANGES, CRASH, until="30s"))
         await interrupt(target, work, [(20, signal.SIGINT), (1, signal.SIGINT)])
     assert (bool(await target.leftovers()), "  restart node-2" in failed.report()) == (is_aborted, is_aborted)
+
+
+@pytest.mark.parametrize("is_batch", [False, True])
+async def test_a_second_ctrl_c_during_a_driver_command_skips_the_cleanup(target, monkeypatch, is_batch) -> None:
+    monkeypatch.setattr(interruption, "DUPLICATE_SECONDS", 0)
+    monkeypatch.setattr(session, "run_command", driver.run_command)  # It waits at the first cancellation.
+    monkeypatch.setattr(driver, "_run_to_end", target.run_command)
+    target.command_seconds = 20
+    loaded = target.scenario(CHANGES, CRASH, until="30s")
+    with collecting_failed_cleanups() as failed:
+        batch = Batch(target.cluster.sim, target.access, target.options, {"mine": loaded}, print, print)
+        work = batch.run(parallel=1) if is_batch else target.replay(loaded)
+        await interrupt(target, work, [(10, signal.SIGINT), (1, signal.SIGINT)], target.messages.append)
+    assert CLEANING_UP in target.messages
+    assert {"  restart node-2", "  kubectl --context kind-test uncordon node-1"} <= set(failed.report())
+    assert await target.leftovers()
+
+
+async def test_a_command_that_has_nothing_to_clean_up_announces_no_cleanup(target) -> None:
+    await interrupt(target, asyncio.sleep(60), [(1, signal.SIGINT)], target.messages.append)
+    assert target.messages == []
 
 
 async def test_a_batch_that_is_cancelled_repeatedly_waits_for_its_cleanups(target) -> None:
