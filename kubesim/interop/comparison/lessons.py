@@ -57,6 +57,7 @@ class LessonComparison:
         self._directories = {name: run_directories(directory) for name, directory in directories.items()}
         self._progress = progress
         self._runs: Counter[str] = Counter()
+        self._stalls: dict[str, list[str]] = {name: [] for name in lessons}
         self.replayed = {name: Replayed() for name in lessons}
 
     def run(self) -> list[LessonResult]:
@@ -76,7 +77,15 @@ class LessonComparison:
             for name in differing:
                 if (report := self._compare(name).report) is not None:
                     results[name] = LessonResult(name, replace(report, is_repeated=True))
-        return list(results.values())
+        return [self._unless_stalled(result) for result in results.values()]
+
+    def _unless_stalled(self, result: LessonResult) -> LessonResult:
+        """A difference is one that every run shows, so a single run without a stall confirms it."""
+        stalls = self._stalls[result.name]
+        if result.status != "differs" or len(stalls) < self._runs[result.name]:
+            return result
+        problem = f"{stalls[-1]}, which may have caused a difference, so the run has no verdict"
+        return LessonResult(result.name, problem=problem)
 
     def _replay(self, names: list[str]) -> None:
         async def replay(sim: Simulation) -> dict[str, Replayed]:
@@ -87,6 +96,8 @@ class LessonComparison:
 
         with connect(self._request) as (access, options):
             self.replayed |= run_until_interrupted(replay, self._progress)
+        for name in names:
+            self._stalls[name] += self.replayed[name].stalls
         if self._runs:
             self._progress("running the same in simulation")
 

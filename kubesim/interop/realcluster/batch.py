@@ -37,11 +37,12 @@ class Demand(msgspec.Struct, frozen=True):
 
 
 class Replayed(msgspec.Struct):
-    """Why a scenario has no recordings. All fields are empty if it has."""
+    """Why a scenario has no recordings, or why their times may be wrong."""
 
     skipped: str = ""  # Why this cluster cannot run it, in a few words.
     refusal: str = ""  # The same in full.
     error: str = ""  # Why its replay was aborted.
+    stalls: list[str] = []  # One for each recording whose connection has stalled.
 
 
 def next_to_start(waiting: Sequence[Demand], running: Sequence[Demand], free_milli_cpu: int) -> Demand | None:
@@ -153,6 +154,8 @@ class Batch:
             for note in (*plan.warnings, *plan.adaptations):
                 self._tell_once(f"{name}: {note}")
             await session.play(loaded, plan, show, trace_to=recording, predict=self._predict)
+        if session.stall:
+            self.results[name].stalls.append(session.stall)
         return recording.getvalue()
 
     def _tell_once(self, text: str) -> None:

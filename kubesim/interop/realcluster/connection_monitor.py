@@ -57,6 +57,7 @@ class ConnectionMonitor:
 
     def __init__(self, client: Client, observer: NamespaceObserver, context: str, speed: float) -> None:
         self.problem = ""  # Why the run has no verdict.
+        self.stall = ""  # Describes the last stall that has not aborted the run. A planned outage is none.
         self._client = client
         self._observer = observer
         self._context = context
@@ -188,6 +189,7 @@ class ConnectionMonitor:
             self._abort(f"{what} {seconds:.0f} s")
         elif seconds >= self._limit(DELAY_SECONDS):
             self._delay = f"{what} {seconds:.0f} s"
+            self.stall = self._describe(self._delay)
 
     def _limit(self, seconds: float) -> float:
         """A cluster that is always slow gets more time, as does one that has not answered yet."""
@@ -196,8 +198,11 @@ class ConnectionMonitor:
         return min(max(seconds, SLOWNESS_FACTOR * median_low(self._response_seconds)), OUTAGE_SECONDS_MAX)
 
     def _abort(self, what: str) -> None:
-        self.problem = self.problem or f'the connection to context "{self._context}" {what}, so the run has no verdict'
+        self.problem = self.problem or f"{self._describe(what)}, so the run has no verdict"
         self._ended.set()
+
+    def _describe(self, what: str) -> str:
+        return f'the connection to context "{self._context}" {what}'
 
     async def _sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds * self._speed)

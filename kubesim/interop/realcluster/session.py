@@ -291,6 +291,11 @@ class Session:
         """Why the run has no verdict; "" while the connection works."""
         return self._monitor.problem if self._monitor is not None else ""
 
+    @property
+    def stall(self) -> str:
+        """Describes a stall that was too short to abort the run, but may have shifted its times; "" if it had none."""
+        return self._monitor.stall if self._monitor is not None else ""
+
     async def _prepare(self, plan: Plan, images: list[str], run: str) -> list[Pull]:
         """Pulls the images and reserves surplus CPU. Returns the pulls that failed."""
         schedulable = [node for node in plan.real_nodes if node.is_schedulable]

@@ -293,6 +293,24 @@ async def test_a_planned_fault_may_stop_the_api_server_for_a_while(target, state
     assert await target.leftovers() == []
 
 
+@pytest.mark.parametrize("is_planned", [False, True])
+async def test_a_batch_reports_a_short_stall_unless_a_fault_has_caused_it(target, is_planned) -> None:
+    def stop_api_server(verb):
+        if verb == "crash":
+            target.between(0, 8, state="stalled")
+            target.state = "stalled"
+
+    if is_planned:
+        target.on_command = stop_api_server
+    else:
+        target.between(4.5, 13, state="stalled")
+    scenarios = {"mine": target.scenario(CREATE, CRASH if is_planned else {"say": "hello"}, until="40s")}
+    saved = {}
+    batch = Batch(target.cluster.sim, target.access, target.options, scenarios, print, saved.__setitem__)
+    await batch.run(parallel=1)
+    assert (list(saved), len(batch.results["mine"].stalls)) == (["mine"], 0 if is_planned else 1)
+
+
 async def test_the_cleanup_starts_an_api_server_that_a_fault_has_stopped_for_too_long(target) -> None:
     target.on_command = lambda verb: setattr(target, "state", "lost" if verb == "crash" else "up")
     with pytest.raises(LostConnectionError, match="had no response for 30 s"):
