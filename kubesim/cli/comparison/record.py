@@ -74,7 +74,9 @@ def record(
     if attaches:
         return attach(access, options, namespace or access.namespace, seconds, file, draft)
     loaded = replay.load(scenario or "", force=False)
-    code = until_interrupted(lambda sim: replay.play(sim, loaded, access, options, file, dry_run=False, quiet=True))
+    code = until_interrupted(
+        lambda sim: replay.play(sim, loaded, access, options, file, dry_run=False, quiet=True, needs_verdict=False)
+    )
     return 0 if code == FAILED else code  # The recording succeeded; only `replay` judges expectations.
 
 

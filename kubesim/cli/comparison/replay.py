@@ -95,9 +95,9 @@ async def remove_leftovers(sim: Simulation, access: Access, options: Options) ->
 
 async def play(
     sim: Simulation, loaded: Loaded, access: Access, options: Options, trace_file: Path | None, *,
-    dry_run: bool, quiet: bool, tell: Callable[[str], None] = print_message,
+    dry_run: bool, quiet: bool, tell: Callable[[str], None] = print_message, needs_verdict: bool = True,
 ) -> int:  # fmt: skip
-    """Runs the scenario once. `tell` receives the messages about the run."""
+    """Runs the scenario once. `tell` receives the messages about the run. See `Session.play` for `needs_verdict`."""
     from kubesim.interop.realcluster.errors import LostConnectionError, RealClusterError
     from kubesim.interop.realcluster.session import Session
 
@@ -119,7 +119,9 @@ async def play(
         timeline.title(loaded.scenario, None)
         timeline.follow(sim.clock, loaded.scenario.spec.until)
         try:
-            result = await session.play(loaded, plan, timeline.show_line, trace_to=recording)
+            result = await session.play(
+                loaded, plan, timeline.show_line, trace_to=recording, needs_verdict=needs_verdict
+            )
         except (ScenarioError, NotReachedError) as error:
             raise RealClusterError(str(error)) from None
         except LostConnectionError:
@@ -130,6 +132,8 @@ async def play(
                 timeline.end_progress()
             if trace_file is not None and recording.tell():
                 write_trace(trace_file, recording.getvalue())
+    if session.stall and trace_file is not None:
+        tell(f"warning: {session.stall}, so some times in the recording may be late")
     timeline.verdicts(result, wall_seconds() - started, is_changed_lesson=loaded.variation.is_changed_lesson)
     if session.version.is_kubesim:
         timeline.paragraph(AGAINST_KUBESIM)

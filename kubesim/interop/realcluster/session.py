@@ -212,11 +212,12 @@ class Session:
 
     async def play(
         self, loaded: Loaded, plan: Plan, narrate: Callable[[Line], None], *, trace_to: Lines | None = None,
-        everything: bool = False, predict: Predict | None = None,
+        everything: bool = False, predict: Predict | None = None, needs_verdict: bool = True,
     ) -> RunResult:  # fmt: skip
         """Replays the scenario in its own namespace.
 
         With `predict`, each step waits until the cluster has settled, and only the recording can be judged.
+        With `needs_verdict`, an expectation that fails after a short stall raises LostConnectionError.
         """
         impossible = plan.impossible_commands
         for line in impossible:
@@ -243,7 +244,7 @@ class Session:
             return await played.play()
 
         result = await self.run(loaded, plan, replay)
-        if not result.ok and self._monitor is not None:
+        if needs_verdict and not result.ok and self._monitor is not None:
             self._monitor.check_no_delay()
         return result
 

@@ -338,6 +338,15 @@ async def test_a_run_without_a_verdict_writes_no_recording(target, tmp_path) -> 
     assert not (tmp_path / "run.jsonl").exists()
 
 
+async def test_record_keeps_its_recording_if_an_expectation_fails_after_a_short_stall(target, tmp_path, capsys) -> None:
+    target.between(5, 11, state="stalled")
+    loaded = target.scenario({"say": "hello"}, until="20s", expect=AVAILABLE)
+    given = target.cluster.sim, loaded, target.access, target.options
+    await replay.play(*given, tmp_path / "run.jsonl", dry_run=False, quiet=True, needs_verdict=False)
+    assert (tmp_path / "run.jsonl").exists()
+    assert "so some times in the recording may be late" in capsys.readouterr().err
+
+
 async def test_the_commands_of_a_failed_cleanup_restore_cordons_taints_and_labels(target) -> None:
     target.between(6, 1000, state="lost")
     with collecting_failed_cleanups() as failed, pytest.raises(LostConnectionError):
