@@ -72,9 +72,11 @@ class Client:
 
     def managing_as(self, field_manager: str) -> Client:
         """Returns a copy of this client with another field manager."""
-        return Client(
+        client = Client(
             self.transport, self.name, self.credential, field_manager=field_manager, is_built_in=self.is_built_in
         )
+        client.find_kind = self.find_kind
+        return client
 
     async def get(self, resource: Resource | str, name: str, namespace: str = "", *, subresource: str = "") -> Stored:
         """Returns an object, or one of its subresources such as "scale". Raises NotFoundError if it is missing."""

@@ -62,19 +62,19 @@ class ClusterReader:
     def count(self, resource: Resource | str, **status: Any) -> int:
         """Counts the objects of `resource` with the given `status` fields: `count("pods", phase="Running")`.
 
-        If the kind has no field `ready`, `ready=True` counts the objects that are ready, as for `all_ready`, and
-        `ready=False` the others. Neither counts a terminating object. Any other unknown field raises LookupError.
+        `ready=True` counts the objects that are ready, as for `all_ready`, and `ready=False` the others. Neither counts
+        a terminating object. For a custom kind, they compare `status.ready` instead, if the schema declares that field
+        or the object has it. Any other unknown field raises LookupError.
         """
         resource = self._find_kind(resource)
         found = [stored.object for stored in self.all(resource)]
         fields = self._status_fields(resource) if status else None
         for name, wanted in status.items():
-            if fields is None or name in fields:
+            if name == "ready" and isinstance(wanted, bool):
+                found = self._select_by_readiness(resource, found, wanted=wanted)
+            elif fields is None or name in fields:
                 omitted = (fields or {}).get(name)
                 found = [obj for obj in found if _has_status(obj, name, wanted, omitted)]
-            elif name == "ready" and isinstance(wanted, bool):
-                readiness = self._readiness(resource)
-                found = [obj for obj in found if not _is_terminating(obj) and readiness(obj) == wanted]
             else:
                 raise UnknownFieldError(resource, name, fields)
         return len(found)
@@ -118,6 +118,19 @@ class ClusterReader:
             return fields
         definition = self.get(CUSTOM_RESOURCE_DEFINITIONS, resource.qualified)
         return None if definition is None else custom_status_fields(definition.object)
+
+    def _select_by_readiness(self, resource: Resource, objects: list[Object], *, wanted: bool) -> list[Object]:
+        """Only a custom kind's `status.ready` is compared, because that of a Job is a number of Pods."""
+        is_custom = built_in_status_fields(resource) is None
+        is_declared = "ready" in (self._status_fields(resource) or ())
+        readiness = self._readiness(resource)
+
+        def matches(obj: Object) -> bool:
+            if is_custom and (is_declared or "ready" in (obj.get("status") or ())):
+                return _has_status(obj, "ready", wanted, None)
+            return not _is_terminating(obj) and readiness(obj) == wanted
+
+        return list(filter(matches, objects))
 
     def _readiness(self, resource: Resource) -> Callable[[Object], bool]:
         """The function that decides whether an object of this kind is ready."""

@@ -100,6 +100,18 @@ async def test_the_field_ready_of_a_job_is_still_a_number(cluster):
     assert (cluster.count(JOBS, ready=1), cluster.count(JOBS, ready=2)) == (1, 0)
 
 
+async def test_a_job_counts_as_ready_when_it_is_complete(cluster):
+    await cluster.kubectl("create job work --image=busybox -- sleep 60")
+    await cluster.run_for(20)
+    assert (cluster.count(JOBS, ready=True), cluster.count(JOBS, ready=False)) == (0, 1)
+    await cluster.run_for(60)
+    assert (cluster.count(JOBS, ready=True), cluster.count(JOBS, ready=False)) == (1, 0)
+
+
+async def test_a_client_with_another_field_manager_accepts_the_name_of_a_kind(cluster):
+    assert (await cluster.client.managing_as("other").get("ns", "default")).key == "default"
+
+
 async def test_an_omitted_field_matches_its_zero_value_and_none(cluster):
     await cluster.kubectl("create deployment web --image=nginx --replicas=0")
     await cluster.run_for(1)
@@ -132,4 +144,17 @@ async def test_the_fields_of_a_custom_kind_come_from_its_schema(cluster):
 )
 async def test_a_status_without_declared_fields_can_have_any_field(cluster, schema):
     await create_custom(cluster, schema, {"phase": "Done"})
-    assert [cluster.count("sites", **each) for each in ({"phase": "Done"}, {"other": 1}, {"ready": True})] == [1, 0, 0]
+    assert [cluster.count("sites", **each) for each in ({"phase": "Done"}, {"other": 1})] == [1, 0]
+
+
+@pytest.mark.parametrize(
+    ("status", "counts"),
+    [
+        ({"conditions": [{"type": "Ready", "status": "True"}]}, [1, 0]),
+        ({"conditions": [{"type": "Ready", "status": "False"}]}, [0, 1]),
+        ({"conditions": [{"type": "Ready", "status": "True"}], "ready": False}, [0, 1]),
+    ],
+)
+async def test_an_undeclared_field_ready_is_compared_only_if_the_object_has_it(cluster, status, counts):
+    await create_custom(cluster, {"x-kubernetes-preserve-unknown-fields": True}, status)
+    assert [cluster.count("sites", ready=each) for each in (True, False)] == counts
