@@ -84,7 +84,7 @@ class Process:
         self.host.network.bring_up(self.name)
         self.state = State.RUNNING
         self.host.report_process(self.name, "running")
-        self.life = Life()
+        self.life = Life(self.name)
         token = LIFE.set(self.life)  # The task, and all that it starts, keep a copy of this context.
         try:
             self._tasks = Tasks(self.name)  # A group belongs to the run that creates it.

@@ -27,10 +27,11 @@ ANY = "*"
 class Life:
     """One run of a process, from its start to its crash."""
 
-    __slots__ = ("is_over",)
+    __slots__ = ("is_over", "process")
 
-    def __init__(self) -> None:
+    def __init__(self, process: str = "") -> None:
         self.is_over = False
+        self.process = process
 
 
 LIFE: ContextVar[Life | None] = ContextVar("kubesim_life", default=None)  # None outside of any process.

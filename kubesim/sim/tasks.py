@@ -7,10 +7,24 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine, Generator
+from traceback import walk_tb
 from types import TracebackType, coroutine
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 
 from kubesim.sim.network import LIFE
+
+
+class Origin(NamedTuple):
+    """The task in which an error was raised. The error's traceback later also has the frames that raise it again."""
+
+    process: str = ""
+    modules: tuple[str, ...] = ()  # Those of the task's frames.
+
+
+def origin_of(error: BaseException) -> Origin:
+    """Empty unless the error has ended a task of a simulated process."""
+    origin: Origin = vars(error).get("kubesim_origin", Origin())
+    return origin
 
 
 @coroutine
@@ -91,5 +105,8 @@ class Tasks:
     def _on_task_done(self, task: asyncio.Task[Any]) -> None:
         self._tasks.pop(task, None)
         if not task.cancelled() and (error := task.exception()) is not None:
+            if (life := LIFE.get() if self._inherits_life else self._life) is not None:
+                modules = tuple(frame.f_globals.get("__name__", "") for frame, _ in walk_tb(error.__traceback__))
+                vars(error).setdefault("kubesim_origin", Origin(life.process, modules))
             message = f"task {task.get_name()} failed"
             task.get_loop().call_exception_handler({"message": message, "exception": error, "task": task})

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import sys
 import traceback
+from collections.abc import Collection
 
 from kubesim.kubectl import ManifestError
 from kubesim.private_names import UnsupportedVersionError
+from kubesim.sim.tasks import origin_of
 
 BROKEN_INVARIANTS = "broken invariants:"
 PARSERS = ("msgspec", "pydantic", "yaml")  # The libraries that kubesim calls with a test's values.
@@ -85,6 +87,13 @@ def is_raised_in_kubesim(error: BaseException) -> bool:
         return False
     is_rejection = isinstance(error, LookupError | TypeError | ValueError | ManifestError | SimulatorError)
     return is_rejection or not type(error).__module__.startswith("kubesim.")
+
+
+def is_crash_of(error: BaseException, components: Collection[str]) -> bool:
+    """Whether the user's code in one of these components has crashed, possibly in a function of kubesim."""
+    origin = origin_of(error)
+    packages = {name.partition(".")[0] for name in origin.modules}
+    return origin.process in components and bool(packages - sys.stdlib_module_names - {"kubesim", *PARSERS})
 
 
 def is_counterexample(error: BaseException) -> bool:

@@ -1,6 +1,8 @@
 """An error inside kubesim is no counterexample, but an error that reports the cluster's behaviour is one."""
 
 import asyncio
+import gc
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -8,10 +10,12 @@ from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
+from kubesim.api.meta import owner_reference
 from kubesim.api.resources import PODS
+from kubesim.client.informer import Informers
 from kubesim.controllers.replica_set import ReplicaSetController
 from kubesim.lessons.scenario import load_scenario
-from kubesim.sim import run
+from kubesim.sim import Tasks, run
 from kubesim.testing import ClusterMachine, checked_cluster, eventually, simulate
 from kubesim.testing.errors import MistakeError
 
@@ -64,6 +68,53 @@ def test_the_crash_of_a_built_in_controller_saves_nothing(monkeypatch):
     assert not Path(".kubesim").exists()
 
 
+def test_an_unknown_kind_leaves_no_coroutine_that_was_never_awaited(recwarn):
+    assert "raised inside kubesim" in notes_of(lambda c: c.client.get("jbos", "work", "default"))
+    gc.collect()
+    assert not [each for each in recwarn if "never awaited" in str(each.message)]
+
+
+async def crash():
+    owner_reference(None)
+
+
+async def crash_in_a_task():
+    async with Tasks("workers") as tasks:
+        tasks.spawn(crash(), "first")
+        await asyncio.sleep(60)
+
+
+def notes_with_component(main, action=lambda c: c.run_for(5)):
+    class Component:
+        run = staticmethod(main)
+
+        def __init__(self, sim, client):
+            self.informers = Informers(sim, client)
+
+    async def add(cluster):
+        cluster.add("custom", lambda client: Component(cluster.sim, client))
+        await action(cluster)
+
+    class Custom(ClusterMachine):
+        @rule()
+        def start(self):
+            self.cluster.run(add(self.cluster))
+
+    with pytest.raises((TypeError, AttributeError)) as failure:
+        Custom.run_seeds([0])
+    return "\n".join(failure.value.__notes__)
+
+
+@pytest.mark.parametrize("main", [crash, crash_in_a_task])
+def test_the_crash_of_a_custom_component_in_a_function_of_kubesim_is_saved(main):
+    assert "The counterexample is saved" in notes_with_component(main)
+
+
+def test_a_custom_component_does_not_turn_other_errors_into_findings():
+    assert "raised inside kubesim" in notes_with_component(partial(asyncio.sleep, 60), lambda _: crash())
+    assert "raised inside kubesim" in notes_with_component(partial(Tasks.stop, None))  # It has no frame of the user.
+
+
 async def first_pod(cluster):
     return next(iter(cluster.all("po")))
 
@@ -104,3 +155,12 @@ def test_a_fault_search_reports_an_unknown_field_as_a_mistake_in_the_test():
     with pytest.raises(MistakeError, match='unknown field "running"'):
         test()
     assert not Path(".kubesim").exists()
+
+
+def test_a_setup_error_names_the_type_of_a_built_in_error():
+    @simulate(operator="controller-manager")
+    async def test(cluster):
+        await cluster.client.update(PODS, {"spec": {}})
+
+    with pytest.raises(MistakeError, match="test setup error: KeyError: 'metadata'"):
+        test()

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 from kubesim.api.resources import PODS, Resource
 from kubesim.client.observer import kind_name
-from kubesim.cluster.kinds import kind_named
+from kubesim.cluster.kinds import UnknownKindError, kind_named
 from kubesim.cluster.reader import ClusterReader
 from kubesim.history.where import CheckError, target_of
 from kubesim.kubectl import KubectlError, parse_command
@@ -94,7 +94,10 @@ class ReadLog:
         resource = given.get("resource", PODS)
         if isinstance(resource, str):
             self._no_fields.add(resource)
-            resource = kind_named(resource, self._observer.resources)
+            try:
+                resource = kind_named(resource, self._observer.resources)
+            except UnknownKindError:  # The client's coroutine raises it when the test awaits the result.
+                return result
         key = given.get("key") or given.get("name", "")
         if is_client and key and resource.namespaced:
             key = f"{given.get('namespace') or 'default'}/{key}"

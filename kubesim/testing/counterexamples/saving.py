@@ -26,7 +26,7 @@ from kubesim.testing.counterexamples.scenario import (
     scenario_files,
     write_files,
 )
-from kubesim.testing.errors import is_raised_in_kubesim
+from kubesim.testing.errors import is_crash_of, is_raised_in_kubesim
 from kubesim.testing.recorder import ClusterRecorder
 from kubesim.testing.tested_cluster import TestedCluster
 
@@ -57,7 +57,7 @@ class FinalRun:
         self._recorder.stop()
         if is_misspelling(error) and not self._cluster.custom_components:  # The crash of a component is a finding.
             return "No counterexample is saved, because this error is in the test's own code."
-        if is_raised_in_kubesim(error):
+        if is_raised_in_kubesim(error) and not is_crash_of(error, self._cluster.custom_components):
             return RAISED_IN_KUBESIM
         failure = failure_of_machine(error, machine) if machine else failure_of_test(error, self._test, case)
         try:

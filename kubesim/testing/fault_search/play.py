@@ -312,7 +312,8 @@ class Runner:
             is_setup |= is_raised_in_kubesim(error) and not is_internal(error)  # Such as an unknown field.
             if self._planned or not (is_setup or isinstance(error, ImportError) or is_from_webhook(error)):
                 raise
-            raise MistakeError(str(error)) from error
+            prefix = "" if type(error).__module__.startswith("kubesim.") else f"{type(error).__name__}: "
+            raise MistakeError(f"{prefix}{error}") from error
 
     async def _check_final_state(self, cluster: SimCluster, process: OperatorProcess) -> None:
         """Captures the final state, and compares it with the baseline."""
