@@ -1,4 +1,4 @@
-"""Simulated runs with late watch events, for a failure that only the real cluster has shown.
+"""Simulated runs with and without late watch events, for a failure that only the real cluster has shown.
 
 A seed breaks ties, but never slows a component. So a failure that needs a race does not occur with any seed.
 """
@@ -38,6 +38,13 @@ class Expected(NamedTuple):
     case: str
 
 
+class UndelayedRehearsal(Rehearsal):
+    """Ignores the test's `late_events`, as a real cluster does."""
+
+    def _delay_events(self, name: str, seconds: float) -> None:
+        pass
+
+
 class DelayedRehearsal(Rehearsal):
     """Has the delay from its start. With `expected`, it is saved when the test ends, and `saved` says where."""
 
@@ -67,3 +74,7 @@ class DelayedRehearsal(Rehearsal):
             cluster.kubectl = self.simulated.kubectl
         self.simulated.faults.late_events(*self._delay)
         return cluster
+
+    def _delay_events(self, name: str, seconds: float) -> None:
+        """The test's own `late_events` can lengthen the delay, but cannot shorten it."""
+        super()._delay_events(name, max(seconds, self._delay.seconds) if name == self._delay.component else seconds)

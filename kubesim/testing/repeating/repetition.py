@@ -21,7 +21,7 @@ from kubesim.testing.counterexamples.naming import slug
 from kubesim.testing.repeating.examples import Example, Recorded, steps_in
 from kubesim.testing.repeating.needs import Needs
 from kubesim.testing.repeating.portable_world import PortableWorld
-from kubesim.testing.repeating.races import DELAYS, Delay, DelayedRehearsal, Expected
+from kubesim.testing.repeating.races import DELAYS, Delay, DelayedRehearsal, Expected, UndelayedRehearsal
 from kubesim.testing.repeating.real_nodes import NodeLoad, by_test_name
 from kubesim.testing.repeating.real_world import RealWorld
 from kubesim.testing.repeating.rehearsal import Rehearsal
@@ -67,6 +67,10 @@ class NotRunError(Exception):
     def __init__(self, reason: str, place: str = "") -> None:
         super().__init__(reason)
         self.place = place
+
+
+class ExpiredError(NotRunError):
+    """The timeout of pytest-timeout has expired. It expires only once, so further runs would have no limit."""
 
 
 class Rehearsed(NamedTuple):
@@ -182,6 +186,7 @@ class Repetition:
         context = target.access.context
         seconds = chosen.needs.seconds + SETUP_SECONDS + (30 if chosen.needs.has_cron_jobs else 0)
         real: list[Run] = []
+        undelayed: list[Run] = []
         if fails_too_early(chosen.found, chosen.runs):
             self._tell(f"a real run will probably not decide: {TOO_EARLY}")
 
@@ -201,7 +206,10 @@ class Repetition:
             self._report(f"run {number} on {context} ({duration(seconds)}): {run.result}")
             below_run = len(self.lines)
             chosen = self._match_images(chosen, world.activity.missing_images)
-            judgement = judge(chosen.found, chosen.runs, real)
+            judgement = judge(chosen.found, chosen.runs, real, undelayed)
+            if judgement.verdict is Verdict.ONLY_REAL and any(each.has_late_events for each in chosen.runs):
+                undelayed = self._run_without_delays(chosen)
+                judgement = judge(chosen.found, chosen.runs, real, undelayed)
             if exclusion := judgement.exclusions[-1]:
                 self.lines.insert(below_run, f"  not counted: {exclusion}")
             if judgement.verdict.is_difference:
@@ -210,7 +218,7 @@ class Repetition:
                 self._look_for_race(chosen, run.failure)
             if judgement.is_final:
                 return judgement
-            if target.runs is None and (exclusion or fails_too_early(chosen.found, chosen.runs)):
+            if target.runs is None and fails_too_early(chosen.found, chosen.runs):
                 self.notes.append("Further real runs would probably end in the same way; --kubesim-runs N tries them.")
                 return judgement
             if number >= self._runs_max(chosen):
@@ -249,31 +257,55 @@ class Repetition:
         )
         return chosen._replace(first=first, runs=runs)
 
+    def _run_without_delays(self, chosen: Rehearsed) -> list[Run]:
+        """Repeats the simulated runs, and ignores the test's own `late_events`."""
+        self._tell("repeating it in kubesim without its `late_events`")
+        runs = []
+        for seed in range(FIRST_SEED, FIRST_SEED + self._target.seeds):
+            open_world = partial(self._simulate, seed=seed, loads=chosen.loads, kind=UndelayedRehearsal)
+            try:
+                runs.append(self._run(chosen.example, open_world, chosen.printed).run)
+            except ExpiredError:
+                raise
+            except NotRunError:  # Without the delay, the test has done something that a real run does not offer.
+                continue
+        return runs
+
     def _look_for_race(self, chosen: Rehearsed, failure: Failure) -> None:
         """The test's own nodes come first, because only a run on those can be saved as a scenario."""
         self._tell("repeating it in kubesim with late watch events")
         seeds = range(FIRST_SEED, FIRST_SEED + self._target.seeds)
+        is_judged = False
         for loads, delay, seed in product([{}, chosen.loads] if chosen.loads else [{}], DELAYS, seeds):
             open_world = partial(self._simulate_delay, delay, seed, loads)
             try:
                 run, _, _, error = self._run(chosen.example, partial(open_world, None), chosen.printed)
                 if error is None or not reproduces(run, failure, chosen.runs):
+                    is_judged |= not run.problem and not run.fails_as(failure)
                     continue
                 expected = Expected(
                     self._item.function, error, chosen.example.machine, self._item.name.partition("[")[2]
                 )
                 again, world, *_ = self._run(chosen.example, partial(open_world, expected), chosen.printed)
+            except ExpiredError as reason:
+                self.notes.append(f"The search for a race is incomplete: {reason}.")
+                return
             except NotRunError:  # With the delay, the test has done something that a real run does not offer.
                 continue
             assert isinstance(world, DelayedRehearsal)
             self.notes.append(f"A race may be the cause: kubesim fails in the same way with seed={seed} and {delay}.")
             self.notes += world.saved.splitlines() if again.fails_as(failure) else ()
             return
-        self.notes.append("With late watch events, kubesim does not fail in this way either.")
+        if is_judged:
+            self.notes.append("With late watch events, kubesim does not fail in this way either.")
+        else:
+            self.notes.append("The search for a race has no result, because no run with late watch events counts.")
 
-    def _simulate(self, options: dict[str, Any], seed: int, loads: dict[str, NodeLoad]) -> Rehearsal:
+    def _simulate(
+        self, options: dict[str, Any], seed: int, loads: dict[str, NodeLoad], kind: type[Rehearsal] = Rehearsal
+    ) -> Rehearsal:
         options = options | self._more_options | {"seed": seed}
-        return Rehearsal(options, self._target.driver, may_disrupt=self._target.options.allow_disruption, loads=loads)
+        return kind(options, self._target.driver, may_disrupt=self._target.options.allow_disruption, loads=loads)
 
     def _simulate_delay(
         self, delay: Delay, seed: int, loads: dict[str, NodeLoad], expected: Expected | None, options: dict[str, Any]
@@ -309,7 +341,7 @@ class Repetition:
         if world.refusal:
             raise NotRunError(world.refusal, world.refused_at)
         if error is not None and is_timeout(error):
-            raise NotRunError("the timeout of pytest-timeout has expired; `--timeout 0` disables it")
+            raise ExpiredError("the timeout of pytest-timeout has expired; `--timeout 0` disables it")
         if world.ending is None:
             raise NotRunError(f"its cluster does not start ({error!r})")
         steps = steps_in(expected)

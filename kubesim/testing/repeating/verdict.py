@@ -17,6 +17,7 @@ DEFAULT_RUNS = 3
 DEFAULT_RUNS_MAX = 10
 ADVICE = "allow more time, or check every state with `always`"
 TOO_EARLY = f"kubesim fails within {REACTION_SECONDS} s of a write, which depends on its speed; {ADVICE}"
+NEEDS_DELAY = "the test passes in kubesim only because of `late_events`, which has no effect on a real cluster"
 
 
 class Verdict(Enum):
@@ -113,17 +114,28 @@ def tally(runs: Sequence[Run], wanted: Failure | None) -> Tally:
     return Tally(failed, failed + sum(run.failure is None and not run.problem for run in runs))
 
 
-def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run]) -> Judgement:
-    """`found` is the failing run of the search. It is not counted, because the example was selected for its seed."""
+def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run], undelayed: Sequence[Run] = ()) -> Judgement:
+    """`found` is the failing run of the search. It is not counted, because the example was selected for its seed.
+
+    `undelayed` are simulated runs in which the test's own `late_events` had no effect.
+    """
     alike = _failing_alike(found, simulated)
     wanted = alike[0].failure if alike else None
     reference = [run.ending for run in alike or simulated]
-    exclusions = [_why_not_counted(run, wanted, alike or simulated) for run in real]
+    exclusions = [
+        NEEDS_DELAY
+        if wanted is None and any(each.fails_as(run.failure) for each in undelayed)
+        else _why_not_counted(run, wanted, alike or simulated)
+        for run in real
+    ]
     counted = [run for run, reason in zip(real, exclusions, strict=True) if not reason]
     failing = next((run for run in counted if run.failure is not None), None)
     ours = tally(simulated, wanted)
     theirs = tally(counted, failing and failing.failure)
-    if not counted:
+    if failing is None and NEEDS_DELAY in exclusions:
+        verdict = Verdict.UNDECIDED
+        sentence = f"{NEEDS_DELAY}."
+    elif not counted:
         verdict = Verdict.UNDECIDED
         sentence = "no real run counts."
     elif failing is not None:

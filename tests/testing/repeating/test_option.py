@@ -154,6 +154,7 @@ def test_an_unknown_context_must_be_allowed_and_is_never_used_without_the_option
     assert other.try_(*command[:-1]).code == 0
 
 
+@pytest.mark.full("real-time")
 def test_a_failure_on_the_real_cluster_alone_is_repeated_with_late_events_and_saved(served):
     parts = repeat(served, "race.py", "--kubesim-seeds=1")[2]
     for part in parts["test_plain"], parts["test_given"], parts["TestMachine::runTest"]:
