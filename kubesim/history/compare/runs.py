@@ -180,7 +180,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
 
 
 def not_compared(reports: Sequence[Report]) -> str:
-    """What these verdicts leave out. It names the workloads whose rules alone do not decide their placement."""
+    """What these verdicts leave out. It names the workloads with rules whose placement was never compared."""
     if all(report.expectations is None or report.compares_events for report in reports):
         return ""
     placements = [each for report in reports for each in report.placements.items()]

@@ -30,28 +30,32 @@ class Placement(NamedTuple):
     situation: Hashable
 
 
-def placements_of(rows: Sequence[Object]) -> dict[StepAndWorkload, Placement]:
-    """The placements of the workloads that have rules, until the first Pod is deleted or finishes.
+def placements_of(rows: Sequence[Object]) -> dict[StepAndWorkload, Placement | None]:
+    """The placements of the workloads that have rules; None after the first Pod is deleted or has finished.
 
     The scheduler counts such a Pod until it is gone, so later placements depend on the speed of the cluster.
     """
     world: MutableWorld = {}
     bound: list[str] = []
-    found: dict[StepAndWorkload, Placement] = {}
+    found: dict[StepAndWorkload, Placement | None] = {}
+    has_lost_pod = False
     step = -1
     for row in rows:
         if "step" in row:
             step += 1
         if "verb" not in row or row["kind"] not in ("Pod", "Node") or row["namespace"].startswith("kube-"):
             continue
-        if row["kind"] == "Pod" and _is_leaving(row):
-            break
+        has_lost_pod |= row["kind"] == "Pod" and _is_leaving(row)
         changed = Stored(0, row["object"])
         before = world.get(row["kind"], {}).get(changed.key)
         apply_change(world, row)
         if row["kind"] == "Pod" and before is not None and _node_of(changed) and not _node_of(before):
             bound.append(stable_name_of(changed))
-            if _pod_terms(changed) or _node_terms(changed):
+            if not _pod_terms(changed) and not _node_terms(changed):
+                continue
+            if has_lost_pod:
+                found.setdefault((step, bound[-1]), None)
+            else:
                 found[step, bound[-1]] = _placement_of(changed, world, bound)
     return found
 

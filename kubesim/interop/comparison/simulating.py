@@ -84,7 +84,7 @@ def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> Non
     for number, path in enumerate(paths, 1):
         recorded = read_run(path, keeps_rows=True)
         others = other_pods_of(recorded)
-        steps = max((step + 1 for step, _ in placements_of(recorded.rows)), default=0)
+        steps = max((step + 1 for (step, _), found in placements_of(recorded.rows).items() if found), default=0)
         if not others or not steps:
             continue
         whole = with_times_of(

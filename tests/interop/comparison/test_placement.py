@@ -122,6 +122,10 @@ def test_nothing_is_compared_after_a_deletion():
     assert (differences(report), report.placements) == ([], {"StatefulSet/web": (0,)})
 
 
+def test_a_workload_that_starts_after_a_deletion_is_listed_as_not_compared():
+    assert judged(APART, ["delete web:1 web:2"], ["delete web:1 web:1"]).placements == {"StatefulSet/web": ()}
+
+
 def test_a_step_without_a_binding_does_not_repeat_a_difference():
     report = judged(APART, ["web:1 web:2 | | web:3"], ["web:1 web:1 | | web:1"])
     assert [each[0] for each in differences(report)] == [0, 2]
