@@ -28,7 +28,8 @@ from kubesim.interop.realcluster.interruption import run_uninterrupted
 from kubesim.interop.realcluster.journal import Undo, read_undo
 from kubesim.interop.realcluster.retrying_transport import RetryingTransport
 from kubesim.interop.realcluster.safety import RUN_LABEL, is_created_by
-from kubesim.sim.clock import NANOSECONDS_PER_SECOND, Clock, parse_timestamp
+from kubesim.sim.clock import Clock, parse_timestamp
+from kubesim.sim.loop import NANOSECONDS_PER_SECOND
 from kubesim.system.processes import is_running
 
 OVERDUE_SECONDS = 30  # A Pod that still runs this long after its deletionTimestamp is stuck.
