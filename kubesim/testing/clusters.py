@@ -7,10 +7,12 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 from kubesim.api.errors import TransportError
+from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.flags.delays import extra_delays
 from kubesim.runtime.assumed_images import IN_TEST, assumed_images_notice
 from kubesim.testing.checks import Watching, check_settled
+from kubesim.testing.checks.settled import is_delayed_cache
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.counterexamples.detection import record_if_final
 from kubesim.testing.errors import BROKEN_INVARIANTS, is_finding
@@ -20,7 +22,15 @@ from kubesim.testing.tested_cluster import TestedCluster
 
 QUIET_SECONDS = 25
 LAG_SECONDS = 120  # A connection times out after 45 s, and an informer backs off for at most 60 s.
-FAULT_HINT = "The test ended during a fault. Repair it first, or use @pytest.mark.cluster(settle=False)."
+# For the verb of an active fault, the method of `cluster.faults` that ends it.
+REPAIRS = {
+    **dict.fromkeys(("crash", "stop"), 'restart("{}")'),
+    **dict.fromkeys(("partition", "hold", "slow", "drop"), 'repair("{}", "{}")'),
+    "pause": 'resume("{}")',
+    "lateEvents": 'late_events("{}", 0)',
+    "skew": 'skew("{}", 0)',
+    "fill": 'free("{}")',
+}
 
 
 class Invariants:
@@ -40,8 +50,8 @@ class Invariants:
             from kubesim.serve.checkpoint.faults import active_faults
 
             is_unsettled = isinstance(error, TransportError) or str(error).startswith(BROKEN_INVARIANTS)
-            if is_unsettled and not self._watching.violations and active_faults(self._cluster):
-                error.add_note(FAULT_HINT)
+            if is_unsettled and not self._watching.violations and (faults := active_faults(self._cluster)):
+                error.add_note(_fault_hint(self._cluster, faults))
             raise
         await self._cluster.settle(0)  # Publishes the test's last writes.
         await self.conditions.decide()
@@ -57,9 +67,20 @@ class Invariants:
             if found:  # A component may not have reconnected to the API server yet.
                 await cluster.run_for(LAG_SECONDS + sum(extra_delays(cluster.extra_config)))
                 await cluster.settle(QUIET_SECONDS)
-                found = await check_settled(cluster)
+                found = [each for each in await check_settled(cluster) if not is_delayed_cache(cluster, each)]
             violations = [*self._watching.violations, *found]
         assert not violations, "\n".join([BROKEN_INVARIANTS, *map(str, violations)])
+
+
+def _fault_hint(cluster: SimCluster, faults: list[Object]) -> str:
+    calls = []
+    for fault in faults:
+        verb, target = next(iter(fault.items()))
+        names = [target] if isinstance(target, str) else target
+        if verb in REPAIRS and set(names) <= {"*", *cluster.faults.targets()}:
+            calls.append(f"cluster.faults.{REPAIRS[verb].format(*names)}")
+    advice = f"Repair it first with {' and '.join(dict.fromkeys(calls))}, or use" if calls else "Use"
+    return f"The test ended during a fault. {advice} @pytest.mark.cluster(settle=False)."
 
 
 @asynccontextmanager

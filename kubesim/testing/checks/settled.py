@@ -26,6 +26,7 @@ from kubesim.testing.checks.watching import Violation
 
 REGISTRY = b"/registry/"
 SHOWN_MAX = 5
+CACHE_MATCHES = "an informer's cache matches the store in a settled cluster"
 
 
 async def check_settled(cluster: SimCluster) -> list[Violation]:
@@ -34,7 +35,7 @@ async def check_settled(cluster: SimCluster) -> list[Violation]:
     now = cluster.sim.clock.now()
     for owner, selection, informer in cluster.live_informers():
         found += [
-            Violation(now, "an informer's cache matches the store in a settled cluster", owner, text)
+            Violation(now, CACHE_MATCHES, owner, text)
             for text in await compare_with_store(cluster, selection, informer)
         ]
     found += [
@@ -48,6 +49,15 @@ async def check_settled(cluster: SimCluster) -> list[Violation]:
         for about, text in await compare_with_history(cluster)
     ]
     return found
+
+
+def is_delayed_cache(cluster: SimCluster, violation: Violation) -> bool:
+    """Whether `late_events` explains a stale cache. Leases are renewed even in a settled cluster."""
+    if violation.invariant != CACHE_MATCHES:
+        return False
+    hosts = cluster.faults.hosts.values()
+    names = [violation.about, *(host.name for host in hosts if violation.about in host.processes)]
+    return any(link.lag_seconds for (_, target), link in cluster.sim.network.links().items() if target in names)
 
 
 async def compare_with_store(cluster: SimCluster, selection: Selection, informer: Informer) -> list[str]:

@@ -221,9 +221,27 @@ async def test_objects_that_the_controllers_leave_alone_violate_no_invariant(clu
 
 
 async def test_a_test_that_ends_during_a_fault_gets_a_hint() -> None:
-    with pytest.raises(TransportError, match="settle=False"):
+    with pytest.raises(TransportError, match=r'with cluster.faults.restart\("apiserver"\), or use .*settle=False'):
         async with checked_cluster(nodes=1, without=("scheduler", "controller-manager")) as cluster:
             cluster.faults.crash("apiserver")
+
+
+@pytest.mark.parametrize("target", ["controller-manager", "control-plane"])
+async def test_a_test_can_end_while_watch_events_are_delayed(cluster: SimCluster, target: str) -> None:
+    cluster.faults.late_events(target, 5)
+
+
+async def test_a_delay_does_not_excuse_the_stale_cache_of_another_component() -> None:
+    async def end_during_faults() -> None:
+        async with checked_cluster(nodes=1, without=("leader-election",)) as cluster:
+            cluster.faults.late_events("controller-manager", 5)
+            cluster.faults.pause("scheduler")
+            await cluster.kubectl("run web --image=nginx")
+
+    with pytest.raises(AssertionError, match="in a settled cluster: scheduler") as failure:
+        await end_during_faults()
+    assert "settled cluster: controller-manager" not in str(failure.value)
+    assert 'late_events("controller-manager", 0)' in failure.value.__notes__[0]
 
 
 def with_spec(stored: Stored, fields: Object) -> Stored:
