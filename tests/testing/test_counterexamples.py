@@ -235,6 +235,27 @@ def test_a_misspelled_method_is_no_counterexample_but_a_missing_object_is():
     assert not is_misspelling(failure.value)
 
 
+def test_a_failed_assertion_shows_the_name_of_the_reader():
+    async def report(cluster):
+        with pytest.raises(AssertionError, match=r"where 0 = count\('pods'\)"):
+            assert cluster.count("pods") == 1
+        await run_web(cluster)
+
+    notes_of(report)
+
+
+def test_the_report_explains_a_key_without_its_namespace():
+    async def read(cluster):
+        await run_web(cluster)
+        assert cluster.get("pods", "web") is None
+        assert cluster.get("nodes", "node-1")
+        assert cluster.get("pods", "default/web")
+
+    notes = notes_of(read)
+    assert 'No Pod has the key "web", because a key starts with the namespace.' in notes
+    assert notes.count("has the key") == 1
+
+
 def test_an_unwritable_directory_does_not_hide_the_failure():
     Path(".kubesim").touch()
     assert "could not be saved" in notes_of(run_web)

@@ -57,9 +57,14 @@ def _is_built_in(stored: Stored) -> bool:
 def _describe_absence(world: World, kind: str, keys: Sequence[str]) -> str:
     if not keys:
         return f"No {kind} exists, apart from those of the system." if world[kind] else f"No {kind} exists."
-    if any(each.name == keys[0] for each in world[kind].values()):
-        return f'No {kind} has the key "{keys[0]}", because a key starts with the namespace.'
-    return f"{kind} {keys[0].removeprefix('default/')} does not exist."
+    return namespace_hint(world, kind, keys[0]) or f"{kind} {keys[0].removeprefix('default/')} does not exist."
+
+
+def namespace_hint(world: World, kind: str, key: str) -> str:
+    """Explains a key that is only the name of a namespaced object; "" for any other key."""
+    if any(each.name == key != each.key for each in world.get(kind, {}).values()):
+        return f'No {kind} has the key "{key}", because a key starts with the namespace.'
+    return ""
 
 
 def _describe_fields(stored: Stored, reads: Reads) -> Iterator[str]:

@@ -10,9 +10,8 @@ import inspect
 import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import partial
 from linecache import getlines
-from types import CodeType, FrameType
+from types import CodeType, FrameType, MethodType
 from typing import Any, NamedTuple
 
 from kubesim.api.resources import PODS, Resource
@@ -55,7 +54,7 @@ class ReadLog:
             (cluster.client, ("get", "list")),
         ):
             for name in names:
-                setattr(owner, name, partial(self._read, getattr(owner, name), is_client=owner is not cluster))
+                self._follow(owner, name, is_client=owner is not cluster)
 
     @property
     def objects(self) -> list[str]:
@@ -85,6 +84,16 @@ class ReadLog:
                 resource, name = target_of(kind if "/" in kind else "/".join([kind, *words[1:2]]))
                 self._note(resource, f"{namespace}/{name}" if name and resource.namespaced else name, fields)
             self._note_callers(inspect.currentframe(), is_direct=False)
+
+    def _follow(self, owner: object, name: str, *, is_client: bool) -> None:
+        """Replaces a method with one of the same name, which pytest prints in a failed assertion."""
+        method = getattr(owner, name)
+
+        def read(_: object, /, *arguments: Any, **named: Any) -> object:
+            return self._read(method, *arguments, is_client=is_client, **named)
+
+        read.__name__ = name
+        setattr(owner, name, MethodType(read, owner))
 
     def _read(self, method: Callable[..., object], *arguments: Any, is_client: bool, **named: Any) -> object:
         result = method(*arguments, **named)

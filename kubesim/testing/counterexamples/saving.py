@@ -14,7 +14,7 @@ from kubesim.history.recording.scope import APPENDIX
 from kubesim.lessons.scenario.counterexample import end_of_failure, reads_of
 from kubesim.lessons.scenario.schema import Counterexample
 from kubesim.lessons.scenario.state_facts import facts_of
-from kubesim.lessons.scenario.state_text import describe_state
+from kubesim.lessons.scenario.state_text import describe_state, namespace_hint
 from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE
 from kubesim.testing.counterexamples.journal import MANIFESTS, YAML_SUFFIXES, Journal
 from kubesim.testing.counterexamples.naming import Failure, failure_of_machine, failure_of_test, is_misspelling, node_id
@@ -61,9 +61,13 @@ class FinalRun:
             return RAISED_IN_KUBESIM
         failure = failure_of_machine(error, machine) if machine else failure_of_test(error, self._test, case)
         try:
-            return self._save(self._with_unique_name(failure, case))
+            return "\n".join([*self._key_hints(), self._save(self._with_unique_name(failure, case))])
         except Exception as problem:  # It must not replace the test's failure.
             return f"The counterexample could not be saved: {type(problem).__name__}: {problem}"
+
+    def _key_hints(self) -> list[str]:
+        reads = (each.partition(" ") for each in self._reads.objects)
+        return [hint for kind, _, key in reads if (hint := namespace_hint(self._cluster.observer.latest, kind, key))]
 
     def _save(self, failure: Failure) -> str:
         directory = Path(".kubesim", failure.module, failure.name)
