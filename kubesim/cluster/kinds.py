@@ -35,7 +35,7 @@ class UnknownFieldError(LookupError):
 
     def __init__(self, resource: Resource, name: str, fields: StatusFields) -> None:
         known = sorted(fields)
-        problem = unknown(f'field "{name}" in the status of {resource.qualified}', name, known)
+        problem = unknown(f'field "{name}" in the status of {resource.qualified}', name, known, cutoff=0.75)
         choices = f"there are {', '.join(known)}" if known else "there are none"
         super().__init__(f"{problem} ({choices}; for any other field, filter the result of `all`)")
 

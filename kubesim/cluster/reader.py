@@ -75,6 +75,9 @@ class ClusterReader:
             elif fields is None or name in fields:
                 omitted = (fields or {}).get(name)
                 found = [obj for obj in found if _has_status(obj, name, wanted, omitted)]
+            elif name == "ready":
+                hint = "; for a number of Pods, use `readyReplicas`" if "readyReplicas" in fields else ""
+                raise TypeError(f"`ready` takes True or False, not {wanted!r}{hint}")
             else:
                 raise UnknownFieldError(resource, name, fields)
         return len(found)

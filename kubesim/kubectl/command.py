@@ -296,9 +296,9 @@ def targets(words: tuple[str, ...]) -> list[tuple[Resource, str]]:
     return found
 
 
-def unknown(what: str, word: str, known: Sequence[str]) -> str:
-    """An error message for an unknown name, suggesting the closest known one."""
+def unknown(what: str, word: str, known: Sequence[str], *, cutoff: float = 0.6) -> str:
+    """An error message for an unknown name, suggesting the closest known one if its similarity reaches `cutoff`."""
     import difflib
 
-    near = difflib.get_close_matches(word, known, n=1)
+    near = difflib.get_close_matches(word, known, n=1, cutoff=cutoff)
     return f"unknown {what}" + (f'; did you mean "{near[0]}"?' if near else "")

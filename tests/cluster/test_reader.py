@@ -123,13 +123,21 @@ async def test_an_omitted_field_matches_its_zero_value_and_none(cluster):
     [
         ("pods", {"nodeName": "node-1"}, 'unknown field "nodeName" in the status of pods'),
         ("deploy", {"ready_replicas": 1}, 'did you mean "readyReplicas"'),
-        ("deploy", {"ready": 3}, "there are .*readyReplicas"),
+        ("pods", {"namespace": "shop"}, r'"namespace" in the status of pods \(there are'),
+        ("pods", {"pahse": "Running"}, 'did you mean "phase"'),
         ("configmaps", {"phase": "Active"}, "there are none"),
     ],
 )
 async def test_a_field_that_the_kind_cannot_have_is_an_error_even_without_objects(cluster, kind, status, message):
     with pytest.raises(LookupError, match=message):
         cluster.count(kind, **status)
+
+
+async def test_ready_takes_true_or_false(cluster):
+    with pytest.raises(TypeError, match=r"`ready` takes True or False, not 'True'$"):
+        cluster.count("pods", ready="True")
+    with pytest.raises(TypeError, match="not 3; for a number of Pods, use `readyReplicas`"):
+        cluster.count("deploy", ready=3)
 
 
 async def test_the_fields_of_a_custom_kind_come_from_its_schema(cluster):
