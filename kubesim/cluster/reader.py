@@ -63,8 +63,9 @@ class ClusterReader:
         """Counts the objects of `resource` with the given `status` fields: `count("pods", phase="Running")`.
 
         `ready=True` counts the objects that are ready, as for `all_ready`, and `ready=False` the others. Neither counts
-        a terminating object. For a custom kind, they compare `status.ready` instead, if the schema declares that field
-        or the object has it. Any other unknown field raises LookupError.
+        a terminating object. If a custom kind's schema declares `status.ready` or allows any field, they compare that
+        field instead, unless it is undeclared and the object has only a condition such as Ready.
+        Any other unknown field raises LookupError.
         """
         resource = self._find_kind(resource)
         found = [stored.object for stored in self.all(resource)]
@@ -124,12 +125,14 @@ class ClusterReader:
 
     def _select_by_readiness(self, resource: Resource, objects: list[Object], *, wanted: bool) -> list[Object]:
         """Only a custom kind's `status.ready` is compared, because that of a Job is a number of Pods."""
-        is_custom = built_in_status_fields(resource) is None
-        is_declared = "ready" in (self._status_fields(resource) or ())
+        fields = self._status_fields(resource)
+        can_have_field = built_in_status_fields(resource) is None and (fields is None or "ready" in fields)
         readiness = self._readiness(resource)
 
         def matches(obj: Object) -> bool:
-            if is_custom and (is_declared or "ready" in (obj.get("status") or ())):
+            has_condition = any(condition(obj, kind) for kind in READY_CONDITIONS)
+            has_field = "ready" in (obj.get("status") or ())
+            if can_have_field and (fields is not None or has_field or not has_condition):
                 return _has_status(obj, "ready", wanted, None)
             return not _is_terminating(obj) and readiness(obj) == wanted
 

@@ -161,8 +161,9 @@ async def test_a_status_without_declared_fields_can_have_any_field(cluster, sche
         ({"conditions": [{"type": "Ready", "status": "True"}]}, [1, 0]),
         ({"conditions": [{"type": "Ready", "status": "False"}]}, [0, 1]),
         ({"conditions": [{"type": "Ready", "status": "True"}], "ready": False}, [0, 1]),
+        ({"phase": "Creating"}, [0, 0]),
     ],
 )
-async def test_an_undeclared_field_ready_is_compared_only_if_the_object_has_it(cluster, status, counts):
+async def test_an_undeclared_field_ready_is_compared_unless_the_object_has_only_a_condition(cluster, status, counts):
     await create_custom(cluster, {"x-kubernetes-preserve-unknown-fields": True}, status)
     assert [cluster.count("sites", ready=each) for each in (True, False)] == counts
