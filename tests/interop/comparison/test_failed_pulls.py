@@ -1,4 +1,4 @@
-"""A comparison with a real cluster that could not pull an image. A simulated run stands in for that cluster."""
+"""A comparison with a real cluster that could not pull an image. A simulated run replaces that cluster."""
 
 from __future__ import annotations
 
