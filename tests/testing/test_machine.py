@@ -13,6 +13,7 @@ from hypothesis.stateful import initialize, invariant, rule
 
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS
 from kubesim.testing import ClusterMachine, checked_cluster, never
+from kubesim.testing.checks import Violation
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.server import Server
 from kubesim.testing.sweep_runs import SWEEP
@@ -261,7 +262,7 @@ def test_a_run_may_end_during_a_fault(fault):
 
 def test_a_run_whose_faults_are_repaired_gets_the_checks_of_a_settled_cluster(monkeypatch):
     async def check_settled(_):
-        return ["a stale cache"]
+        return [Violation(0, "a stale cache", "scheduler", "")]
 
     def act(machine):
         machine.fault("pause", "scheduler")

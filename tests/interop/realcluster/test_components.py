@@ -281,7 +281,7 @@ def test_a_large_version_skew_is_rejected_unless_allowed(text: str) -> None:
 
 def test_the_server_must_be_reachable_and_report_its_version(served: Any) -> None:
     async def test(sim: Simulation, transport: HttpTransport) -> None:
-        assert await get_server_version(transport) == ServerVersion("v1.36.2", 1, 36)
+        assert await get_server_version(transport) == ServerVersion("v1.36.2", 1, 36, is_kubesim=True)
 
     served(test)
     with pytest.raises(RealClusterError, match=r"^x does not report its version$"):
