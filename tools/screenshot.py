@@ -1,4 +1,4 @@
-"""Records the README's animations, and takes the manual's pictures in docs/pictures/.
+"""Records the animations in docs/, and takes the manual's pictures in docs/pictures/.
 
 `make screenshot`, or `python -m tools.screenshot [NAME...]`; needs chromium. A NAME is a key of ANIMATIONS or PICTURES.
 """

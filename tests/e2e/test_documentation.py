@@ -53,6 +53,7 @@ NEEDS_A_REAL_CLUSTER = ("kubesim.interop.realcluster.session",)
 OF_THE_READER = ("WebsiteController", "my-tool")  # A snippet that uses them is only read, and its imports are tried.
 # By tests/cli/teach/test_new.py, test_go_operators.py, test_teacher.py and test_tutorial_pages.py.
 FOLLOWED_IN_ORDER = (
+    "README.md",
     "docs/writing-courses.md",
     "docs/writing-lessons.md",
     "docs/tutorials/",
@@ -228,7 +229,7 @@ def test_a_snippet_runs(name: str, code: str, tmp_path: Path) -> None:
 
 
 def served_commands() -> dict[str, list[Shown]]:
-    """Page -> what a reader types there with a cluster of `kubesim start`. The README is last, for it deletes it."""
+    """Page -> what a reader types there with a cluster of `kubesim start`."""
     played = set(simulated())
     found: dict[str, list[Shown]] = {}
     for each in everything():
@@ -237,7 +238,7 @@ def served_commands() -> dict[str, list[Shown]]:
         is_other = each.text.startswith(("kubesim run ", "kubectl uses "))  # Run elsewhere, or no command at all.
         if is_typed_here and is_command and each.is_concrete and not is_other:
             found.setdefault(each.page, []).append(each)
-    return dict(sorted(found.items(), key=lambda page: page[0] == "README.md"))
+    return found
 
 
 @pytest.mark.full("programs")
@@ -265,12 +266,11 @@ def test_the_commands_for_a_served_cluster_work_in_order(served: Any, tmp_path: 
             served.kubesim("delete", "--all")
             served.kubesim("start")
             served.kubesim("speed", "30")
-        elif page != "README.md":
+        else:
             served.kubectl("config", "use-context", "kubesim")  # A page may have made another cluster.
             served.kubesim("node", "start", "node-2")  # A page may have stopped it: Pods there would not go.
             served.kubectl("delete", "deployment,pod,networkpolicy", "--all")
             served.kubectl("delete", "service", "--selector=!provider")
-    served.kubesim("start")  # For those who delete it.
     assert failed == []
 
 
