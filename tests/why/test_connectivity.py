@@ -211,3 +211,26 @@ async def test_a_ping_an_external_name_and_a_pending_external_ip_do_not_explain_
     assert "The name of Service" not in str(ask(cluster, "pod/client")["said"])
     for name in ("db-0", "db-0.db.default.cluster.local"):
         assert "db-0.db.default.svc" in str(await explain_object(cluster, {"object": f"{name}:80", "from": "client"}))
+
+
+@pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [
+        (lambda faults: None, "within a second (minSyncPeriod)"),
+        (lambda faults: faults.crash("kube-proxy/node-1"), "The kube-proxy of node-1 crashed"),
+        (lambda faults: faults.partition("kube-proxy/node-1", "apiserver"), "cannot reach the API server"),
+    ],
+    ids=["late", "crashed", "partitioned"],
+)
+async def test_a_refusal_in_spite_of_ready_endpoints_is_explained_by_the_nodes_rules(cluster, fault, expected):
+    await apply(cluster, BASE)
+    await cluster.run_for(45)
+    await cluster.kubectl.run("set selector service web app=other")
+    await cluster.run_for(0.1)
+    fault(cluster.faults)
+    await cluster.kubectl.run("set selector service web app=web")
+    await cluster.run_for(0.1)
+    text = " ".join((await explain_object(cluster, {"object": "http://web", "from": "client"}))["said"])
+    assert "Service web has ready endpoints, but the rules of node-1 do not have them yet." in text
+    assert expected in text

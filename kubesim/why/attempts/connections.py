@@ -59,6 +59,8 @@ def _rejected(past: History, case: Case, service: Stored) -> Cause:
         served = endpoints_of(slices_of(past, service.object))
         is_port_unserved = not all(served.get((each.get("name", ""), each["protocol"])) for each in _ports(service))
         is_blocked = is_port_unserved or not ready_endpoints(past, service.object)
+        if not is_blocked and not case.revision and "endpoints" in failure.reason:
+            return _rules_without_endpoints(past, failure.node, service)
         return Cause(sentence(words), blocked=service if is_blocked else None, persists=is_blocked)
     is_internal = failure.address == field(service.object, "spec.clusterIP")
     policy = "internalTrafficPolicy" if is_internal else "externalTrafficPolicy"
@@ -70,6 +72,15 @@ def _rejected(past: History, case: Case, service: Stored) -> Cause:
         + ("." if is_internal else ", but replaces the client's address."),
         persists=field(service.object, f"spec.{policy}") == "Local" and failure.node not in nodes,
     )
+
+
+def _rules_without_endpoints(past: History, node: str, service: Stored) -> Cause:
+    """Explains a request that is rejected now, although the Service has ready endpoints."""
+    text = f"Service {service.name} has ready endpoints, but the rules of {node} do not have them yet."
+    cause = _outdated_rules(past, node, text)
+    if cause.persists:
+        return cause
+    return cause._replace(text=f"{text} kube-proxy usually adds them within a second (minSyncPeriod).")
 
 
 def _ports(service: Stored) -> list[Object]:
