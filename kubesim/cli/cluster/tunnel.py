@@ -37,6 +37,7 @@ def tunnel(profile_name: str, home: Path) -> None:
     if not any(addon["enabled"] and addon["name"] in ALLOCATORS for addon in ask(profile, "GET", "addons")["addons"]):
         ask(profile, "POST", "addons/metallb/enable")
         click.echo("addon metallb is enabled, so that LoadBalancer Services get an external IP", err=True)
+        click.echo("The addon stays enabled after Ctrl-C. Unlike on minikube, Services keep their IPs.", err=True)
     click.echo("External IPs work only inside the cluster; use the addresses below. Ctrl-C closes them.", err=True)
 
     services = ask(profile, "GET", "/api/v1/services")["items"]
