@@ -15,9 +15,11 @@ from kubesim.api.views import Node, Pod
 from kubesim.history.decision_text import format_list
 from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.sim import subject_name
+from kubesim.why.observations import is_selected
 from kubesim.why.outages import api_outage, node_outage
 from kubesim.why.ownership import is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
+from kubesim.why.references.network import backends
 from kubesim.why.state import pods_on
 from kubesim.why.statement import Statement
 
@@ -139,20 +141,26 @@ def _single_node(past: History, workload: Stored, pods: list[Stored], schedulabl
             yield Statement(f"{text} {NEVER_MOVES}", REBALANCE)
 
 
-def unnoticed_outages(past: History, workload: Stored) -> Iterator[Statement]:
-    """Reports the nodes that are down while a workload's Pods on them still show as Ready."""
-    if workload.object["kind"] not in WORKLOADS:
+def unnoticed_outages(past: History, stored: Stored) -> Iterator[Statement]:
+    """Reports the nodes that are down while their Pods of a workload, a Service or an Ingress still show as Ready."""
+    if stored.object["kind"] not in (*WORKLOADS, "Service", "Ingress"):
         return
     api = api_outage(past)  # `obstacles` reports it.
     for node in past.living("Node"):
         if (down := node_outage(past, node.name)) is None or (api is not None and api.text in down.text):
             continue
         pods = [pod for pod in pods_on(past, node.name) if is_active(pod.object) and is_ready(pod.object)]
-        if names := [pod.name for pod in pods if is_controlled_by(past, pod, workload)]:
+        if names := [pod.name for pod in pods if _depends_on(past, stored, pod)]:
             stale = f"The control plane has not noticed that yet, so it still counts {format_list(names)} as ready."
             if not is_ready(node.object):
                 stale = f"The control plane still counts {format_list(names)} as ready."
             yield replace(down, text=f"{down.text} {stale}")
+
+
+def _depends_on(past: History, stored: Stored, pod: Stored) -> bool:
+    if stored.object["kind"] == "Ingress":
+        return any(is_selected(service, pod) for _, service in backends(past, stored))
+    return is_selected(stored, pod) if stored.object["kind"] == "Service" else is_controlled_by(past, pod, stored)
 
 
 def empty_node(past: History, node: Stored, reasons: list[Statement]) -> Iterator[Statement]:
