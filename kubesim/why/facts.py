@@ -67,7 +67,7 @@ def _with_own_facts(past: History, stored: Stored, reasons: list[Statement]) -> 
     if any(each.is_blocking for each in reasons):
         is_idle = all(each.rule == "cronjob.next-run" for each in reasons if each.is_blocking)
         recent = recent_activity(past, stored) if is_idle else []
-        return [*late_run(past, reasons[0]), *reasons, *recent, *_no_progress_deadline(stored)]
+        return [*late_run(past, reasons[0]), *_without_restart(reasons), *recent, *_no_progress_deadline(stored)]
     if stored.object["kind"] == "Pod":
         return [
             *reasons[:1],
@@ -82,8 +82,13 @@ def _with_own_facts(past: History, stored: Stored, reasons: list[Statement]) -> 
     recent = unreported(recent_activity(past, stored), [each for each in reasons if each.decision])
     routine = reasons[len(leading) :]
     if not any(each.text.endswith(TEMPLATE_UNCHANGED) for each in recent):
-        routine = [replace(each, remedy="") if each.rule in ROUTINE else each for each in routine]  # A restart.
+        routine = _without_restart(routine)
     return [*manual_scaling(past, stored), *leading, *recent, *routine]
+
+
+def _without_restart(reasons: list[Statement]) -> list[Statement]:
+    """Removes the advice to restart a workload. It fits only after an edit that has started no rollout."""
+    return [replace(each, remedy="") if each.rule in ROUTINE else each for each in reasons]
 
 
 def _related_facts(past: History, stored: Stored, reasons: list[Statement]) -> list[Statement]:

@@ -345,6 +345,18 @@ async def test_an_optional_reference_is_last_and_is_omitted_beside_a_real_cause(
 
 
 @pytest.mark.cluster(nodes=1)
+@pytest.mark.parametrize(("other", "is_listed"), [("demo-data-config", False), ("x", False), ("oauth-confg", True)])
+async def test_an_optional_object_is_reported_once_and_only_with_a_misspelled_name(
+    cluster: SimCluster, other: str, is_listed: bool
+) -> None:
+    source = {"name": "oauth-config", "optional": True}
+    env = [{"name": key, "valueFrom": {"configMapKeyRef": source | {"key": key}}} for key in "AB"]
+    answer = await answer_after(cluster, [f"create configmap {other}", web({"env": env})], "deploy/web")
+    (text,) = [each for each in answer["reasons"] if "oauth-config" in each]
+    assert (f"there is {other}" in text) == is_listed
+
+
+@pytest.mark.cluster(nodes=1)
 async def test_a_request_that_the_user_wrote_is_not_called_a_default(cluster: SimCluster) -> None:
     resources = {"limits": {"cpu": "64"}, "requests": {"cpu": "64"}}
     answer = await answer_after(cluster, [web({"resources": resources})], "deploy/web")

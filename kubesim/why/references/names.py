@@ -111,8 +111,9 @@ def _check(past: History, stored: Stored, row: Name, found: Field) -> Iterator[U
     key = key_of(namespace, found.value)
     if is_built_in(kind, namespace, found.value):
         return
-    verb = "has that optional reference" if found.parent.get("optional") else REFERS
-    if finding := find_missing(past, kind, namespace, found.value):
+    is_optional = bool(found.parent.get("optional"))
+    verb = "has that optional reference" if is_optional else REFERS
+    if finding := find_missing(past, kind, namespace, found.value, is_optional=is_optional):
         if kind == "Role" and (past.get("ClusterRole", found.value) or is_built_in("ClusterRole", "", found.value)):
             finding = f"{finding.removesuffix('.')}; there is a ClusterRole with that name."
         text = f"{cite(finding, stored, found.path, verb)} {row.effect}".rstrip()

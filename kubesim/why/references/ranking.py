@@ -78,9 +78,19 @@ def with_references(past: History, stored: Stored | None, reasons: list[Statemen
     leading = distinct(Statement(each.text, root=each.root) for each in causes)[:REPORTED_MAX]
     if leading or any(each.is_blocking and each.rule not in TIMERS for each in reasons):
         return [*leading, *fitted]
-    others = sorted(found[subject_name(stored)], key=lambda each: not each.is_notable)[:REPORTED_MAX]
+    others = sorted(_first_of_each_finding(found[subject_name(stored)]), key=lambda each: not each.is_notable)[
+        :REPORTED_MAX
+    ]
     notable = [Statement(each.text) for each in others if each.is_notable and reasons and reasons[0].rule in ROUTINE]
     return distinct([*notable, *reasons, *(Statement(each.text) for each in others)])
+
+
+def _first_of_each_finding(references: list[Unresolved]) -> list[Unresolved]:
+    """Several fields can name the same missing object. Their texts differ only after the first sentence."""
+    first: dict[str, Unresolved] = {}
+    for each in references:
+        first.setdefault(each.text.partition(". ")[0], each)
+    return list(first.values())
 
 
 def _causes_of(past: History, statement: Statement, found: dict[str, list[Unresolved]]) -> list[Unresolved]:

@@ -17,6 +17,7 @@ from kubesim.why.references.reference import POD_SPECS, title
 from kubesim.why.statement import age
 
 SIMILAR = 0.7  # The smallest similarity of a near miss.
+MISSPELLED = 0.85  # The smallest similarity of a typo. A common ending such as `-config` is not enough.
 COMPARED_MAX = 500
 # Every cluster has these, so they are listed only if they are similar.
 BUILT_IN_NAMES = ("ConfigMap kube-root-ca.crt", "Service kubernetes", "ServiceAccount default")
@@ -69,24 +70,25 @@ def _namespaces(objects: Iterable[Stored]) -> str:
     return f"namespace{'s' * (len(names) > 1)} {format_list(names)}"
 
 
-def find_missing(past: History, kind: str, namespace: str, name: str) -> str:
+def find_missing(past: History, kind: str, namespace: str, name: str, *, is_optional: bool = False) -> str:
     """Describes an object if it is known not to exist."""
     is_missing = past.knows(kind, namespace) and past.get(kind, key_of(namespace, name)) is None
-    return describe_missing(past, kind, namespace, name) if is_missing else ""
+    return describe_missing(past, kind, namespace, name, is_optional=is_optional) if is_missing else ""
 
 
-def describe_missing(past: History, kind: str, namespace: str, name: str) -> str:
+def describe_missing(past: History, kind: str, namespace: str, name: str, *, is_optional: bool = False) -> str:
     """`There is no Service kv in namespace shop; there are kv-master and kv-replica.`
 
-    `namespace` is "" for a cluster-scoped kind.
+    `namespace` is "" for a cluster-scoped kind. An optional object is often absent on purpose, so another name is
+    listed only if it suggests a typo.
     """
     missing = f"{kind} {name}{_scope(namespace)}"
     if not past.knows(kind, namespace):
         return f"The history does not record whether there is a {missing}."
-    return "; ".join([f"There is no {missing}", *_alternatives(past, kind, namespace, name)]) + "."
+    return "; ".join([f"There is no {missing}", *_alternatives(past, kind, namespace, name, is_optional)]) + "."
 
 
-def _alternatives(past: History, kind: str, namespace: str, name: str) -> Iterator[str]:
+def _alternatives(past: History, kind: str, namespace: str, name: str, is_optional: bool) -> Iterator[str]:
     key = key_of(namespace, name)
     if deletion := next(past.life(f"{kind} {key}"), None):
         yield f"it was deleted {age(deletion.time_ns, past.now_ns)}"
@@ -94,6 +96,8 @@ def _alternatives(past: History, kind: str, namespace: str, name: str) -> Iterat
     names = [each.name for each in objects if each.namespace == namespace]
     if namespace and not names and past.keys("Namespace") and find_missing(past, "Namespace", "", namespace):
         yield "that namespace does not exist"
+    if is_optional:
+        names = [each for each in near_names(name, names) if similarity(name, each) >= MISSPELLED]
     if near := near_names(name, names):
         yield there_are(near)
     if elsewhere := [each for each in objects if each.name == name]:
