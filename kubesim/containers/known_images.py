@@ -42,6 +42,18 @@ BUILD_TOOLS = "curl wget git ssh hg svn ps top free pgrep pkill gcc g++ make unz
 APACHE = "apache2-foreground"  # The web server of PHP images.
 USERS = {"": 0, "root": 0, "curl_user": 100, "nginx": 101, "nonroot": 65532, "nobody": 65534}
 FIRST_USER = 1000
+# The default ports of these images are rarely used for anything else, so they identify a custom image.
+IDENTIFIED_BY_PORT = (
+    "cassandra",
+    "elasticsearch",
+    "kafka",
+    "mongo",
+    "mssql/server",
+    "mysql",
+    "postgres",
+    "rabbitmq",
+    "redis",
+)
 
 
 class Requirement(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
@@ -202,6 +214,14 @@ def known_image(image: str, default_cpu_milli: int = IDLE_CPU_MILLI) -> KnownIma
         is_complete=repository.startswith(OFFICIAL), demands=found.demands if is_that else (),
         behaviour=msgspec.structs.replace(found.behaviour, cpu_milli=cpu_milli),
     )  # fmt: skip
+
+
+def stores_data(container: Mapping[str, Any]) -> bool:
+    """Whether a container has the image or the port of a database or a message broker."""
+    if (known := known_image(container["image"])) is not None:
+        return known.stores_data
+    ports = {each["containerPort"] for each in container.get("ports") or ()}
+    return any(row(key).ports[0] in ports for key in IDENTIFIED_BY_PORT)
 
 
 def _variant(found: KnownImage, tag: str) -> KnownImage:

@@ -33,6 +33,7 @@ from kubesim.why.diagnosis import diagnose
 from kubesim.why.evidence import with_evidence
 from kubesim.why.facts import with_facts
 from kubesim.why.ingress_backends import with_backends
+from kubesim.why.lost_data import lost_data
 from kubesim.why.observations import fixed_node, pending_load_balancer
 from kubesim.why.omissions import omissions, unknown_programs, with_skipped_programs
 from kubesim.why.outages import api_outage
@@ -162,7 +163,7 @@ def why(past: History, resource: Resource, key: str, *, attempts: bool = True) -
         shows_failure=shows_failure,
         cause=None if stored is None else diagnose(past, stored, reasons),
         changes=changes,
-        notes=[*_notes(past, standing, reasons), *unknown_programs(past, stored)],
+        notes=[*lost_data(past, stored), *_notes(past, standing, reasons), *unknown_programs(past, stored)],
         awaited=[] if past.source is Source.SNAPSHOT else deadlines_of(past, stored, reasons),
         lines=chain.lines(),
         seconds=past.now_ns / 1e9,

@@ -1,0 +1,88 @@
+"""The answers about Services and workloads while a node is down, and after their Pods were replaced."""
+
+import pytest
+
+from kubesim.addons import Addons
+from kubesim.serve.control.why import explain_object
+from tests.explained import ask, said
+from tests.why.test_questions import run_step
+
+pytestmark = pytest.mark.cluster(nodes=2)
+
+ON_NODE_2 = {"nodeSelector": {"kubernetes.io/hostname": "node-2"}}
+MOUNT = {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+EMPTY_DIR = {"volumes": [{"name": "data", "emptyDir": {}}]}
+HOST_PATH = {"volumes": [{"name": "data", "hostPath": {"path": "/mnt"}}]}
+REDIS = {"image": "redis"}
+CUSTOM_POSTGRES = {"image": "example.com/ledger:1", "ports": [{"containerPort": 5432}]}
+
+
+async def run_steps(cluster, *steps):
+    for step in steps:
+        await run_step(cluster, step, [])
+
+
+def data_notes(cluster, wanted):
+    return [each for each in ask(cluster, wanted)["notes"] if "without the data" in each]
+
+
+@pytest.mark.parametrize("replicas", [1, 2])
+async def test_a_service_and_its_ingress_name_a_stopped_node_before_the_control_plane_notices_it(cluster, replicas):
+    await run_steps(cluster, "cordon node-2")
+    await Addons(cluster).enable("ingress")
+    await run_steps(cluster, {"Deployment/other": {}}, 30, "uncordon node-2")
+    await run_steps(cluster, {"Deployment/web": {"replicas": replicas, "pod": ON_NODE_2 if replicas == 1 else {}}})
+    for name in ("web", "other"):
+        await run_steps(cluster, f"expose deploy {name} --port=80", f"create ingress {name} --rule={name}/*={name}:80")
+    await run_steps(cluster, 70, {"stop": "node-2"}, 5)
+    (pod,) = [pod.name for pod in cluster.pods(owner="web") if pod.object["spec"]["nodeName"] == "node-2"]
+    for kind in ("svc", "ingress"):
+        summary = ask(cluster, f"{kind}/web")["summary"]
+        assert summary["headline"].endswith(f"has not noticed that yet, so it still counts {pod} as ready.")
+        assert "kubesim node start node-2" in summary["remedies"][0]
+        assert "node-2" not in said(cluster, f"{kind}/other")
+
+
+async def test_no_restart_is_advised_while_the_replaced_pod_is_terminating(cluster):
+    await run_steps(cluster, {"Deployment/web": {"replicas": 2}}, 20, {"stop": "node-2"}, 420)
+    answer = ask(cluster, "deploy/web")
+    assert "stays Terminating" in str(answer["reasons"])
+    assert "rollout restart" not in str(answer["remedies"])
+
+
+@pytest.mark.parametrize(
+    ("container", "pod", "place"),
+    [
+        (CUSTOM_POSTGRES | MOUNT, EMPTY_DIR, "an emptyDir"),
+        (REDIS, {}, "its file system"),
+        (REDIS | MOUNT, HOST_PATH, ""),
+        (REDIS | {"command": ["sleep", "1d"]}, {}, ""),
+        (MOUNT, EMPTY_DIR, ""),
+    ],
+)
+async def test_a_database_without_a_persistent_volume_loses_its_data_with_its_pod(cluster, container, pod, place):
+    await run_steps(cluster, {"StatefulSet/db": {"container": container, "pod": pod | ON_NODE_2}}, 60)
+    assert data_notes(cluster, "sts/db") == []
+    await run_steps(cluster, {"stop": "node-2"}, 420, {"restart": "node-2"}, 60)
+    for wanted in ("sts/db", "pod/db-0"):
+        assert [place in each for each in data_notes(cluster, wanted)] == [True] * bool(place)
+    assert (await explain_object(cluster, {}))["problems"] == []
+
+
+@pytest.mark.parametrize(
+    ("steps", "is_lost"),
+    [
+        (["delete pod -l app=db"], True),
+        (["delete pod -l app=db --force"], True),
+        (["rollout restart deploy/db"], True),
+        (["scale deploy/db --replicas=2"], False),
+        (["scale deploy/db --replicas=2", 30, "scale deploy/db --replicas=1"], False),
+        (["set image deploy/db main=redis:nope", 30, "rollout undo deploy/db"], False),
+        (["delete deploy db-old", 30, "scale deploy/db --replicas=2"], False),
+    ],
+)
+async def test_a_deployment_loses_data_only_if_a_pod_is_replaced(cluster, steps, is_lost):
+    cluster.registries.is_strict = True
+    await run_steps(cluster, {"Deployment/db": {"container": REDIS}}, {"Deployment/db-old": {"container": REDIS}})
+    await run_steps(cluster, 30, *steps, 60)
+    assert len(data_notes(cluster, "deploy/db")) == is_lost
