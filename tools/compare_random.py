@@ -49,13 +49,13 @@ def main() -> int:
     """Returns the exit code of the comparison."""
     install_programs()
     with real_control_plane() as plane:
-        access = (f"--kubeconfig={plane.kubeconfig}", "--any-version")
-        command = [*KUBESIM, "component", "kubelet", *access, *(f"--node-name={node}" for node in NODES)]
+        access = f"--kubeconfig={plane.kubeconfig}"
+        command = [*KUBESIM, "component", "kubelet", access, *(f"--node-name={node}" for node in NODES)]
         with subprocess.Popen(command, stderr=subprocess.DEVNULL) as kubelets:
             try:
                 wait_for_nodes(plane.kubeconfig)
                 allowed = (f"--allow-context={CONTEXT}", "--allow-disruption")
-                return subprocess.call([*KUBESIM, "compare", "random", *access, *allowed, *sys.argv[1:]])
+                return subprocess.call([*KUBESIM, "compare", "random", access, *allowed, *sys.argv[1:]])
             finally:
                 kubelets.kill()
 

@@ -45,13 +45,11 @@ async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float
 
 # Preflight checks: the cluster must respond, accept the credentials and have a supported version.
 #
-# kubesim emulates one minor release. Like Kubernetes' own components, a component or scenario usually also works with
-# an adjacent release, so that causes a warning, and any other release an error.
-# Upstream: the Kubernetes version skew policy.
+# kubesim emulates one minor release. Its components and replays usually also work with a nearby release, and minikube,
+# kind and k3d default to older ones. So a small skew causes a warning, and a larger one an error.
 
 OURS = (1, KUBERNETES_MINOR)
-SKEW_MAX = 1  # An adjacent minor release only causes a warning.
-REPLAY_SKEW_MAX = 3  # A replay uses only stable APIs, and minikube, kind and k3d default to older releases.
+SKEW_MAX = 3  # In minor releases.
 
 
 class ServerVersion(msgspec.Struct, frozen=True):
@@ -101,7 +99,7 @@ def version_of(answer: object, where: str) -> ServerVersion:
     return ServerVersion(text, int(found[1]), int(found[2]), is_kubesim)
 
 
-def skew_warning(version: ServerVersion, *, any_version: bool = False, skew_max: int = SKEW_MAX) -> str:
+def skew_warning(version: ServerVersion, *, any_version: bool = False) -> str:
     """The warning about a server's version, or "". Raises RealClusterError if the version skew is too large."""
     skew = version.skew()
     ours = "v{}.{}".format(*OURS)
@@ -109,7 +107,6 @@ def skew_warning(version: ServerVersion, *, any_version: bool = False, skew_max:
         return ""
     age = "newer" if skew > 0 else "older"
     words = f"the cluster is {version.text}, {age} than the version that kubesim emulates ({ours})"
-    if abs(skew) > skew_max and not any_version:
-        limit = "one minor release" if skew_max == 1 else f"{skew_max} minor releases"
-        raise RealClusterError(f"{words} by more than {limit}; use --any-version to continue anyway")
+    if abs(skew) > SKEW_MAX and not any_version:
+        raise RealClusterError(f"{words} by more than {SKEW_MAX} minor releases; use --any-version to continue anyway")
     return f"{words}: some messages and behavior may differ"

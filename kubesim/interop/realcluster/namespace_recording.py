@@ -21,7 +21,6 @@ from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
 from kubesim.history.recording import Change, RecordingWriter, decode_lines
 from kubesim.interop.realcluster.cluster_time import (
-    REPLAY_SKEW_MAX,
     adopt_cluster_time,
     get_server_version,
     skew_warning,
@@ -59,7 +58,7 @@ async def attach(
     transport = HttpTransport(access)
     try:
         version = await get_server_version(transport)
-        if warning := skew_warning(version, any_version=any_version, skew_max=REPLAY_SKEW_MAX):
+        if warning := skew_warning(version, any_version=any_version):
             tell(f"warning: {warning}")
         await adopt_cluster_time(sim, transport)
         client = Client(transport, USER_AGENT)

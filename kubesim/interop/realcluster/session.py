@@ -33,7 +33,6 @@ from kubesim.interop.realcluster import cleanup as cleaning
 from kubesim.interop.realcluster import safety
 from kubesim.interop.realcluster.cleaner import Cleaner
 from kubesim.interop.realcluster.cluster_time import (
-    REPLAY_SKEW_MAX,
     ServerVersion,
     adopt_cluster_time,
     get_server_version,
@@ -128,7 +127,7 @@ class Session:
             self.version = await get_server_version(self._transport)
             if self.version.is_kubesim:
                 self._tell(kubesim_warning(self.access.context))
-            if warning := skew_warning(self.version, any_version=self.options.any_version, skew_max=REPLAY_SKEW_MAX):
+            if warning := skew_warning(self.version, any_version=self.options.any_version):
                 self._tell(f"warning: {warning}")
             self.speed = await adopt_cluster_time(self._sim, self._transport)
         except BaseException:

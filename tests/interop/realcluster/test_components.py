@@ -261,6 +261,7 @@ async def test_lease_writes_are_not_reported() -> None:
             "^the cluster is v1.35.9, older than the version that kubesim emulates .*: "
             "some messages and behavior may differ$",
         ),
+        ("v1.33.1", "^the cluster is v1.33.1, older "),
         ("v1.37.0-alpha.1", "^the cluster is v1.37.0-alpha.1, newer than the version that kubesim emulates "),
     ],
 )
@@ -269,12 +270,10 @@ def test_a_small_version_skew_causes_a_warning(text: str, words: str) -> None:
     assert re.search(words, warning) if words else not warning
 
 
-@pytest.mark.parametrize("text", ["v1.30.1", "v1.40.0", "v2.0.0"])
+@pytest.mark.parametrize("text", ["v1.32.0", "v1.40.0", "v2.0.0"])
 def test_a_large_version_skew_is_rejected_unless_allowed(text: str) -> None:
     version = version_of({"gitVersion": text}, "x")
-    with pytest.raises(
-        RealClusterError, match=r"by more than one minor release; use --any-version to continue anyway$"
-    ):
+    with pytest.raises(RealClusterError, match=r"by more than 3 minor releases; use --any-version to continue anyway$"):
         skew_warning(version)
     assert skew_warning(version, any_version=True).endswith("some messages and behavior may differ")
 

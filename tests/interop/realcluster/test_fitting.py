@@ -11,9 +11,7 @@ from hypothesis import strategies as st
 from kubesim.api.stored import Object
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.batch import Demand, next_to_start
-from kubesim.interop.realcluster.cluster_time import REPLAY_SKEW_MAX, skew_warning, version_of
 from kubesim.interop.realcluster.drivers import choose
-from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.fitting import (
     RealNode,
     fit_cpu,
@@ -155,12 +153,6 @@ def test_only_images_that_a_node_lacks_are_pulled() -> None:
 )
 def test_an_image_is_pulled_once_its_container_was_created(state: Object, error: str | None) -> None:
     assert pull_error({"status": {"containerStatuses": [{"state": state}]}}) == error
-
-
-def test_a_replay_accepts_the_releases_that_minikube_defaults_to() -> None:
-    assert "v1.33.1, older" in skew_warning(version_of({"gitVersion": "v1.33.1"}, ""), skew_max=REPLAY_SKEW_MAX)
-    with pytest.raises(RealClusterError, match="by more than 3 minor releases; use --any-version"):
-        skew_warning(version_of({"gitVersion": "v1.32.0"}, ""), skew_max=REPLAY_SKEW_MAX)
 
 
 def test_lessons_run_together_only_if_they_do_not_disturb_each_other() -> None:
