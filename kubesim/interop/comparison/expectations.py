@@ -42,7 +42,7 @@ def compare_expectation(index: int, text: str, outline: Outline, a: Side, b: Sid
     if kind in LASTING and all(side.loops(side.expectations[index].results, side.end) for side in (a, b)):
         return replace(row, status="not recorded", remark=NOT_AT_ONE_INSTANT.format("it"))
     if not ours.is_met and not theirs.is_met:
-        return replace(row, status="not recorded", remark="not checked: neither side meets it")
+        return replace(row, status="not recorded", remark="not met on either side, so no times are compared")
     timing = expectation.timing or NO_TIMING
     if timing.since is None:
         return _compare_times(row, index, kind, timing, a, b, rules)
