@@ -34,6 +34,7 @@ from kubesim.why.evidence import with_evidence
 from kubesim.why.facts import with_facts
 from kubesim.why.ingress_backends import with_backends
 from kubesim.why.lost_data import lost_data
+from kubesim.why.node_history import describe_evicted_pods, ended_outage
 from kubesim.why.observations import fixed_node, pending_load_balancer
 from kubesim.why.omissions import omissions, unknown_programs, with_skipped_programs
 from kubesim.why.outages import api_outage
@@ -86,7 +87,7 @@ class Answer(msgspec.Struct, kw_only=True):
     changes: list[Statement] = []  # How the object reached its state.
     notes: list[Statement] = []  # Outdated decisions, and what the history lacks.
     awaited: list[Deadline] = []
-    lines: list[Line] = []
+    lines: list[Line] = []  # The object's own changes and their causes. `timeline.py` adds those of its Pods.
     seconds: float  # The moment that the answer is about.
     begins: float  # The start of the recorded history; 0 if the history is complete.
 
@@ -134,7 +135,9 @@ def why(past: History, resource: Resource, key: str, *, attempts: bool = True) -
         return None
     chain = Chain(past)
     chains = [] if past.source is Source.SNAPSHOT else explain_changes(past, own_changes(past, chain, name))
-    reasons, changes = _arrange(past, stored, standing, chains)
+    is_node = resource.kind == "Node" and past.source is not Source.SNAPSHOT
+    arrange = _arrange_for_node if is_node else _arrange
+    reasons, changes = arrange(past, stored, standing, chains)
     reasons = reports_first(reasons) if past.source is Source.SNAPSHOT or not past.has_decisions else reasons
     reasons = with_facts(past, stored, past.last_state(resource.kind, key), reasons)
     reasons = reasons if stored is None else with_evidence(past, stored, reasons)
@@ -224,6 +227,18 @@ def _arrange(
     return distinct(reasons), [each for found in chains for each in found]
 
 
+def _arrange_for_node(
+    past: History, node: Stored | None, standing: Standing, chains: list[list[Statement]]
+) -> tuple[list[Statement], list[Statement]]:
+    """Adds a node's last outage and its evictions. The outage leads if nothing is wrong with the node now."""
+    if node is None:
+        return _arrange(past, node, standing, chains)
+    outage = ended_outage(past, node)
+    history = [[each] for each in distinct([*outage, *describe_evicted_pods(past, node)])]
+    reasons, changes = _arrange(past, node, standing, chains + history)
+    return reasons if is_blocked(reasons) else distinct([*outage, *reasons]), changes
+
+
 def _blockers(past: History, stored: Stored, standing: Standing) -> tuple[list[Statement], list[Statement]]:
     """Returns what blocks an object itself, and what blocks the objects that it waits for and its dependents."""
     search = BlockerSearch(past)
@@ -253,8 +268,8 @@ def _notes(past: History, standing: Standing, reasons: list[Statement]) -> Itera
         yield Statement(IMPORT_NOTES[past.source])
 
 
-def as_data(answer: Answer, began_ns: int) -> Object:
-    """Returns the answer as plain data for JSON."""
+def as_data(answer: Answer, began_ns: int, timeline: list[Line] | None = None) -> Object:
+    """Returns the answer as plain data for JSON. Without a `timeline`, it has only the answer's own lines."""
     data: Object = {
         "object": answer.object,
         "date": date(began_ns, answer.seconds),
@@ -271,7 +286,7 @@ def as_data(answer: Answer, began_ns: int) -> Object:
     if answer.begins:
         data["knownSince"] = date(began_ns, answer.begins)
     data["awaited"] = [awaited_as_data(each, began_ns) for each in answer.awaited]
-    return data | {"lines": [line_as_data(line, began_ns) for line in answer.lines]}
+    return data | {"lines": [line_as_data(line, began_ns) for line in timeline or answer.lines]}
 
 
 def _decisions_as_data(answer: Answer, began_ns: int) -> Iterator[Object]:

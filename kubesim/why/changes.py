@@ -256,11 +256,12 @@ def _describe_step(past: History, step: Link, effect: Link | None) -> Iterator[S
     if step.fault is not None:
         fields = step.fault.fields
         yield Statement(
-            f"{_before(step.fault.time_ns, time_ns)}, {_faulty_part(step.fault)} {describe_fault(fields['verb'])}."
+            f"{_before(step.fault.time_ns, time_ns)}, {faulty_part(step.fault)} {describe_fault(fields['verb'])}."
         )
 
 
-def _faulty_part(fault: Record) -> str:
+def faulty_part(fault: Record) -> str:
+    """The host, the process or the network link that a fault affects."""
     return f"the network {describe_link(fault)}" if "target" in fault.fields else fault.fields["name"]
 
 

@@ -28,7 +28,7 @@ def lost_pods(past: History, pod: Change, decision: DecisionRecord) -> Iterator[
     owner = controller_of(pod.object)
     if owner is None or decision.uid != owner["uid"]:
         return
-    edits = (each for each, fact in _facts(past, decision.subject, pod.revision) if fact.what in SPEC_CHANGES)
+    edits = (each for each, fact in facts_about(past, decision.subject, pod.revision) if fact.what in SPEC_CHANGES)
     since = max(_last_settled(past, decision.subject, decision), next((each.change.revision for each in edits), 0))
     changed = []
     for key in past.keys("Pod", f"{pod.new.namespace}/{field(pod.object, 'metadata.generateName') or pod.new.name}"):
@@ -37,7 +37,7 @@ def lost_pods(past: History, pod: Change, decision: DecisionRecord) -> Iterator[
         if end and revisions[end - 1] > since and (owner["kind"] != "StatefulSet" or key == pod.new.key):
             changed.append((revisions[end - 1], key))
     for revision, key in nlargest(PODS_READ_MAX, changed):
-        losses = [each for each in _facts(past, f"Pod {key}", revision) if each[1].what in POD_LOSSES]
+        losses = [each for each in facts_about(past, f"Pod {key}", revision) if each[1].what in POD_LOSSES]
         for written, fact in losses[-1:]:  # The deletion, and not the removal that follows it.
             if written.change.revision > since and controller_of(written.change.object) == owner:
                 yield written, fact
@@ -48,11 +48,12 @@ def deletion_inputs(past: History, pod: Change, decision: DecisionRecord) -> Ite
     values = decision.values
     owner = controller_of(pod.object)
     if "node" in values and "taint" in values:
-        yield from (each for each in _facts(past, f"Node {values['node']}", pod.revision) if EVICTING.matches(each[1]))
+        node = f"Node {values['node']}"
+        yield from (each for each in facts_about(past, node, pod.revision) if EVICTING.matches(each[1]))
     elif owner is not None and "desired" in values:
         name = name_of(owner["kind"], owner["name"], pod.new.namespace)
         since = _last_settled(past, name, decision)
-        for written, fact in _facts(past, name, pod.revision):
+        for written, fact in facts_about(past, name, pod.revision):
             if fact.what is What.SCALED and written.change.revision > since:
                 yield written, fact
 
@@ -63,6 +64,7 @@ def _last_settled(past: History, owner: str, later: DecisionRecord) -> int:
     return max((each.after for each in earlier if each.rule.id.endswith(".in-sync")), default=0)
 
 
-def _facts(past: History, name: str, until: int) -> Iterator[Input]:
+def facts_about(past: History, name: str, until: int = 0) -> Iterator[Input]:
+    """Yields the facts about an object from a revision (0: now) back to its creation."""
     for written in past.life(name, until):
         yield from ((written, fact) for fact in past.meaning_of(written).facts)

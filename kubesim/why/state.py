@@ -84,10 +84,12 @@ def _node_state(past: History, node: Object) -> str:
     state = states.get(condition(node, "Ready").get("status", "Unknown"), "is not Ready (Ready=Unknown)")
     pods = pods_on(past, name)
     system_count = sum(pod.namespace.startswith("kube-") for pod in pods)
+    terminating_count = sum(bool(pod.metadata.deletion_timestamp) for pod in pods)
+    terminating = f" ({terminating_count} Terminating)" if terminating_count else ""
     if pods and system_count == len(pods):
-        return f"{state}, with {pluralize(system_count, 'system Pod')}"
+        return f"{state}, with {pluralize(system_count, 'system Pod')}{terminating}"
     system = f", including {pluralize(system_count, 'system Pod')}" if system_count else ""
-    return f"{state}, with {pluralize(len(pods), 'Pod')}{system}"
+    return f"{state}, with {pluralize(len(pods), 'Pod')}{terminating}{system}"
 
 
 def _workload_state(past: History, obj: Object) -> str:

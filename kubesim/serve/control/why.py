@@ -37,6 +37,7 @@ from kubesim.why.inspection import inspected_history
 from kubesim.why.overview import namespaces_of, overview, overview_of_all
 from kubesim.why.refusal import why_refused
 from kubesim.why.reports import lacks_pods
+from kubesim.why.timeline import timeline_of
 from kubesim.why.upcoming import deadlines
 
 Body = Mapping[str, Any]
@@ -151,7 +152,7 @@ def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
             if each.key.startswith(f"{namespace}/" * resource.namespaced)
         ]
         raise NotFoundError(f'there is no {resource.kind} "{name}"{where}, now or in the history; {some_of(known)}')
-    data = as_data(answer, past.began_unix_ns)
+    data = as_data(answer, past.began_unix_ns, timeline_of(past, answer.object))
     data |= {"namesakes": namesakes} if namesakes else {}
     return data | {"importedFrom": past.import_directory} if past.import_directory else data
 
