@@ -292,6 +292,40 @@ test("a cause that stands for several faults counts the others", async () => {
   assert.match(await textOf(new HistoryTab(), context), /crash b, and 1 more/);
 });
 
+test("a workload's history has the failures and replacements of its Pods, but no routine steps", async () => {
+  const key = "Deployment default/web";
+  const owned = (uid = "", kind = "", owner = "") => ({
+    metadata: { uid, ownerReferences: [{ kind, uid: owner, controller: true }] },
+  });
+  const events = [
+    ["a", "created"],
+    ["a", "pod_ready"],
+    ["a", "pod_unready", "shown"],
+    ["other", "pod_unready"],
+    ["a", "deleted", "shown"],
+    ["b", "created", "shown"],
+    ["b", "pod_ready", "shown"],
+    ["a", "gone"],
+    ["c", "created"],
+    ["b", "deleted", "", "replicaset-controller"],
+    ["c", "pod_restarted", "shown"],
+    ["c", "pod_waits"],
+    ...Array(4).fill(["c", "pod_restarted", "shown"]),
+  ];
+  const changes = [
+    created(key, { metadata: { uid: "d" } }),
+    created("ReplicaSet default/web-1", owned("r", "Deployment", "d"), 2),
+  ];
+  const lines = events.map(([name, type, text = "", by = ""], place) => {
+    const turn = place + 3;
+    const pod = `Pod default/${name}`;
+    changes.push({ ...created(pod, owned(name, "ReplicaSet", name === "other" ? "x" : "r"), turn), ...{ by } });
+    return { type, text: `[${text}]`, turn, seconds: turn, objects: [pod], revisions: [turn] };
+  });
+  const text = await textOf(new HistoryTab(), contextOf(key, { changes, lines }));
+  assert.deepEqual(text.match(/\[\w*\]/g), Array(9).fill("[shown]"));
+});
+
 test("a write without a listed field says so", async () => {
   const context = contextOf(POD, { changes: [created(POD), created(POD, {}, 2)] });
   assert.match(await textOf(new HistoryTab(), context), /created.*not shown/);

@@ -353,10 +353,10 @@ export class Run {
     return line.actor.includes("kubelet") ? last((other) => other.objects.includes(line.objects[0])) : undefined;
   }
 
-  /** The lines about an object up to a beat. @param {string} key */
-  lifeOf(key, beat = Infinity) {
+  /** The lines about an object. @param {string} key */
+  lifeOf(key) {
     const isAbout = (/** @type {any} */ line) => line.objects.includes(key) || line.nodes.includes(key);
-    return this.lines.filter((line) => line.beat <= beat && !ASIDE.has(line.style) && isAbout(line));
+    return this.lines.filter((line) => !ASIDE.has(line.style) && isAbout(line));
   }
 
   /** An object's last change up to a turn. @param {string} key @param {number} turn */

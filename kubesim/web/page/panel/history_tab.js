@@ -9,6 +9,7 @@ import { note, redraw } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 import { clock, span } from "../shared/words.js";
 import { hasHappened, lineButton } from "./narration_tab.js";
+import { podChanges, podDisruptions } from "./pod_disruptions.js";
 
 const LINES_MAX = 60;
 const WRITES_MAX = 40;
@@ -26,10 +27,21 @@ function causesOf(line, context) {
   return [beat, ...causesOf(beat.lines.find((each) => each.objects.includes(key)) ?? beat.line, context)];
 }
 
+/** Names a workload's Pods in a line that is also about other Pods. @param {any} line @param {Map<string, string>} pods */
+function ownPods({ objects }, pods) {
+  const names = [...objects].flatMap((key) => pods.get(key) ?? []);
+  if (!names.length || names.length === objects.length) return "";
+  return note(`This includes ${names.length === 1 ? names[0] : `${names.length} Pods of this workload`}.`);
+}
+
 /** An object's latest narration lines with their causes; "" if it has none. @param {Context} context @param {number} count */
 export function threadOf(context, count) {
   const { key, run, moment } = context;
-  const lines = run.lifeOf(key, moment.beat.number).filter((line) => hasHappened(line, context));
+  const isPast = (/** @type {any} */ line) => line.beat <= moment.beat.number && hasHappened(line, context);
+  const changes = podChanges(run, key);
+  const pods = new Map([...changes].map((change) => [change.key, change.name]));
+  const lines = [...run.lifeOf(key).filter(isPast), ...podDisruptions(run, changes, isPast)];
+  lines.sort((a, b) => a.number - b.number);
   const own = new Set(lines.slice(-count));
   const found = new Set([...own].flatMap((line) => [...causesOf(line, context), run.beats[line.beat]]));
   const beats = [...found].sort((a, b) => a.number - b.number);
@@ -38,7 +50,12 @@ export function threadOf(context, count) {
     const pause = number ? beat.t - beats[number - 1].t : 0;
     return [
       pause >= 1 ? make("li", { class: "gap" }, note(`${span(pause)} later`)) : "",
-      make("li", { class: own.has(line) ? "own" : "cause" }, lineButton(line, context, !own.has(line))),
+      make(
+        "li",
+        { class: own.has(line) ? "own" : "cause" },
+        lineButton(line, context, !own.has(line)),
+        ownPods(line, pods),
+      ),
     ];
   });
   return items.length ? make("ol", { class: "thread", "aria-label": "History and causes" }, ...items) : "";
