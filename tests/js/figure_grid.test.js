@@ -9,9 +9,9 @@ import { drawCluster } from "../../kubesim/web/page/figures/whole_cluster/figure
 import { allShapes, widthOf } from "../../kubesim/web/page/figures/shapes.js";
 
 /** The room for each text of a grid with one node for each of the `zones`. */
-function textsOf({ name = "web", namespace = "default", zones = ["", "", ""], width = 1350 }) {
+function textsOf({ name = "web", namespace = "default", zones = ["", "", ""], width = 1350, prefix = "node-" }) {
   const node = { status: "Ready", machine: "running", pods: [], details: {}, link: {} };
-  const nodes = zones.map((zone, place) => ({ ...node, key: `Node ${place}`, name: `node-${place}`, zone, place }));
+  const nodes = zones.map((zone, place) => ({ ...node, key: `Node ${place}`, name: prefix + place, zone, place }));
   const row = { namespace, count: "0/1", cells: {}, verdict: "down" };
   const rows = [name, ..."abc"].map((each) => ({ ...row, key: `Deployment ${namespace}/${each}`, name: each }));
   const grid = { rows, total: rows.length, verdicts: {} };
@@ -34,6 +34,11 @@ test("zones of different widths have labels of the same form", () => {
 test("a long name takes the room that the nodes do not need", () => {
   const name = "workshopmanagementeventhandler";
   assert.ok(Number(textsOf({ name }).get(name)) >= widthOf(name, 14));
+});
+
+test("a node's name is not cut to make room for its status", () => {
+  for (let width = 1100; width < 1500; width += 20)
+    assert.ok(textsOf({ prefix: "minikube-m0", width }).has("minikube-m02"), String(width));
 });
 
 test("the only namespace is named, unless it is the default one", () => {

@@ -4,7 +4,7 @@
 import { box, card, label, MIDDLE, path, title } from "./shapes.js";
 
 const STRIPE_WIDTH = 11;
-const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
+export const BOLD_CHARACTER_WIDTH = 0.7; // Of a wide font, in font sizes.
 
 /** @type {Record<string, string>} */
 export const STATUS_COLOURS = { Ready: "running", NotReady: "failed", Unknown: "unknown" };

@@ -105,7 +105,9 @@ export class LiveFigure {
     const mark = this.marks.findLast(({ seconds, revision }) => seconds === past.seconds && revision === past.revision);
     $("live").dataset.figure = past.figure;
     this.#stage.showPast({ ...past, frame: withLiveNotice(past.frame) }, true);
-    setText($("figure-title"), note || sentence || mark?.text || "An earlier state. Rewinding does not undo anything.");
+    const caption = note || sentence || mark?.text || "An earlier state. Rewinding does not undo anything.";
+    // A taint is wider than the caption, so the line may break before its effect.
+    setText($("figure-title"), caption.replace(/:(?=NoSchedule|NoExecute|PreferNoSchedule)/g, ":\u200b"));
     $("figure-advice").hidden = true;
   }
 

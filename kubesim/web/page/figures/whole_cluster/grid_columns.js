@@ -5,7 +5,7 @@
 
 import { bottomOf, middleOf, zoneAreas } from "./layout.js";
 import { nodeNotes } from "./live_nodes.js";
-import { barrierColour, nodeBoxes, nodeContents } from "./nodes.js";
+import { barrierColour, namesFitBesideStatus, nodeBoxes, nodeContents } from "./nodes.js";
 import { distinctName } from "../nodes.js";
 import { box, label, MIDDLE, OFF, path, text, title, widthOf } from "../shapes.js";
 import { badge } from "../symbols.js";
@@ -30,7 +30,7 @@ export function gridColumns(state, layout, now) {
     nodeBoxes({ ...state, otherNodes: undefined, bootingNodes: 0 }, layout),
     state.nodes.map((node) =>
       layout.hasNotes
-        ? nodeContents(node, state, headers, now, nodeNotes(node, headers, now))
+        ? nodeContents(node, state, headers, now, nodeNotes(node, headers, now), !namesFitBesideStatus(state, headers))
         : slimHeader(node, state, layout),
     ),
     bootingColumn(state, layout),

@@ -5,12 +5,13 @@
 
 import { bottomOf, isSlim, middleOf, NOTES_MAX } from "./layout.js";
 import { failureNote, firstDue, fitsWithSymbol, noteLine, restartNote, running, timerNote } from "./notes.js";
-import { distinctName, otherNodes, STATUS_COLOURS, stripedBar } from "../nodes.js";
+import { BOLD_CHARACTER_WIDTH, distinctName, otherNodes, STATUS_COLOURS, stripedBar } from "../nodes.js";
 import { box, END, label, MIDDLE, OFF, text, title, widthOf } from "../shapes.js";
 import { badge, timer as timerRing } from "../symbols.js";
 
 /** @type {Record<string, string>} */
 const EFFECT_COLOURS = { NoSchedule: "unknown", NoExecute: "failed" };
+const STATUS_WIDTH = 5.7; // The longest status and the gap before it, in font sizes.
 
 /** @param {State} state @param {Layout} layout */
 export function zoneFrames(state, layout) {
@@ -72,18 +73,22 @@ export function nodeBoxes({ nodes, plan, bootingNodes = 0, otherNodes: summary }
   ];
 }
 
+/** Whether every name has room beside a status. @param {State} state @param {Layout} layout */
+export const namesFitBesideStatus = ({ nodes }, { nodes: [{ width }], padding, font, heading }) =>
+  nodes.every(({ name }) => name.length * heading * BOLD_CHARACTER_WIDTH <= width - 2 * padding - font * STATUS_WIDTH);
+
 /** All of a node but its box and its Pods. @param {Node} node @param {State} state @param {Layout} layout @param {number} now */
-export function nodeContents(node, state, layout, now, notes = notesOf(node, layout, now)) {
+export function nodeContents(node, state, layout, now, notes = notesOf(node, layout, now), isStacked = false) {
   const { key, status, place = 0 } = node;
   const { padding, font, heading } = layout;
   const area = layout.nodes[place];
   const x = area.x + padding;
   const inner = area.width - 2 * padding;
   const line = layout.line - 2;
-  const hasStatusLine = isSlim(area.width, layout);
+  const hasStatusLine = isStacked || isSlim(area.width, layout);
   const bottom = bottomOf(area) - (padding + line) / 2;
   const nameY = hasStatusLine ? bottom - line : bottom;
-  const fit = hasStatusLine ? inner : inner - font * 5.2;
+  const fit = hasStatusLine ? inner : inner - font * STATUS_WIDTH;
   const isStale = node.machine === "powered off" && status === "Ready";
   const timer = !node.pods.length && !layout.isNarrow && !layout.isLive && running(node.timer, now);
   return [
