@@ -35,7 +35,7 @@ def missing_images(nodes: Sequence[RealNode], images: Sequence[str]) -> list[Pul
 
 
 async def pull_images(client: Client, namespace: str, pulls: Sequence[Pull], tell: Callable[[str], None]) -> list[Pull]:
-    """Pulls each image with a Pod that exits immediately. Returns the pulls that failed."""
+    """Pulls each image with a Pod that exits immediately. Returns the pulls that failed, and warns once per image."""
     pending = {f"pull-{number}": pull for number, pull in enumerate(pulls)}
     tell(f"pulling {images_in_words(pulls)} before the clock starts")
     for name, (node, image) in pending.items():
@@ -49,8 +49,9 @@ async def pull_images(client: Client, namespace: str, pulls: Sequence[Pull], tel
                 continue
             node, image = pending.pop(pod.name)
             if error:
+                if all(image != other for _, other in failed):
+                    tell(f"warning: node {node} cannot pull {image}: {error}")
                 failed.append((node, image))
-                tell(f"warning: node {node} cannot pull {image}: {error}")
             await client.delete(PODS, pod.name, namespace)
         if not pending:
             return failed
