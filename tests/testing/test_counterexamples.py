@@ -12,7 +12,7 @@ from hypothesis.stateful import invariant, rule
 
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Stored
-from kubesim.cli.comparison.lessons import advice_for
+from kubesim.cli.comparison.counterexample import advice_for
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.interop.comparison.observing import observe_counterexample
 from kubesim.interop.comparison.request import RealRuns

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from pathlib import Path
 
 import click
 
+from kubesim.cli.comparison.counterexample import advice_for
 from kubesim.cli.comparison.real_options import print_message
 from kubesim.cli.comparison.recordings import show
 from kubesim.cli.comparison.replay import load
@@ -24,8 +24,7 @@ from kubesim.interop.comparison.lessons import LessonComparison, comparable_less
 from kubesim.interop.comparison.recordings import output_directory
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.comparison.selftest import run_selftest
-from kubesim.lessons.scenario.counterexample import pytest_command
-from kubesim.lessons.scenario.schema import Counterexample
+from kubesim.interop.comparison.simulating import has_transient_state
 
 API_VERSION = "kubesim.dev/lessons-comparison/v1"
 
@@ -38,7 +37,9 @@ def compare_scenario(
     loaded = load(scenario, overrides, force=request.recorded)
     name = loaded.scenario.metadata.name
     with output_directory(request.keep) as directory:
-        comparison = LessonComparison(request, {name: loaded}, rules, {name: directory}, print_message)
+        comparison = LessonComparison(
+            request, {name: loaded}, rules, {name: directory}, print_message, tells_skips=False
+        )
         (result,) = comparison.run()
     if result.report is not None:
         code = show(result.report, everything=everything, report=report, output=output)
@@ -48,19 +49,10 @@ def compare_scenario(
     else:
         raise ComparisonError(comparison.replayed[name].refusal or result.problem)
     if (counterexample := loaded.scenario.spec.counterexample) is not None:
-        click.echo(f"\n{advice_for(counterexample, request)}", err=output != "text")
+        is_unchecked = result.report is not None and bool(result.report.unchecked)
+        advice = advice_for(counterexample, request, is_transient=is_unchecked and has_transient_state(loaded))
+        click.echo(f"\n{advice}", err=output != "text")
     return code
-
-
-def advice_for(counterexample: Counterexample, request: RealRuns) -> str:
-    """A comparison checks the stored state. Only the test checks the property."""
-    options = ["--kubesim-context", request.context or "CONTEXT"]
-    options += [f"--kubesim-allow-context={name}" for name in request.allowed]
-    options += [f"--kubesim-driver={request.driver}"] if request.driver != "auto" else []
-    options += ["--kubesim-allow-disruption"] if request.allow_disruption else []
-    options += ["--kubesim-any-version"] if request.any_version else []
-    command = pytest_command(counterexample, *options) or shlex.join(["pytest", "TEST", *options])
-    return f"The state alone does not decide the property. To run the test itself on the cluster:\n  {command}"
 
 
 def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, report: Path | None, output: str) -> int:

@@ -67,7 +67,25 @@ def replay(
     loaded = load(scenario, overrides, force=force)
     if trace_file is not None:
         check_trace_path(trace_file)
-    return until_interrupted(lambda sim: play(sim, loaded, access, options, trace_file, dry_run=dry_run, quiet=quiet))
+    code = until_interrupted(lambda sim: play(sim, loaded, access, options, trace_file, dry_run=dry_run, quiet=quiet))
+    if not dry_run and code in (0, FAILED):
+        print_advice(loaded, access, options, has_passed=code == 0)
+    return code
+
+
+def print_advice(loaded: Loaded, access: Access, options: Options, *, has_passed: bool) -> None:
+    """After a counterexample, prints the command that checks its property on the same cluster."""
+    if (counterexample := loaded.scenario.spec.counterexample) is None:
+        return
+    from kubesim.cli.comparison.counterexample import advice_for
+    from kubesim.interop.comparison.request import RealRuns
+    from kubesim.interop.comparison.simulating import has_transient_state
+
+    request = RealRuns(
+        click.get_current_context().params["kubeconfig_file"], access.context, driver=options.driver,
+        allowed=options.allowed_contexts, allow_disruption=options.allow_disruption, any_version=options.any_version,
+    )  # fmt: skip
+    click.echo(f"\n{advice_for(counterexample, request, is_transient=has_passed and has_transient_state(loaded))}")
 
 
 def load(scenario: str, overrides: Sequence[str] = (), *, force: bool) -> Loaded:

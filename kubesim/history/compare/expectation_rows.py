@@ -10,6 +10,7 @@ from kubesim.api.stored import Object
 
 RowStatus = Literal["agrees", "explained", "varies", "differs", "not recorded"]
 MARKS = {True: "✔", False: "✘", None: "-"}
+REACHED_CELLS = {True: "✘ yes", False: "no", None: "-"}  # To reach the state of a counterexample is a failure.
 REMARK_MARKS = {"explained": "≈ ", "varies": "≈ ", "differs": "✘ "}
 
 
@@ -36,10 +37,13 @@ class Row(msgspec.Struct, frozen=True):
     status: RowStatus
     remark: str = ""
     step: int = 0  # The step during which it was decided.
+    is_counterexample: bool = False
 
     @property
     def marks(self) -> list[str]:
         """A mark for each side. `≠` means that both met the expectation, but at different times."""
+        if self.is_counterexample:
+            return ["✘" if side.is_met else "-" for side in (self.a, self.b)]
         if self.status == "differs" and self.a.is_met and self.b.is_met:
             return ["≠", "≠"]
         return [MARKS[side.is_met] for side in (self.a, self.b)]
@@ -47,6 +51,8 @@ class Row(msgspec.Struct, frozen=True):
     @property
     def cells(self) -> tuple[str, str]:
         """The mark and the time of each side, such as `✔ 1:42`."""
+        if self.is_counterexample:
+            return REACHED_CELLS[self.a.is_met], REACHED_CELLS[self.b.is_met]
         times = ["" if side.at is None else f" {minutes(side.at)}" for side in (self.a, self.b)]
         return self.marks[0] + times[0], self.marks[1] + times[1]
 

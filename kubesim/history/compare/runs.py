@@ -94,6 +94,12 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         return [row.text for row in self.expectations or () if row.status == "not recorded"]
 
     @property
+    def is_inconclusive(self) -> bool:
+        """Whether nothing differs, but the state of a counterexample could not be checked."""
+        rows = self.expectations or ()
+        return not self.differences and any(row.is_counterexample and row.status == "not recorded" for row in rows)
+
+    @property
     def is_against_kubesim(self) -> bool:
         """Whether a side that stands for a real cluster was a kubesim."""
         return any(run.is_served_kubesim for run in (*self.a, *self.b))
@@ -105,6 +111,8 @@ class Report(msgspec.Struct, frozen=True, dict=True):
             count = pluralize(len(self.differences), "detail")
             return f"The two runs differ in {count}." if self.differences else "The two runs match."
         both = " and ".join(self.names)
+        if self.is_inconclusive:
+            return f"The counterexample could not be checked. Otherwise, {both} {HEADLINES[self.status]}."
         return f"{both} {HEADLINES[self.status]}.{unchecked_note(len(self.unchecked))}"
 
     @property

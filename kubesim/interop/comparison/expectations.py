@@ -24,6 +24,7 @@ from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.schema import Counterexample, Timing
 
 NOT_AT_ONE_INSTANT = "not checked: {} keeps changing on both sides"
+TRANSIENT = "not checked: the state is transient, and these runs do not end at its exact instant"
 JUST_AFTER_WINDOW = "both sides reach it at about the same time, one just after its deadline"
 
 
@@ -146,14 +147,17 @@ def _unmet(row: Row, a: Side, b: Side) -> str:
     return "; ".join(f"on {side.name}, {seen.seen}" for side, seen in ((a, row.a), (b, row.b)) if not seen.is_met)
 
 
-def compare_counterexample(counterexample: Counterexample, a: Side, b: Side) -> Row:
+def compare_counterexample(counterexample: Counterexample, a: Side, b: Side, *, is_transient: bool) -> Row:
     """Compares whether two runs end in the state in which a property test failed."""
     text = f'Reaches the state that breaks "{counterexample.property}"'
     ours = observe_counterexample(a.run.rows, counterexample)
     theirs = observe_counterexample(b.run.rows, counterexample)
-    row = Row(text, ours, theirs, "agrees", step=len(a.run.steps) - 1)
+    row = Row(text, ours, theirs, "agrees", step=len(a.run.steps) - 1, is_counterexample=True)
     if ours.is_met and theirs.is_met:
         return row
+    if is_transient:
+        ours, theirs = (each if each.is_met else Observation(None) for each in (ours, theirs))
+        return replace(row, a=ours, b=theirs, status="not recorded", remark=TRANSIENT)
     if looping := sorted(a.looping_objects(a.end) & b.looping_objects(b.end)):
         return replace(row, status="not recorded", remark=NOT_AT_ONE_INSTANT.format(looping[0]))
     if not ours.is_met and not theirs.is_met:

@@ -137,6 +137,16 @@ def observe_counterexample(rows: Sequence[Object], counterexample: Counterexampl
     return Observation(not found, seen=", and ".join(found))
 
 
+def matches_from(rows: Sequence[Object], counterexample: Counterexample, start: float) -> Iterator[bool]:
+    """Whether the run is in the state of a counterexample: before each change from `start` on, and at the end."""
+    world: MutableWorld = {}
+    for row in rows:
+        if "verb" in row and not row.get("initial") and row["t"] >= start:
+            yield not differences(counterexample.state, facts_of(world))
+        apply_change(world, row)
+    yield not differences(counterexample.state, facts_of(world))
+
+
 def moved(seconds: float, outline: Outline, rows: Sequence[Object]) -> float:
     """Converts a time of the lesson to one of the recording, by adding the delay of the step that precedes it."""
     starts = (row["t"] for row in rows if "step" in row)

@@ -16,7 +16,7 @@ from kubesim.history.compare.runs import Report
 from kubesim.history.compare.settled_state import State
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.failed_pulls import STRICT_IMAGES, images_to_refuse, with_strict_images
-from kubesim.interop.comparison.observing import end_of, states_before_steps
+from kubesim.interop.comparison.observing import end_of, matches_from, states_before_steps
 from kubesim.interop.comparison.other_pods import other_pods_of, with_room_for
 from kubesim.interop.comparison.placement_rules import placements_of
 from kubesim.interop.comparison.recordings import OTHER_PODS_PREFIX, SUFFIX, compared, save_recording
@@ -30,6 +30,7 @@ SEEDS_FOR_FREQUENCIES = 6
 SEEDS_WITH_OTHER_PODS = 6
 SEEDS_IF_DIFFERENT = 12
 SEEDS_IF_BY_CHANCE = 30  # If those seeds have different results, the real one may be a rare one.
+LAST_INSTANT_SECONDS = 0.001  # The times in a recording are rounded.
 
 
 class SimulationError(ComparisonError):
@@ -66,7 +67,7 @@ def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: 
 
 def simulate_beside(loaded: Loaded, real: Path, simulated: Path, at_least: int = 0) -> None:
     """Records a simulated run for each real one, and more to have `at_least`. Each has a different seed."""
-    outline = Outline.of(loaded)
+    outline = Outline.of(loaded).model_copy(update={"is_transient": has_transient_state(loaded)})
     paths = sorted(real.glob(f"*{SUFFIX}"))
     for index in range(max(len(paths), at_least)):
         file = simulated / f"{index + 1}{SUFFIX}"
@@ -111,6 +112,22 @@ def predict(loaded: Loaded, replay: Object) -> list[State]:
     except SimulationError:
         return []  # The comparison reports this after the replay.
     return states_before_steps([json_codec.loads(line) for line in recording.splitlines()])
+
+
+def has_transient_state(loaded: Loaded) -> bool:
+    """Whether the scenario is a counterexample whose test failed in the middle of a change, as `always` does.
+
+    Only a run with the test's exact times ends at that instant.
+    """
+    spec = loaded.scenario.spec
+    if spec.counterexample is None:
+        return False
+    try:
+        recording = simulate(loaded, spec.seed, Outline())
+    except SimulationError:
+        return False  # It has no last instant.
+    rows = [json_codec.loads(line) for line in recording.splitlines()]
+    return set(matches_from(rows, spec.counterexample, spec.until - LAST_INSTANT_SECONDS)) == {True, False}
 
 
 def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:

@@ -85,8 +85,10 @@ def rows_of(outline: Outline, pairs: Pairs, rules: Rules) -> Iterator[Row]:
         yield pairs.merge_rows(
             [compare_expectation(entry.index, entry.text, outline, *pair, rules) for pair in pairs.all]
         )
-    if outline.counterexample is not None:
-        yield pairs.merge_rows([compare_counterexample(outline.counterexample, *pair) for pair in pairs.all])
+    if (found := outline.counterexample) is not None:
+        yield pairs.merge_rows(
+            [compare_counterexample(found, *pair, is_transient=outline.is_transient) for pair in pairs.all]
+        )
     steps_run = min(len(side.outputs) for pair in pairs.all for side in pair)
     for step in outline.same_output:
         if 0 <= step < steps_run:
@@ -143,4 +145,5 @@ def side_names(a: RecordedRun, b: RecordedRun) -> tuple[str, str]:
 
 def finding_of(row: Row) -> Finding:
     """A row that differs, in the form of all other differences."""
-    return Finding("different", "expectation", row.step, "Expectation", row.text, *row.cells)
+    cells = replace(row, is_counterexample=False).cells  # In JSON, a tick always means `met`.
+    return Finding("different", "expectation", row.step, "Expectation", row.text, *cells)

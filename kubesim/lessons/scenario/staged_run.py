@@ -212,7 +212,7 @@ class StagedRun:
             if counterexample is not None:
                 verdict, end, self._advice = await counterexample.conclude(self.now)
                 self._counted.append(verdict)
-                self._verdicts.report_counterexample(verdict)
+                self._verdicts.report_counterexample(verdict, is_real=self._is_real)
         finally:
             for look_away in looking_on:
                 look_away()

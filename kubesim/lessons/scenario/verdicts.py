@@ -51,9 +51,12 @@ class Verdicts:
             self._before_failure()
             self._narrator.verdict(f"✘ {text}", "failed")
 
-    def report_counterexample(self, entry: TrafficExpectation) -> None:
-        """Narrates whether the run has reached the state of its counterexample."""
-        self.report_traffic(replace(entry, written=""))
+    def report_counterexample(self, entry: TrafficExpectation, *, is_real: bool) -> None:
+        """Narrates whether the run has reached its counterexample's state. A real run can miss it by its timing."""
+        if is_real and entry.verdict is Verdict.MET:
+            self._narrator.verdict(f"? {entry.text}", "warning")
+        else:
+            self.report_traffic(replace(entry, written=""))
 
     def report_at_end(self, entry: TrackedExpectation, check: Check, now: float) -> None:
         """Narrates a verdict that the end of the run decides, and warns if the object of `check` never existed."""

@@ -110,4 +110,5 @@ def why_no_fault(operation: Operation, earlier: Sequence[Operation], driver: Dri
 
 def with_pytest_options(message: str) -> str:
     """A message of a replay, with the names that its options have in pytest."""
+    message = message.replace("with --kubeconfig", "with KUBECONFIG=FILE")
     return REPLAY_OPTION.sub("--kubesim-", message).replace(THIS_SCENARIO, "it").replace(THE_SCENARIO, "the test")
