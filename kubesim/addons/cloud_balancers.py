@@ -21,7 +21,6 @@ from kubesim.api.services import balancer_addresses
 from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import Trust
 from kubesim.api.traffic import INTERNET_ADDRESS, SITES_ADDRESS
-from kubesim.apiserver.omissions.table import EXCLUDE_FROM_BALANCERS
 from kubesim.client.client import Client
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
 from kubesim.proxy.routes import OUTSIDE_ADDRESS
@@ -29,6 +28,7 @@ from kubesim.sim import Simulation
 
 NAME = "cloud-load-balancers"
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
+EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
 FALSE = ("false", "f", "0")
 TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
 CREATE_SECONDS = 8.0
@@ -163,7 +163,7 @@ def host_of(node: Object) -> Host:
 
 def is_included(node: Object) -> bool:
     """Whether a node lacks the label that excludes it from load balancers."""
-    return (node["metadata"].get("labels") or {}).get(EXCLUDE_FROM_BALANCERS, "false").lower() in FALSE
+    return (node["metadata"].get("labels") or {}).get(EXCLUDED, "false").lower() in FALSE
 
 
 def is_usable(node: Object) -> bool:

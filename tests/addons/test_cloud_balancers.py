@@ -85,8 +85,7 @@ async def test_a_load_balancer_is_updated_for_an_excluded_node_but_not_a_failed_
     await cluster.run_for(70)
     updated = ("UpdatedLoadBalancer", "Updated load balancer with new hosts")
     assert updated not in said(cluster)
-    output = await cluster.kubectl("label node node-1 node.kubernetes.io/exclude-from-external-load-balancers=true")
-    assert "is not simulated: the node still receives the traffic of load balancers" in output.stderr
+    await cluster.kubectl.run("label node node-1 node.kubernetes.io/exclude-from-external-load-balancers=true")
     await cluster.run_for(5)
     assert updated in said(cluster)
 

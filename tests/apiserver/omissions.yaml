@@ -53,9 +53,6 @@
   - ConfigMap
   - metadata: {name: coredns, namespace: kube-system}
     data: {Corefile: ".:53 {\n health {\n }\n}\nconsul.local:53 {\n forward . 10.150.0.1\n}"}
-- - metadata.labels[node.kubernetes.io/exclude-from-external-load-balancers]
-  - Node
-  - {metadata: {labels: {node.kubernetes.io/exclude-from-external-load-balancers: "true"}}}
 - - metadata.annotations[metallb.io/address-pool]
   - Service
   - {metadata: {annotations: {metallb.io/address-pool: a}}, spec: {ports: [{port: 80}]}}

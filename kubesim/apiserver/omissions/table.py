@@ -16,7 +16,6 @@ CLAIM = "PersistentVolumeClaim"  # Its rows also apply to the PVC templates of S
 NGINX = "nginx.ingress.kubernetes.io/"
 NGINX_SIMULATED = ("rewrite-target", "use-regex", "ssl-redirect", "force-ssl-redirect", "backend-protocol")
 NGINX_CONFIG_MAPS = ("ingress-nginx-controller", "tcp-services", "udp-services")
-EXCLUDE_FROM_BALANCERS = "node.kubernetes.io/exclude-from-external-load-balancers"
 NETWORK_DISK_DRIVER = "disk.csi.kubesim.dev"
 REMOTE_VOLUMES = (
     "iscsi|fc|cephfs|rbd|glusterfs|flexVolume|flocker|quobyte|scaleIO|storageos|portworxVolume|cinder|"
@@ -51,13 +50,6 @@ class Omission(NamedTuple):
 
 def _is_other_nginx_annotation(key: str, _ingress: Object) -> bool:
     return key.startswith(NGINX) and key.removeprefix(NGINX) not in NGINX_SIMULATED
-
-
-def _is_excluded_from_balancers(key: str, node: Object) -> bool:
-    labels = node["metadata"]["labels"]
-    if key != EXCLUDE_FROM_BALANCERS or labels[key].lower() in ("false", "f", "0"):
-        return False
-    return bool(labels[key]) or "node-role.kubernetes.io/control-plane" not in labels
 
 
 def _is_named(obj: Object, namespace: str, *names: str) -> bool:
@@ -146,13 +138,6 @@ OMISSIONS = (
         _has_more_server_blocks,
         only="of `kube-system/coredns`, with more than one server block",
         is_partial=True,
-    ),
-    Omission(
-        "Node",
-        "metadata.labels.*",
-        "the node still receives the traffic of load balancers",
-        _is_excluded_from_balancers,
-        title=f"the label `{EXCLUDE_FROM_BALANCERS}`, except as kubeadm sets it on a control plane node",
     ),
     Omission(
         "Service",
