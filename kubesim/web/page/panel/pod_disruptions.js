@@ -38,24 +38,28 @@ function isRoutineEnd(change) {
  * @param {Run} run @param {Set<Change>} changes From `podChanges`. @param {(line: any) => boolean} hasHappened
  */
 export function podDisruptions(run, changes, hasHappened) {
+  if (!changes.size) return [];
   /** @type {Map<string, any[]>} */ const linesByPod = new Map();
   const ended = new Set();
   let unreplaced = 0;
-  for (const line of changes.size ? run.lines.filter(hasHappened) : []) {
+  for (const line of run.lines.filter(hasHappened)) {
     for (const revision of line.revisions) {
       const change = run.writeOf(revision, line.t);
-      const uid = change && changes.has(change) && objectOf(change).metadata.uid;
-      if (!change || !uid || ended.has(uid)) continue;
-      let isShown = FAILURES.includes(line.type) || (RECOVERIES.includes(line.type) && linesByPod.has(uid));
+      if (!change || !changes.has(change)) continue;
+      const { uid } = objectOf(change).metadata;
+      if (ended.has(uid)) continue;
       if (LOSSES.includes(line.type)) {
         ended.add(uid);
-        isShown = !isRoutineEnd(change);
-        unreplaced += Number(isShown);
+        if (isRoutineEnd(change)) continue;
+        unreplaced += 1;
       } else if (line.type === "created") {
-        isShown = unreplaced > 0;
-        unreplaced -= Number(isShown);
+        if (!unreplaced) continue;
+        unreplaced -= 1;
+      } else {
+        const isRecovery = RECOVERIES.includes(line.type) && linesByPod.has(uid);
+        if (!isRecovery && !FAILURES.includes(line.type)) continue;
       }
-      if (isShown) linesByPod.set(uid, [...(linesByPod.get(uid) ?? []), line]);
+      linesByPod.set(uid, [...(linesByPod.get(uid) ?? []), line]);
     }
   }
   const lines = [...linesByPod.values()].flatMap(([first, ...later]) => [first, ...later.slice(-LINES_PER_POD_MAX)]);

@@ -74,8 +74,10 @@ export function nodeBoxes({ nodes, plan, bootingNodes = 0, otherNodes: summary }
 }
 
 /** Whether every name has room beside a status. @param {State} state @param {Layout} layout */
-export const namesFitBesideStatus = ({ nodes }, { nodes: [{ width }], padding, font, heading }) =>
-  nodes.every(({ name }) => name.length * heading * BOLD_CHARACTER_WIDTH <= width - 2 * padding - font * STATUS_WIDTH);
+export function namesFitBesideStatus(state, layout) {
+  const room = layout.nodes[0].width - 2 * layout.padding - layout.font * STATUS_WIDTH;
+  return state.nodes.every(({ name }) => name.length * layout.heading * BOLD_CHARACTER_WIDTH <= room);
+}
 
 /** All of a node but its box and its Pods. @param {Node} node @param {State} state @param {Layout} layout @param {number} now */
 export function nodeContents(node, state, layout, now, notes = notesOf(node, layout, now), isStacked = false) {
