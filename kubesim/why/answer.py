@@ -230,13 +230,15 @@ def _arrange(
 def _arrange_for_node(
     past: History, node: Stored | None, standing: Standing, chains: list[list[Statement]]
 ) -> tuple[list[Statement], list[Statement]]:
-    """Adds a node's last outage and its evictions. The outage leads if nothing is wrong with the node now."""
+    """Adds a node's last outage and its evictions. The outage leads unless a fault, a cordon or a taint applies now."""
     if node is None:
         return _arrange(past, node, standing, chains)
     outage = ended_outage(past, node)
     history = [[each] for each in distinct([*outage, *describe_evicted_pods(past, node)])]
     reasons, changes = _arrange(past, node, standing, chains + history)
-    return reasons if is_blocked(reasons) else distinct([*outage, *reasons]), changes
+    if not is_blocked(reasons) and not (node.object.get("spec") or {}).get("taints"):
+        reasons = distinct([*outage, *reasons])
+    return reasons, changes
 
 
 def _blockers(past: History, stored: Stored, standing: Standing) -> tuple[list[Statement], list[Statement]]:

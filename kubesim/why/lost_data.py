@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from heapq import nlargest
 from itertools import islice
 
 from kubesim.api.conditions import is_active
@@ -29,7 +30,7 @@ def lost_data(past: History, stored: Stored | None) -> Iterator[Statement]:
             if _is_running(pod, name) and any(_had_data(each, name) for each in _predecessors(past, pod)):
                 place = "an emptyDir" if has_empty_dir else "its file system"
                 yield Statement(
-                    f"Pod {pod.name} started without the data of the Pod that it replaced: container {name} has no "
+                    f"Pod {pod.name} started without the data of an earlier Pod: container {name} has no "
                     f"persistent volume, and {place} is deleted with the Pod."
                 )
                 return
@@ -46,8 +47,11 @@ def _pods_of(past: History, stored: Stored) -> Iterable[Stored]:
 
 def _is_data_server(container: Object) -> bool:
     """With a custom command and no port, the image of a database is usually its client."""
-    program = next(iter(container.get("command") or container.get("args") or ()), "-")
-    return "image" in container and stores_data(container) and (program.startswith("-") or "ports" in container)
+    if "image" not in container or not stores_data(container):
+        return False
+    words = container.get("command") or container.get("args")
+    has_default_program = not words or words[0].startswith("-")
+    return has_default_program or "ports" in container
 
 
 def _unprotected_containers(pod: Object) -> dict[str, bool]:
@@ -82,8 +86,11 @@ def _predecessors(past: History, pod: Stored) -> Iterator[Stored]:
         return
     workload = workload_of(pod, past.last_state)
     names = [f"Pod {key}" for key in past.keys("Pod", f"{workload.key}-")]
-    older = sorted((first, name) for name in names if (first := past.revisions(name)[0]) < created)
-    for last, revision in filter(None, (_end_of(past.life(name)) for _, name in reversed(older[-PODS_MAX:]))):
+    older = [name for name in names if past.revisions(name)[0] < created]
+    for name in nlargest(PODS_MAX, older, key=lambda each: past.revisions(each)[0]):
+        if (end := _end_of(past.life(name))) is None:
+            continue
+        last, revision = end
         is_rollout = controller_of(last.object) != owner  # It creates the new Pod first.
         if (revision < created or is_rollout) and workload_of(last, past.last_state).uid == workload.uid:
             yield last

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
+from typing import NamedTuple
 
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.narration.causes import EVICTING
-from kubesim.history.narration.events import FactPattern, What
+from kubesim.history.narration.events import Fact, FactPattern, What
 from kubesim.history.narration.words import describe_fault
+from kubesim.history.recording.moments import Write
 from kubesim.plurals import pluralize
 from kubesim.sim import Record, subject_name
 from kubesim.why.active_faults import POWER_OFF
@@ -26,13 +28,22 @@ EVICTION_REASONS = ("DeletionByTaintManager", "EvictionByEvictionAPI")
 TRANSITIONS_MAX = 6
 
 
+class UnreadyPeriod(NamedTuple):
+    """A period in which a node was not Ready."""
+
+    began: Write
+    fact: Fact  # The change to the Ready condition in `began`.
+    ended_ns: int
+
+
 def ended_outage(past: History, node: Stored) -> list[Statement]:
-    """Reports when a node was last off or not Ready, and the evictions since then, oldest first."""
-    found = [*_describe_power_cycle(past, node), *_describe_unready_period(past, node)]
-    if not found:
-        return []
-    began_ns = min(each.time_ns for each in found)
-    found += (each for each in describe_evicted_pods(past, node) if each.time_ns >= began_ns)
+    """Reports when a node was last off or not Ready, and the evictions that began while it was not Ready."""
+    found = [*_describe_power_cycle(past, node)]
+    if period := _unready_period(past, node):
+        found.append(_describe_unready_period(past, node, period))
+        eviction_times = [written.time_ns for written, _ in evictions(past, node)]
+        if eviction_times and period.began.time_ns <= eviction_times[0] <= period.ended_ns:
+            found += describe_evicted_pods(past, node)
     return sorted(found, key=lambda each: each.time_ns)
 
 
@@ -56,22 +67,32 @@ def readiness_changes(past: History, node: Stored) -> list[Input]:
 
 
 def evictions(past: History, node: Stored) -> list[Input]:
-    """The evictions since a node last got a NoExecute taint or was cordoned, oldest first."""
-    found: dict[int, Input] = {}
-    for pattern in (EVICTING, CORDON):
-        starts = (each.change.revision for each, fact in facts_about(past, subject_name(node)) if pattern.matches(fact))
-        for revision in islice(starts, 1):
-            for pod in pods_on(past.as_of(revision), node.name):
-                found |= {each[0].change.revision: each for each in islice(_eviction_of(past, pod), 1)}
-    return [found[revision] for revision in sorted(found)]
+    """The evictions since a node's last NoExecute taint or its last cordon, oldest first.
+
+    If Pods were evicted after both, only the later one counts, so that an outage and a drain are not added up.
+    """
+    facts = list(facts_about(past, subject_name(node)))
+    tainted = next((written.change.revision for written, fact in facts if EVICTING.matches(fact)), None)
+    cordoned = next((written.change.revision for written, fact in facts if CORDON.matches(fact)), None)
+    for revision in sorted(filter(None, (tainted, cordoned)), reverse=True):
+        pods = pods_on(past.as_of(revision), node.name)
+        if found := [eviction for pod in pods if (eviction := _eviction_of(past, pod))]:
+            return sorted(found, key=lambda each: each[0].change.revision)
+    return []
 
 
-def _eviction_of(past: History, pod: Stored) -> Iterator[Input]:
+def _eviction_of(past: History, pod: Stored) -> Input | None:
+    """The deletion that follows a state of a Pod, if it was an eviction."""
+    if pod.metadata.deletion_timestamp:
+        return None
     later = (past.written(each) for each in past.revisions(subject_name(pod)) if each > pod.revision)
-    for written in (each for each in later if each and each.change.new.uid == pod.uid):
-        is_evicted = condition(written.change.object, "DisruptionTarget").get("reason") in EVICTION_REASONS
-        if is_evicted and not pod.metadata.deletion_timestamp:
-            yield from ((written, fact) for fact in past.meaning_of(written).facts if fact.what is What.DELETED)
+    for written in filter(None, later):
+        reason = condition(written.change.object, "DisruptionTarget").get("reason")
+        if written.change.new.uid == pod.uid and reason in EVICTION_REASONS:
+            for fact in past.meaning_of(written).facts:
+                if fact.what is What.DELETED:
+                    return written, fact
+    return None
 
 
 def describe_evicted_pods(past: History, node: Stored) -> list[Statement]:
@@ -98,18 +119,23 @@ def _describe_power_cycle(past: History, node: Stored) -> Iterator[Statement]:
         )
 
 
-def _describe_unready_period(past: History, node: Stored) -> Iterator[Statement]:
+def _unready_period(past: History, node: Stored) -> UnreadyPeriod | None:
+    """The last such period of a node that is Ready again."""
+    if not is_ready(node.object):
+        return None
     changes = readiness_changes(past, node)
-    began = next(((each, fact) for each, fact in changes if each.change.old and is_ready(each.change.old.object)), None)
-    if began is None or not is_ready(node.object):
-        return
-    written, fact = began
-    ended_ns = changes[0][0].time_ns
-    text = (
-        f"Node {node.name} was Ready={fact.get('status')} for {format_seconds((ended_ns - written.time_ns) / 1e9)}, "
-        f"until {age(ended_ns, past.now_ns)}."
-    )
-    fault = Chain(past).follow(written, fact).fault
+    for written, fact in changes:
+        if written.change.old and is_ready(written.change.old.object):
+            latest, _ = changes[0]
+            return UnreadyPeriod(written, fact, latest.time_ns)
+    return None
+
+
+def _describe_unready_period(past: History, node: Stored, period: UnreadyPeriod) -> Statement:
+    duration = format_seconds((period.ended_ns - period.began.time_ns) / 1e9)
+    until = age(period.ended_ns, past.now_ns)
+    text = f"Node {node.name} was Ready={period.fact.get('status')} for {duration}, until {until}."
+    fault = Chain(past).follow(period.began, period.fact).fault
     if fault is not None and fault not in power_cycle(past, node):
         text += f" Before that, {faulty_part(fault)} {describe_fault(fault.fields['verb'])}."
-    yield Statement(text, time_ns=written.time_ns)
+    return Statement(text, time_ns=period.began.time_ns)

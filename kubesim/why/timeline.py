@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from heapq import nlargest
+from itertools import islice
 
 from kubesim.api.meta import controller_of
 from kubesim.api.ownership import controllers_of
@@ -24,6 +25,7 @@ from kubesim.why.node_history import evictions, power_cycle, readiness_changes
 from kubesim.why.past import History
 
 FAILURES = (What.POD_UNREADY, What.POD_RESTARTED, What.POD_WAITS)
+START_STEPS = (What.POD_BOUND, What.PHASE_CHANGED, What.POD_READY)
 CHANGES_PER_POD_MAX = 4  # Besides its first one. A crash loop repeats them indefinitely.
 RELATED_LINES_MAX = 30
 NAMESAKES_MAX = 5  # A StatefulSet reuses the names of its Pods.
@@ -36,7 +38,7 @@ def timeline_of(past: History, name: str) -> list[Line]:
     kind, _, key = name.partition(" ")
     chain = Chain(past)
     own_changes(past, chain, name)
-    own = {link.event.revision for link in chain.links()}
+    own_revisions = {link.event.revision for link in chain.links()}
     stored = past.last_state(kind, key)
     related: list[Input] = []
     faults: list[Line] = []
@@ -48,8 +50,16 @@ def timeline_of(past: History, name: str) -> list[Line]:
     for written, fact in related:
         chain.follow(written, fact)
     lines = chain.lines()
-    lines = sorted([*(each for each in faults if each not in lines), *lines], key=lambda each: each.seconds)
-    omitted = [each for each in lines if each.revisions and own.isdisjoint(each.revisions)][:-RELATED_LINES_MAX]
+    lines += [each for each in faults if each not in lines]
+    return _shortened(sorted(lines, key=lambda each: each.seconds), own_revisions)
+
+
+def _shortened(lines: list[Line], own_revisions: set[int]) -> list[Line]:
+    """Limits the lines about other objects. It omits the oldest, but first those about Pods that start."""
+    related = [each for each in lines if each.revisions and own_revisions.isdisjoint(each.revisions)]
+    starts = [each for each in related if each.type in START_STEPS]
+    others = [each for each in related if each.type not in START_STEPS]
+    omitted = [*starts, *others][:-RELATED_LINES_MAX]
     return [each for each in lines if each not in omitted]
 
 
@@ -58,14 +68,19 @@ def _pod_changes(past: History, workload: Stored) -> list[Input]:
     names = (f"Pod {key}" for key in past.keys("Pod", f"{workload.key}-"))
     found: list[Input] = []
     for name in nlargest(PODS_READ_MAX, names, key=lambda each: past.revisions(each)[-1]):
-        until = past.revisions(name)[-1]
-        for _ in range(NAMESAKES_MAX):
-            last = next(past.life(name, until), None)
-            if last is None or not _is_owned(past, last, workload):
+        for last in islice(_last_writes(past, name), NAMESAKES_MAX):
+            if not _is_owned(past, last, workload):
                 break
-            found += facts_about(past, name, until)
-            until = list(past.life(name, until))[-1].change.revision - 1 or -1
+            found += facts_about(past, name, last.change.revision)
     return sorted(found, key=lambda each: each[0].change.revision)
+
+
+def _last_writes(past: History, name: str) -> Iterator[Write]:
+    """Yields the last write to each object that has had a name, newest first."""
+    revisions = past.revisions(name)
+    while revisions and (life := list(past.life(name, revisions[-1]))):
+        yield life[0]
+        revisions = [each for each in revisions if each < life[-1].change.revision]
 
 
 def _is_owned(past: History, pod: Write, workload: Stored) -> bool:
@@ -83,16 +98,21 @@ def _disruptions(changes: list[Input]) -> Iterator[Input]:
             continue
         if fact.what in POD_LOSSES:
             ended.add(uid)
-            is_shown = fact.get("phase") != "Succeeded" and not _is_by_owner(written)
-            unreplaced += is_shown
+            if fact.get("phase") == "Succeeded" or _is_by_owner(written):
+                continue
+            unreplaced += 1
         elif fact.what is What.CREATED:
-            is_shown = unreplaced > 0
-            unreplaced -= is_shown
-        else:
-            is_shown = _is_failure(fact) or (uid in affected and (fact.what is What.POD_READY or fact.get("is_ready")))
-        if is_shown:
-            affected.add(uid)
-            yield written, fact
+            if not unreplaced:
+                continue
+            unreplaced -= 1
+        elif not (_is_failure(fact) or (uid in affected and _is_recovery(fact))):
+            continue
+        affected.add(uid)
+        yield written, fact
+
+
+def _is_recovery(fact: Fact) -> bool:
+    return fact.what is What.POD_READY or bool(fact.get("is_ready"))
 
 
 def _is_failure(fact: Fact) -> bool:
@@ -100,6 +120,7 @@ def _is_failure(fact: Fact) -> bool:
 
 
 def _is_by_owner(written: Write) -> bool:
+    """Whether the writer is named after the kind of the Pod's owner, such as `replicaset-controller`."""
     owner = controller_of(written.change.object)
     return owner is not None and written.origin.by.replace("-", "").startswith(owner["kind"].lower())
 

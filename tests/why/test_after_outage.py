@@ -86,3 +86,11 @@ async def test_a_deployment_loses_data_only_if_a_pod_is_replaced(cluster, steps,
     await run_steps(cluster, {"Deployment/db": {"container": REDIS}}, {"Deployment/db-old": {"container": REDIS}})
     await run_steps(cluster, 30, *steps, 60)
     assert len(data_notes(cluster, "deploy/db")) == is_lost
+
+
+async def test_a_pod_from_scaling_up_is_not_called_a_replacement(cluster):
+    await run_steps(cluster, {"Deployment/db": {"container": REDIS}}, 30, "rollout restart deploy/db", 60)
+    await run_steps(cluster, "scale deploy/db --replicas=2", 30)
+    notes = [note for pod in cluster.pods(owner="db") for note in data_notes(cluster, f"pod/{pod.name}")]
+    assert notes
+    assert "replaced" not in str(notes)

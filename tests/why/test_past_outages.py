@@ -107,3 +107,47 @@ async def test_a_drained_node_does_not_count_a_deleted_pod_as_evicted(cluster: S
     await cluster.kubectl("delete pod web-1")
     await cluster.kubectl("drain node-2")
     assert "1 Pod was evicted from Node node-2: web-0." in printed(cluster, "node/node-2")
+
+
+async def test_the_evictions_of_a_drain_and_of_a_later_outage_are_not_added_up(cluster: SimCluster) -> None:
+    await start_on_node_2(cluster, "Deployment", replicas=2)
+    await cluster.kubectl("drain node-2")
+    await cluster.kubectl("uncordon node-2")
+    await cluster.kubectl("rollout restart deploy/web")
+    await cluster.run_for(30)
+    await power_off(cluster, 420)
+    await power_on(cluster)
+    assert "2 Pods were evicted" in printed(cluster, "node/node-2")
+    await cluster.kubectl("cordon node-2")
+    assert "2 Pods were evicted" in printed(cluster, "node/node-2")
+
+
+async def test_a_later_drain_is_not_reported_as_part_of_an_outage(cluster: SimCluster) -> None:
+    await start_on_node_2(cluster, "Deployment")
+    await power_off(cluster, 100)
+    await power_on(cluster)
+    await cluster.kubectl("drain node-2")
+    await cluster.kubectl("uncordon node-2")
+    await cluster.run_for(10)
+    answer = ask(cluster, "node/node-2")
+    assert "was evicted" not in str(answer["reasons"])
+    assert "was evicted" in str(answer["changes"])
+
+
+async def test_a_taint_precedes_an_outage_that_has_ended(cluster: SimCluster) -> None:
+    await power_off(cluster, 100)
+    await power_on(cluster)
+    await cluster.kubectl("taint node node-2 team=a:NoSchedule")
+    await cluster.run_for(10)
+    answer = ask(cluster, "node/node-2")
+    assert "tolerate team=a:NoSchedule" in answer["summary"]["headline"]
+    assert "was started again" in str(answer["changes"])
+
+
+async def test_the_starts_of_many_replacements_do_not_displace_the_outage(
+    cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("kubesim.why.timeline.RELATED_LINES_MAX", 3)
+    await start_on_node_2(cluster, "Deployment")
+    await power_off(cluster, 420)
+    assert pod_events(cluster, "deploy/web") == ["deleted", "created"]

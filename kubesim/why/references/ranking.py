@@ -78,9 +78,8 @@ def with_references(past: History, stored: Stored | None, reasons: list[Statemen
     leading = distinct(Statement(each.text, root=each.root) for each in causes)[:REPORTED_MAX]
     if leading or any(each.is_blocking and each.rule not in TIMERS for each in reasons):
         return [*leading, *fitted]
-    others = sorted(_first_of_each_finding(found[subject_name(stored)]), key=lambda each: not each.is_notable)[
-        :REPORTED_MAX
-    ]
+    findings = _first_of_each_finding(found[subject_name(stored)])
+    others = sorted(findings, key=lambda each: not each.is_notable)[:REPORTED_MAX]
     notable = [Statement(each.text) for each in others if each.is_notable and reasons and reasons[0].rule in ROUTINE]
     return distinct([*notable, *reasons, *(Statement(each.text) for each in others)])
 
