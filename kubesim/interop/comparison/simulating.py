@@ -31,6 +31,7 @@ SEEDS_WITH_OTHER_PODS = 6
 SEEDS_IF_DIFFERENT = 12
 SEEDS_IF_BY_CHANCE = 30  # If those seeds have different results, the real one may be a rare one.
 LAST_INSTANT_SECONDS = 0.001  # The times in a recording are rounded.
+TRANSIENT_SECONDS_MAX = 5.0  # Enough for a Pod to start.
 
 
 class SimulationError(ComparisonError):
@@ -115,19 +116,21 @@ def predict(loaded: Loaded, replay: Object) -> list[State]:
 
 
 def has_transient_state(loaded: Loaded) -> bool:
-    """Whether the scenario is a counterexample whose test failed in the middle of a change, as `always` does.
+    """Whether the scenario is a counterexample whose state kubesim reaches, but leaves again within seconds.
 
-    Only a run with the test's exact times ends at that instant.
+    Only a run with the test's exact times ends in such a state.
     """
     spec = loaded.scenario.spec
     if spec.counterexample is None:
         return False
+    extended = with_spec(loaded, until=spec.until + TRANSIENT_SECONDS_MAX)
     try:
-        recording = simulate(loaded, spec.seed, Outline())
+        recording = simulate(extended, spec.seed, Outline())
     except SimulationError:
         return False  # It has no last instant.
     rows = [json_codec.loads(line) for line in recording.splitlines()]
-    return set(matches_from(rows, spec.counterexample, spec.until - LAST_INSTANT_SECONDS)) == {True, False}
+    matches = list(matches_from(rows, spec.counterexample, spec.until - LAST_INSTANT_SECONDS))
+    return any(matches) and not matches[-1]
 
 
 def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:

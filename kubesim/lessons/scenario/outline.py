@@ -26,7 +26,7 @@ class Outline(Model):
     unchecked: list[tuple[str, str]] = Field(default=[])  # What a replay cannot check, and why.
     changes: list[str] = Field(default=[])  # As they were given to `--set`.
     counterexample: Counterexample | None = None
-    is_transient: bool = False  # Whether the counterexample's state begins or ends in the last instant of its run.
+    is_transient: bool = False  # Whether the counterexample's state ends within seconds of the test's failure.
 
     @classmethod
     def of(cls, loaded: Loaded) -> Self:

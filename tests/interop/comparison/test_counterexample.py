@@ -33,7 +33,7 @@ spec:
   title: Scaled
   until: %s
   steps: [{kubectl: create deployment web --image=nginx}, {at: 20s, kubectl: scale deployment/web --replicas=3}]
-  counterexample: {property: Few Pods, state: {Deployment/web: {pods: %d}}}
+  counterexample: {property: Few Pods, state: {Deployment/web: {pods: %s}}}
 """
 
 
@@ -57,10 +57,15 @@ def compared(loaded):
 
 
 @pytest.mark.parametrize(
-    ("until", "pods", "is_transient"), [("20s", 2, True), ("20s", 3, True), ("30s", 3, False), ("20s", 9, False)]
+    ("until", "pods", "is_transient"), [("20s", 2, True), ("20s", 3, False), ("30s", 3, False), ("20s", 9, False)]
 )
-def test_a_state_that_begins_or_ends_in_the_last_instant_is_transient(saved, until, pods, is_transient):
+def test_a_state_is_transient_only_if_it_ends(saved, until, pods, is_transient):
     assert has_transient_state(saved(until, pods)) == is_transient
+
+
+@pytest.mark.parametrize("until", ["20s", "20.002s"])
+def test_a_state_that_ends_when_the_new_pods_are_ready_is_transient(saved, until):
+    assert has_transient_state(saved(until, "3, ready: 1"))
 
 
 def test_a_missed_transient_state_is_not_checked_and_gets_no_tick(saved):
