@@ -38,7 +38,7 @@ def compare_scenario(
     name = loaded.scenario.metadata.name
     with output_directory(request.keep) as directory:
         comparison = LessonComparison(
-            request, {name: loaded}, rules, {name: directory}, print_message, tells_skips=False
+            request, {name: loaded}, rules, {name: directory}, print_message, reports_skips=False
         )
         (result,) = comparison.run()
     if result.report is not None:
@@ -49,8 +49,9 @@ def compare_scenario(
     else:
         raise ComparisonError(comparison.replayed[name].refusal or result.problem)
     if (counterexample := loaded.scenario.spec.counterexample) is not None:
-        is_unchecked = result.report is not None and bool(result.report.unchecked)
-        advice = advice_for(counterexample, request, is_transient=is_unchecked and has_transient_state(loaded))
+        is_unchecked = result.report is not None and result.report.is_inconclusive
+        is_transient = is_unchecked and has_transient_state(loaded)
+        advice = advice_for(counterexample, request, is_transient=is_transient)
         click.echo(f"\n{advice}", err=output != "text")
     return code
 

@@ -82,10 +82,16 @@ def print_advice(loaded: Loaded, access: Access, options: Options, *, has_passed
     from kubesim.interop.comparison.simulating import has_transient_state
 
     request = RealRuns(
-        click.get_current_context().params["kubeconfig_file"], access.context, driver=options.driver,
-        allowed=options.allowed_contexts, allow_disruption=options.allow_disruption, any_version=options.any_version,
-    )  # fmt: skip
-    click.echo(f"\n{advice_for(counterexample, request, is_transient=has_passed and has_transient_state(loaded))}")
+        kubeconfig=click.get_current_context().params["kubeconfig_file"],
+        context=access.context,
+        driver=options.driver,
+        allowed=options.allowed_contexts,
+        allow_disruption=options.allow_disruption,
+        any_version=options.any_version,
+    )
+    is_transient = has_passed and has_transient_state(loaded)
+    advice = advice_for(counterexample, request, is_transient=is_transient)
+    click.echo(f"\n{advice}")
 
 
 def load(scenario: str, overrides: Sequence[str] = (), *, force: bool) -> Loaded:

@@ -101,9 +101,11 @@ def counts(report: Report) -> Text:
 
 def lesson_verdict(report: Report, *, everything: bool) -> list[Text]:
     """The result of a lesson's comparison, and what it rests on."""
-    style = "bold red" if report.differences else "bold green"
-    mark, style = ("?", "bold yellow") if report.is_inconclusive else (MARKS[report.status], style)
-    lines = [Text(f"{mark} {report.headline}", style=style)]
+    if report.is_inconclusive:
+        lines = [Text(f"? {report.headline}", style="bold yellow")]
+    else:
+        style = "bold red" if report.differences else "bold green"
+        lines = [Text(f"{MARKS[report.status]} {report.headline}", style=style)]
     lines += [Text(f"  {line}") for line in textwrap.wrap(report.basis, BASIS_WIDTH)]
     if report.not_compared:
         lines.append(Text(f"  {report.not_compared}"))

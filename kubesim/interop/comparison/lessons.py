@@ -49,14 +49,14 @@ class LessonComparison:
 
     def __init__(
         self, request: RealRuns, lessons: dict[str, Loaded], rules: Rules, directories: dict[str, Path],
-        progress: Progress, *, tells_skips: bool = True,
+        progress: Progress, *, reports_skips: bool = True,
     ) -> None:  # fmt: skip
         self._request = request
         self._lessons = lessons
         self._rules = rules
         self._directories = {name: run_directories(directory) for name, directory in directories.items()}
         self._progress = progress
-        self._tells_skips = tells_skips
+        self._reports_skips = reports_skips
         self._runs: Counter[str] = Counter()
         self._stalls: dict[str, list[str]] = {name: [] for name in lessons}
         self.replayed = {name: Replayed() for name in lessons}
@@ -92,7 +92,7 @@ class LessonComparison:
         async def replay(sim: Simulation) -> dict[str, Replayed]:
             lessons = {name: self._lessons[name] for name in names}
             batch = Batch(
-                sim, access, options, lessons, self._progress, self._save, predict, tells_skips=self._tells_skips
+                sim, access, options, lessons, self._progress, self._save, predict, reports_skips=self._reports_skips
             )
             await batch.run(parallel=self._request.parallel, runs=self._request.runs)
             return batch.results

@@ -64,13 +64,13 @@ class Batch:
     """The replays of several scenarios. `tell` receives the progress, each message only once.
 
     `save` receives each recording as soon as it is complete, with the name of its scenario.
-    Without `tells_skips`, the caller reports why a scenario cannot run.
+    Without `reports_skips`, the caller reports why a scenario cannot run.
     """
 
     def __init__(
         self, sim: Simulation, access: Access, options: Options, scenarios: Mapping[str, Loaded],
         tell: Callable[[str], None], save: Callable[[str, bytes], None], predict: Predict | None = None,
-        *, tells_skips: bool = True,
+        *, reports_skips: bool = True,
     ) -> None:  # fmt: skip
         self._sim = sim
         self._access = access
@@ -79,7 +79,7 @@ class Batch:
         self._print = tell
         self._save = save
         self._predict = predict
-        self._tells_skips = tells_skips
+        self._reports_skips = reports_skips
         self._told: set[str] = set()
         self._running: list[Demand] = []
         self._finished = asyncio.Event()
@@ -119,7 +119,7 @@ class Batch:
                 except UnsuitableClusterError as error:
                     self.results[name].skipped = error.summary
                     self.results[name].refusal = str(error)
-                    if self._tells_skips:
+                    if self._reports_skips:
                         self._print(f"{name}: skipped: {error}")
                     continue
                 spec = loaded.scenario.spec

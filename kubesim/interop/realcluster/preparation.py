@@ -49,7 +49,7 @@ async def pull_images(client: Client, namespace: str, pulls: Sequence[Pull], tel
                 continue
             node, image = pending.pop(pod.name)
             if error:
-                if all(image != other for _, other in failed):
+                if image not in {failed_image for _, failed_image in failed}:
                     tell(f"warning: node {node} cannot pull {image}: {error}")
                 failed.append((node, image))
             await client.delete(PODS, pod.name, namespace)

@@ -5,15 +5,19 @@ from __future__ import annotations
 import gzip
 import json
 import shutil
+from contextlib import nullcontext
 from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 from zipfile import ZipFile
 
 import pytest
 
 from kubesim.api import json_codec
+from kubesim.interop.comparison import lessons
+from kubesim.interop.realcluster import batch
+from kubesim.interop.realcluster.errors import UnsuitableClusterError
 from tests.cli.conftest import Call
 from tests.history.compare.planting import source, with_other_words, without_event
 
@@ -294,3 +298,14 @@ def test_a_directory_of_recordings_may_have_the_name_of_a_subcommand(
     assert call("compare", "lessons", FIRST_POD).code == 0
     assert call("compare", "lessons", "--strict", "-b", FIRST_POD).code == 0
     assert "✔ life-of-a-request" in call("compare", "lessons", "life-of-a-request", "--recorded").out
+
+
+@pytest.mark.parametrize("command", ["scenario", "lessons"])
+def test_a_refusal_is_printed_once(call: Call, monkeypatch: pytest.MonkeyPatch, command: str) -> None:
+    session = AsyncMock()
+    session.check.side_effect = UnsuitableClusterError("the scenario needs 3 nodes", "too few nodes")
+    monkeypatch.setattr(batch, "Session", lambda *_: nullcontext(session))
+    monkeypatch.setattr(lessons, "connect", lambda _: nullcontext((None, None)))
+    done = call("compare", command, "sidecar", "--context", "small")
+    assert done.code != 0
+    assert (done.out + done.err).count("the scenario needs 3 nodes") == 1

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from kubesim.api.stored import Object
 from kubesim.client.kubeconfig import Access
+from kubesim.cluster import SimCluster
 from kubesim.interop.realcluster.batch import Demand, next_to_start
 from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.fitting import (
@@ -23,7 +24,7 @@ from kubesim.interop.realcluster.fitting import (
 )
 from kubesim.interop.realcluster.new_cluster import new_cluster_for
 from kubesim.interop.realcluster.plan import Plan, fit_plan
-from kubesim.interop.realcluster.preparation import missing_images, pull_error
+from kubesim.interop.realcluster.preparation import missing_images, pull_error, pull_images
 from kubesim.interop.realcluster.requirements import requirements_of
 from kubesim.interop.realcluster.session import describe_replay
 from kubesim.interop.realcluster.static_pods import StaticPod, mirror_names, why_impossible
@@ -153,6 +154,22 @@ def test_only_images_that_a_node_lacks_are_pulled() -> None:
 )
 def test_an_image_is_pulled_once_its_container_was_created(state: Object, error: str | None) -> None:
     assert pull_error({"status": {"containerStatuses": [{"state": state}]}}) == error
+
+
+def test_an_image_that_no_node_can_pull_gets_one_warning() -> None:
+    pulls = [(node, image) for node in ("node-1", "node-2") for image in ("nginx:no-such-tag", "redis:no-such-tag")]
+    messages: list[str] = []
+
+    async def main() -> None:
+        async with SimCluster(nodes=2, strict_images=True) as cluster:
+            failed = await pull_images(cluster.client, "default", pulls, messages.append)
+            assert sorted(failed) == pulls
+
+    run(main)
+    warnings = [message for message in messages if message.startswith("warning:")]
+    assert len(warnings) == 2
+    assert any("cannot pull nginx:no-such-tag" in warning for warning in warnings)
+    assert any("cannot pull redis:no-such-tag" in warning for warning in warnings)
 
 
 def test_lessons_run_together_only_if_they_do_not_disturb_each_other() -> None:
