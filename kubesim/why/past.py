@@ -542,6 +542,8 @@ class RecordingHistory(History):
         self._newest = max(self._newest, change.revision)
         self._written[change.revision] = Write(written.time_ns, change, origin)
         own.append(change.revision)
+        if change.kind == "Event":  # Also by its own name, for `living`.
+            self._revisions.setdefault(f"Event {change.new.key}", []).append(change.revision)
 
     @override
     def written(self, revision: int) -> Write | None:

@@ -36,6 +36,20 @@ spec:
         - run client --image=busybox -- sh -c 'wget -T1 http://nowhere; sleep 99'
     - {at: 6s, kubectl: get pods --as ada, refused: forbidden}
 """
+FAILING_PROBE = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Scenario
+metadata: {name: probe}
+spec:
+  title: A liveness probe fails, but stays below its threshold
+  until: 90s
+  cluster: {nodes: 1}
+  steps:
+    - at: 0s
+      kubectl: >-
+        run web --image=nginx --override-type=strategic --overrides='{"spec": {"containers": [{"name": "web",
+        "livenessProbe": {"exec": {"command": ["false"]}, "failureThreshold": 100}}]}}'
+"""
 
 
 @pytest.fixture(scope="module")
@@ -64,6 +78,14 @@ def test_a_recording_answers_as_the_cluster_does(scenario: Path, recording: byte
     for key in ("now", "reasons", "problems", "seconds"):
         assert recorded.get(key) == live.get(key)
     assert wanted != "client" or "nowhere" in recorded["reasons"][0]
+
+
+def test_the_overview_of_a_recording_has_the_recurring_warnings(tmp_path: Path) -> None:
+    (tmp_path / "scenario.yaml").write_text(FAILING_PROBE)
+    out = io.BytesIO()
+    run(lambda: run_scenario(load_scenario(tmp_path / "scenario.yaml"), lambda _: None, trace_to=out))
+    [problem] = answer_as_data(RecordingHistory(rows_of(out.getvalue())), "", "default")["problems"]
+    assert "The Warning Unhealthy has occurred" in problem["cause"]
 
 
 def test_an_object_is_unknown_before_its_creation(recording: bytes) -> None:
