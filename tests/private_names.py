@@ -9,9 +9,9 @@ from contextlib import suppress
 # These change only with Python's version, and `make pythons` tests each one.
 OF_THE_STANDARD_LIBRARY = """
     _args _asdict _check_closed _Compress _create _create_worker_context _csock _current_frames _field_defaults _fields
-    _get_running_loop _getframe _initargs _initializer _make _max_workers _process_events _PySimpleQueue
-    _replace _run_exitfuncs _set_running_loop _ssl_buffer _ssl_buffer_view _ssl_protocol _stopping
-    _thread_name_prefix
+    _get_running_loop _getframe _initargs _initializer _make _max_workers _process_events _processes _PySimpleQueue
+    _replace _result_queue _run_exitfuncs _set_running_loop _ssl_buffer _ssl_buffer_view _ssl_protocol _stopping
+    _thread_name_prefix _writer
 """
 PRIVATE = re.compile(r"_[A-Za-z]\w*")
 PRIVATE_MODULE = re.compile(r"_pytest\b.*|(?!kubesim|os\.)[a-z]\w*(\.\w+)*\._[A-Za-z]\w*(\.\w+)*(:[\w.]+)?")

@@ -7,7 +7,7 @@ import os
 from collections.abc import Callable
 from concurrent import futures  # It imports multiprocessing only for a pool; a browser has none.
 from threading import Thread
-from typing import TypeVar
+from typing import Any, TypeVar, cast
 
 from kubesim.sim.loop import Mode, SimLoop
 from kubesim.system.interrupts import restore_termination
@@ -29,6 +29,15 @@ async def off_loop(work: Callable[[], Result]) -> Result:
 def process_pool(workers: int) -> futures.ProcessPoolExecutor:
     """A process pool whose workers exit with this process, even if it is killed."""
     return futures.ProcessPoolExecutor(workers, initializer=_end_with_parent)
+
+
+def kill_pool(pool: futures.ProcessPoolExecutor) -> None:
+    """Shuts a pool down at once, even if its workers are busy."""
+    for worker in list(pool._processes.values()):
+        worker.kill()
+    # A worker may have sent half of a result. The pool waits for the rest as long as any process can write to the pipe.
+    cast(Any, pool._result_queue)._writer.close()
+    pool.shutdown()
 
 
 def _end_with_parent() -> None:

@@ -10,7 +10,6 @@ import webbrowser
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import partial
-from multiprocessing import active_children
 from pathlib import Path
 from threading import Event, Thread
 
@@ -26,7 +25,7 @@ from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import kubeconfig
 from kubesim.serve.profiles.home import words_in
 from kubesim.serve.profiles.profile import Profile, Settings, write_atomically
-from kubesim.sim.blocking_work import process_pool
+from kubesim.sim.blocking_work import kill_pool, process_pool
 from kubesim.system.processes import detached
 
 POLL_SECONDS = 1.0
@@ -44,9 +43,7 @@ def course_server(profile: Profile, catalog: Catalog, port: int = 0) -> Iterator
         with closing(PageFiles(pool, catalog)) as files, CourseServer(files, cluster, port) as server:
             yield server
     finally:
-        for worker in active_children():  # A teacher's lesson may never finish.
-            worker.kill()
-        pool.shutdown()
+        kill_pool(pool)  # A teacher's lesson may never finish.
 
 
 def start_cluster(profile: Profile, settings: Settings) -> None:
