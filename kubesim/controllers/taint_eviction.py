@@ -267,8 +267,7 @@ STAYS_ON_FAILED_NODE = Rule(
     brief="tolerates the node failure indefinitely, so it is not evicted",
     text="The taint eviction controller does not evict Pod {name} from Node {node}, because the Pod tolerates "
     "{taints:list} without a time limit.",
-    remedy="Set `tolerationSeconds` in the toleration, or delete the Pod. DaemonSet Pods always tolerate node "
-    "failures.",
+    remedy="Set `tolerationSeconds` in the toleration, or delete the Pod.",
     controlled_by="spec.tolerations",
 )
 TOLERATED = Rule(

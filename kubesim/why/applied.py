@@ -9,7 +9,7 @@ from typing import Any
 from kubesim.api import json_codec
 from kubesim.api.meta import field
 from kubesim.api.schema import Schema
-from kubesim.api.services import LAST_APPLIED, RESTARTED_AT
+from kubesim.api.services import LAST_APPLIED, RESTARTED_AT, TEMPLATE_GENERATION
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.history.decision_text import format_list
@@ -23,6 +23,7 @@ Fields = dict[str, Any]  # `spec.containers[web].env[MODE].value` -> `fast`
 
 NOT_SETTINGS = ("apiVersion", "kind", "metadata", "status")
 CONTAINER_LISTS = ("containers[", "initContainers[")
+GENERATED = (RESTARTED_AT, TEMPLATE_GENERATION)  # These annotations belong in no manifest.
 WRITES_MAX = 200
 
 
@@ -80,7 +81,7 @@ def kept_by_apply(past: History, stored: Stored) -> Iterator[Statement]:
         if not changed or manifest_of(old.object) != manifest_of(write.change.object):  # Apply has set defaults.
             continue
         remaining = fields_of(_reapplied(stored.object, manifest))
-        if kept := [path for path in changed if path in remaining and not path.endswith(RESTARTED_AT)]:
+        if kept := [path for path in changed if path in remaining and not path.endswith(GENERATED)]:
             commands = (f"`{each}`" for each in map(str, write.origin.causes) if each.startswith("kubectl "))
             yield Statement(
                 "`kubectl apply` removes only fields that are in the annotation last-applied-configuration, so it "

@@ -15,18 +15,20 @@ from kubesim.api.views import Node, Pod
 from kubesim.history.decision_text import format_list
 from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.sim import subject_name
+from kubesim.why.lost_data import loses_data_if_moved
 from kubesim.why.observations import is_selected
 from kubesim.why.outages import api_outage, node_outage
-from kubesim.why.ownership import is_blocked, is_controlled_by, matching_pods
+from kubesim.why.ownership import WORKLOADS, is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
 from kubesim.why.references.network import backends
 from kubesim.why.state import pods_on
 from kubesim.why.statement import Statement
 
 AFFINITIES = {"nodeAffinity": "node affinity", "podAffinity": "Pod affinity", "podAntiAffinity": "Pod anti-affinity"}
-WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
 NEVER_MOVES = "The scheduler places each Pod once, and never moves a running Pod to balance the nodes."
-REBALANCE = "Only new Pods are scheduled: delete some Pods, or run `kubectl rollout restart` on their workload."
+REBALANCE = "To spread the Pods, delete some of them, or run `kubectl rollout restart` on their workload."
+USE_NODE = "To use this node, run `kubectl rollout restart` on a stateless workload with several replicas."
+STAYS_ON_FAILED_NODE = "taint-eviction.tolerates-node-failure"
 
 
 def preferences(pod: Stored) -> Iterator[Statement]:
@@ -107,8 +109,16 @@ def _recovered_nodes(
         subject = f"Node {names[0]} is" if len(names) == 1 else f"The nodes {format_list(names)} are"
         yield Statement(
             f"{subject} schedulable again, but the scheduler does not move running Pods back.",
-            REBALANCE,
+            _rebalancing(pods),
         )
+
+
+def _rebalancing(pods: list[Stored]) -> str:
+    """The advice to spread the Pods of a workload; "" if it has only one, or would lose data."""
+    active = [pod for pod in pods if is_active(pod.object)]
+    if len(active) < 2 or any(map(loses_data_if_moved, active)):
+        return ""
+    return REBALANCE
 
 
 def _lost_pods(past: History, workload: Stored, node: Stored, revision: int) -> bool:
@@ -138,7 +148,7 @@ def _single_node(past: History, workload: Stored, pods: list[Stored], schedulabl
         elif claim := single_node_claim(field(workload.object, "spec.template") or {}, claims):
             yield Statement(f"{text} They share the ReadWriteOnce PVC {claim}.")
         else:
-            yield Statement(f"{text} {NEVER_MOVES}", REBALANCE)
+            yield Statement(f"{text} {NEVER_MOVES}", _rebalancing(pods))
 
 
 def unnoticed_outages(past: History, stored: Stored) -> Iterator[Statement]:
@@ -157,6 +167,16 @@ def unnoticed_outages(past: History, stored: Stored) -> Iterator[Statement]:
             yield replace(down, text=f"{down.text} {stale}")
 
 
+def failed_nodes(past: History, _: Stored, reasons: list[Statement]) -> Iterator[Statement]:
+    """Reports the outages of the nodes on which a DaemonSet's Pods stay, unless it has another problem too."""
+    blockers = [each.decision for each in reasons if each.decision and each.is_blocking]
+    if any(each.rule.id != STAYS_ON_FAILED_NODE for each in blockers):
+        return
+    for record in blockers:
+        if down := node_outage(past, record.values["node"]):
+            yield down
+
+
 def _depends_on(past: History, stored: Stored, pod: Stored) -> bool:
     if stored.object["kind"] == "Ingress":
         return any(is_selected(service, pod) for _, service in backends(past, stored))
@@ -169,7 +189,7 @@ def empty_node(past: History, node: Stored, reasons: list[Statement]) -> Iterato
         return
     if not any(map(_is_movable, pods_on(past, node.name))) and any(map(_is_movable, past.living("Pod"))):
         state = f"Node {node.name} is schedulable, but runs no Pods, not counting DaemonSets and static Pods."
-        yield Statement(f"{state} {NEVER_MOVES}", REBALANCE)
+        yield Statement(f"{state} {NEVER_MOVES}", USE_NODE)
 
 
 def _is_movable(pod: Stored) -> bool:

@@ -12,7 +12,7 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Stored
 from kubesim.history.imported import Source
 from kubesim.why.account_denials import with_denial
-from kubesim.why.distribution import empty_node, ignored_cordon, placement, preferences, unnoticed_outages
+from kubesim.why.distribution import empty_node, failed_nodes, ignored_cordon, placement, preferences, unnoticed_outages
 from kubesim.why.drift import drift_of
 from kubesim.why.ownership import (
     bypassed_budget,
@@ -38,6 +38,7 @@ EXPLAINERS: Mapping[str, Callable[[History, Stored, list[Statement]], Iterator[S
     "HorizontalPodAutoscaler": foreign_pods,
     "Deployment": placement,
     "StatefulSet": placement,
+    "DaemonSet": failed_nodes,
     "Node": empty_node,
     "Service": service_targets,
 }

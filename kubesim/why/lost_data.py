@@ -14,8 +14,7 @@ from kubesim.api.wire import DELETED
 from kubesim.containers.known_images import stores_data
 from kubesim.history.recording.moments import Write
 from kubesim.sim import subject_name
-from kubesim.why.distribution import WORKLOADS
-from kubesim.why.ownership import is_controlled_by, matching_pods
+from kubesim.why.ownership import WORKLOADS, is_controlled_by, matching_pods
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
 
@@ -36,6 +35,11 @@ def lost_data(past: History, stored: Stored | None) -> Iterator[Statement]:
                 return
 
 
+def loses_data_if_moved(pod: Stored) -> bool:
+    """Whether a replacement on another node would start without the data of a database or a message broker."""
+    return bool(_unprotected_containers(pod.object, (*TEMPORARY_VOLUMES, "hostPath")))
+
+
 def _pods_of(past: History, stored: Stored) -> Iterable[Stored]:
     if stored.object["kind"] == "Pod":
         return [stored]
@@ -54,14 +58,14 @@ def _is_data_server(container: Object) -> bool:
     return has_default_program or "ports" in container
 
 
-def _unprotected_containers(pod: Object) -> dict[str, bool]:
-    """The containers that store data and can write to no persistent volume, and whether each has an emptyDir."""
+def _unprotected_containers(pod: Object, lost_volumes: tuple[str, ...] = TEMPORARY_VOLUMES) -> dict[str, bool]:
+    """The containers that store data and can write only to `lost_volumes`, and whether each has an emptyDir."""
     volumes = {each["name"]: each for each in pod["spec"].get("volumes") or ()}
     found = {}
     for container in filter(_is_data_server, pod["spec"]["containers"]):
         mounts = [each for each in container.get("volumeMounts") or () if not each.get("readOnly")]
         sources = {source for each in mounts for source in volumes.get(each["name"], ()) if source != "name"}
-        if sources.issubset(TEMPORARY_VOLUMES):
+        if sources.issubset(lost_volumes):
             found[container["name"]] = "emptyDir" in sources
     return found
 

@@ -24,6 +24,7 @@ SCHEDULER = "scheduler"
 CONTROL_PLANE_PROCESSES = (APISERVER, ETCD, CONTROLLER_MANAGER, SCHEDULER)
 HEARTBEAT = "node.heartbeat"
 NOT_STORED = "so the API server cannot store changes"
+RECONNECTING = "A fault has just ended, and the kubelet keeps retrying."
 FAILOVER_NS = 90 * 10**9  # By then, the requests and keep-alives to a failed server have timed out.
 ELECTED = (SCHEDULER, CONTROLLER_MANAGER)  # They work only while they hold a leader election Lease.
 
@@ -190,7 +191,7 @@ def node_outage(past: History, node: str) -> Statement | None:
     root = RootCause(f"Node {node}", HEARTBEAT)
     remedy = f"The kubelet of {node} must be running and able to reach the API server."
     if _is_recovering(past):
-        silence += " A fault has just ended, and the kubelet keeps retrying."
+        silence += f" {RECONNECTING}"
         remedy = ""
     elif rejection := _rejected_heartbeat(past):
         return replace(rejection, text=f"{silence} {rejection.text}")
@@ -198,6 +199,12 @@ def node_outage(past: History, node: str) -> Statement | None:
         root = RootCause(NODES, HEARTBEAT)
         silence += " No node has renewed its Lease recently. Check the API server, etcd and the network."
     return Statement(silence, remedy, is_cause=True, root=root)
+
+
+def is_reconnecting(past: History, node: str) -> bool:
+    """Whether a node's outage has ended, but its kubelet has not sent a heartbeat yet."""
+    down = node_outage(past, node)
+    return down is not None and down.text.endswith(RECONNECTING)
 
 
 def _seconds_since_heartbeat(past: History, node: str) -> float:

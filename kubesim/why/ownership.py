@@ -18,6 +18,7 @@ from kubesim.why.standing import latest_decisions, standing_of
 from kubesim.why.state import labels_of
 from kubesim.why.statement import Statement
 
+WORKLOADS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
 KEEPS_OLD_PODS = ("statefulset.partition", "statefulset.on-delete")
 HISTORY_LIMITS = ("successfulJobsHistoryLimit", "failedJobsHistoryLimit")
 

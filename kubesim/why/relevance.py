@@ -111,10 +111,11 @@ def _is_covered(statement: Statement, reasons: list[Statement]) -> bool:
     if statement.rule == "node.heartbeat.overdue":  # The node's outage is reported as a fact beside it.
         return any(each.decision is None and each.depth == statement.depth for each in others)
     better = NODE_RECOVERY[: NODE_RECOVERY.index(statement.rule)]
-    return any(each.rule in better and _objects_of(each) & _objects_of(statement) for each in others)
+    return any(each.rule in better and objects_of(each) & objects_of(statement) for each in others)
 
 
-def _objects_of(statement: Statement) -> set[str]:
+def objects_of(statement: Statement) -> set[str]:
+    """The object that a decision is about, and those that it waits for."""
     return {*statement.waits_for, statement.decision.subject} if statement.decision else set()
 
 

@@ -1,4 +1,4 @@
-"""Replaces the general remedy of a rule if facts that its component does not consider point to one cause."""
+"""Replaces or removes the general remedy of a rule, based on facts that its component does not consider."""
 
 from __future__ import annotations
 
@@ -8,22 +8,28 @@ from msgspec.structs import replace
 
 from kubesim.api.conditions import is_active
 from kubesim.api.image_names import default_pull_policy
-from kubesim.api.meta import field
+from kubesim.api.meta import controller_of, field
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Stored
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
+from kubesim.controllers.daemon_set.nodes import RESTORE_NODE
 from kubesim.runtime.processes import REQUEST_CPU_MILLISECONDS
 from kubesim.sim import DecisionRecord, Effect
 from kubesim.why.blockers import autoscalers_of
+from kubesim.why.distribution import STAYS_ON_FAILED_NODE
 from kubesim.why.observations import requested
+from kubesim.why.outages import is_reconnecting
 from kubesim.why.ownership import is_controlled_by, matching_pods, owner_of
 from kubesim.why.past import History
 from kubesim.why.references.names import CONTAINERS
 from kubesim.why.references.reference import fields_at, pod_fields
+from kubesim.why.relevance import NODE_RECOVERY, objects_of
 from kubesim.why.selection import FOREIGN_PODS_REMEDY, scale_target
 from kubesim.why.standing import latest_decisions
 from kubesim.why.state import pods_on, ready_endpoints
 from kubesim.why.statement import Statement
+
+SHUTDOWN_NS = 5 * 10**9  # A program that handles SIGTERM can need this long to exit.
 
 
 def with_specific_remedies(past: History, reasons: list[Statement]) -> list[Statement]:
@@ -32,7 +38,7 @@ def with_specific_remedies(past: History, reasons: list[Statement]) -> list[Stat
     for statement in reasons:
         fact = _fact_about(past, statement.decision) if statement.decision else None
         if fact is None:
-            result.append(replace(statement, remedy="") if _works_without_selector(past, statement) else statement)
+            result.append(statement if _remedy_applies(past, statement, reasons) else replace(statement, remedy=""))
         else:
             result += [
                 replace(statement, remedy=fact.remedy or statement.remedy),
@@ -41,11 +47,33 @@ def with_specific_remedies(past: History, reasons: list[Statement]) -> list[Stat
     return result
 
 
-def _works_without_selector(past: History, statement: Statement) -> bool:
+def _remedy_applies(past: History, statement: Statement, reasons: list[Statement]) -> bool:
+    record = statement.decision
+    if record is None:
+        return True
+    if statement.rule == "endpoints.no-selector":
+        return not _works_without_selector(past, record)
+    if statement.rule == "kubelet.container.stopping":
+        return past.now_ns - record.time_ns >= SHUTDOWN_NS
+    if statement.rule in NODE_RECOVERY:
+        nodes = [each.removeprefix("Node ") for each in objects_of(statement) if each.startswith("Node ")]
+        return not any(is_reconnecting(past, each) for each in nodes)
+    if statement.rule == STAYS_ON_FAILED_NODE:  # The DaemonSet controller adds that toleration to every Pod.
+        return not _is_of_daemon_set(past, record)
+    if record.values.get("change") == RESTORE_NODE:  # The node's outage has a more specific remedy.
+        return not any(each.is_cause and each.decision is None for each in reasons)
+    return True
+
+
+def _is_of_daemon_set(past: History, record: DecisionRecord) -> bool:
+    pod = past.last_state("Pod", record.subject.removeprefix("Pod "))
+    owner = controller_of(pod.object) if pod else None
+    return owner is not None and owner["kind"] == "DaemonSet"
+
+
+def _works_without_selector(past: History, record: DecisionRecord) -> bool:
     """Whether a user or a program maintains the endpoints of a Service, as the API server does for its own."""
-    if statement.decision is None or statement.rule != "endpoints.no-selector":
-        return False
-    service = past.get("Service", statement.decision.subject.partition(" ")[2])
+    service = past.get("Service", record.subject.partition(" ")[2])
     return service is not None and (service.key == "default/kubernetes" or bool(ready_endpoints(past, service.object)))
 
 

@@ -94,3 +94,55 @@ async def test_a_pod_from_scaling_up_is_not_called_a_replacement(cluster):
     notes = [note for pod in cluster.pods(owner="db") for note in data_notes(cluster, f"pod/{pod.name}")]
     assert notes
     assert "replaced" not in str(notes)
+
+
+@pytest.mark.parametrize(
+    ("workload", "is_advised"),
+    [
+        ({"replicas": 2}, True),
+        ({"replicas": 2, "container": MOUNT, "pod": EMPTY_DIR}, True),
+        ({"replicas": 1}, False),
+        ({"replicas": 2, "container": REDIS}, False),
+        ({"replicas": 2, "container": REDIS | MOUNT, "pod": EMPTY_DIR}, False),
+        ({"replicas": 2, "container": REDIS | MOUNT, "pod": HOST_PATH}, False),
+    ],
+)
+async def test_spreading_is_advised_only_for_several_replicas_that_lose_no_data(cluster, workload, is_advised):
+    await run_steps(cluster, "cordon node-1", {"Deployment/app": workload}, 30, "uncordon node-1")
+    await run_steps(cluster, {"stop": "node-2"}, 400, {"restart": "node-2"}, 60)
+    answer = ask(cluster, "deploy/app")
+    assert "running Pod" in answer["summary"]["headline"]
+    assert ("rollout restart" in str(answer["remedies"])) == is_advised
+    assert ("To spread the Pods" in str(answer["remedies"])) == is_advised
+
+
+async def test_a_daemon_set_names_the_stopped_node_and_advises_only_starting_it(cluster):
+    await run_steps(cluster, {"DaemonSet/agent": {}}, 30, {"stop": "node-2"}, 70)
+    summary = ask(cluster, "ds/agent")["summary"]
+    assert "Node node-2 was stopped" in summary["headline"]
+    assert summary["remedies"] == ["Start node-2 again: `kubesim node start node-2`."]
+
+
+async def test_a_pod_without_a_daemon_set_can_limit_its_toleration(cluster):
+    pod = ON_NODE_2 | {"tolerations": [{"operator": "Exists"}]}
+    await run_steps(cluster, {"Deployment/web": {"pod": pod}}, 30, {"stop": "node-2"}, 70)
+    assert "tolerationSeconds" in str(ask(cluster, "deploy/web")["remedies"])
+
+
+async def test_a_node_that_has_just_started_is_not_treated_as_lost(cluster):
+    await run_steps(cluster, {"Deployment/web": {"pod": ON_NODE_2}}, {"DaemonSet/agent": {}}, 30)
+    await run_steps(cluster, {"stop": "node-2"}, 400)
+    assert "delete node" in str(ask(cluster, "node/node-2")["remedies"])
+    cluster.faults.restart("node-2")
+    for wanted in ("node/node-2", "deploy/web", "ds/agent"):
+        remedies = str(ask(cluster, wanted)["remedies"]).lower()
+        assert "delete" not in remedies
+        assert "restore" not in remedies
+
+
+async def test_a_container_is_not_said_to_end_when_its_node_starts(cluster):
+    await run_steps(cluster, {"DaemonSet/agent": {}}, 30, {"stop": "node-2"}, 400, {"restart": "node-2"}, 60)
+    ended, restarted, *_ = ask(cluster, "ds/agent")["reasons"]
+    assert ended.startswith("7 min")
+    assert "node node-2 went down" in ended
+    assert "had lost its sandbox" in restarted.partition(",")[0]

@@ -7,7 +7,7 @@ from kubesim.kubelet.node_config import NodeConfig
 from tests.explained import ask, said, stated
 
 pytestmark = pytest.mark.cluster(nodes=1)
-CAUSE = "ended because node node-1 was restarted (exit code 255)"
+CAUSE = "ended because node node-1 went down (exit code 255)"
 
 
 async def reboot(cluster: SimCluster, seconds: float) -> None:
@@ -44,7 +44,7 @@ async def test_a_backoff_after_crashes_of_docker_names_the_runtime(cluster: SimC
         cluster.faults.crash("runtime/node-1")
         cluster.faults.restart("runtime/node-1")
     await cluster.run_for(4)
-    cause = "ended because the container runtime of node node-1 was restarted (exit code 137)"
+    cause = "ended because the container runtime of node node-1 went down (exit code 137)"
     stated(ask(cluster, "pod/web"), "kubelet.container.crash-loop-interrupted", cause=cause)
 
 
@@ -56,4 +56,4 @@ async def test_a_pod_that_is_starting_again_after_a_reboot_leads_with_the_reboot
         await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec})
     await reboot(cluster, 60)
     for name in ("slow", "init"):
-        assert "ended because node node-1 was restarted" in ask(cluster, f"pod/{name}")["reasons"][0]
+        assert "ended because node node-1 went down" in ask(cluster, f"pod/{name}")["reasons"][0]

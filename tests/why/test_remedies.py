@@ -1,5 +1,7 @@
 """`why` advises only what fixes the root cause, and does not explain an old failure with today's objects."""
 
+import json
+
 import pytest
 
 from kubesim.addons import Addons
@@ -349,3 +351,26 @@ async def test_a_pod_without_an_accessible_local_volume_needs_a_volume_and_not_a
         await cluster.run_for(seconds)
         _, [remedy] = await explain(cluster, "pod/local")
         assert remedy.startswith("Make a node available that can use the volume")
+
+
+async def test_sigterm_is_blamed_only_after_the_program_has_had_time_to_exit(cluster):
+    await run_all(cluster, "run idle --image=busybox -- sleep 9999")
+    await run_all(cluster, "delete pod idle --wait=false", seconds=1)
+    text, remedies = await explain(cluster, "pod/idle")
+    assert "has not exited yet" in text
+    assert "SIGTERM" not in str(remedies)
+    await cluster.run_for(10)
+    _, remedies = await explain(cluster, "pod/idle")
+    assert "handle SIGTERM" in str(remedies)
+
+
+async def test_the_generation_annotation_of_a_daemon_set_is_not_a_field_that_apply_keeps(cluster):
+    labels = {"app": "agent"}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "main", "image": "nginx"}]}}
+    spec = {"selector": {"matchLabels": labels}, "template": template}
+    manifest = {"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "agent"}, "spec": spec}
+    await cluster.kubectl("apply -f -", stdin=json.dumps(manifest))
+    await run_all(cluster, "rollout restart ds/agent")
+    text, remedies = await explain(cluster, "ds/agent")
+    assert "last-applied-configuration" not in text
+    assert remedies == []

@@ -184,5 +184,5 @@ async def test_a_daemon_set_needs_no_toleration_for_a_failed_node(cluster):
     await cluster.faults.stop("node-2")
     await cluster.run_for(90)
     text = printed(await ask(cluster, "ds/agent"))
-    assert "restore the node" in text
+    assert "kubesim node start node-2" in text
     assert "add a toleration" not in text

@@ -25,6 +25,7 @@ from kubesim.controllers.taints import CONDITION_TAINTS, NO_EXECUTE, NO_SCHEDULE
 GENERATION_LABEL = "pod-template-generation"
 PRESSURES = (("DiskPressure", "True"), ("MemoryPressure", "True"), ("PIDPressure", "True"))
 NODE_NAME_FIELD = "metadata.name"
+RESTORE_NODE = "restore the node, so that it is Ready"
 
 
 class NodeEligibility(msgspec.Struct, frozen=True):
@@ -118,9 +119,7 @@ def node_should_run_daemon_pod(owner: Stored, node: Stored) -> NodeEligibility:
     value = f"={taint.value}" if taint.value else ""
     reason = f"untolerated taint {taint.key}{value}:{taint.effect}"
     is_down = taint.key in (NOT_READY, UNREACHABLE)
-    change = (
-        "restore the node, so that it is Ready" if is_down else "add a toleration for the taint to the Pod template"
-    )
+    change = RESTORE_NODE if is_down else "add a toleration for the taint to the Pod template"
     may_stay = taint.effect != NO_EXECUTE
     return NodeEligibility(should_run=False, should_continue_running=may_stay, reason=reason, change=change)
 

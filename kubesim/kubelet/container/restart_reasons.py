@@ -41,7 +41,7 @@ def describe_loss(pod: PodState, container: Container) -> str:
     """How a container ended that was lost with its node or its container runtime, as the predicate of a sentence."""
     machine = f"node {pod.spec.node_name}"
     subject = machine if container.lost_with == "node" else f"the container runtime of {machine}"
-    return f"ended because {subject} was restarted"
+    return f"ended because {subject} went down"
 
 
 def last_log(runtime: ContainerRuntime, pod: PodState, exited: Container | None) -> dict[str, Any]:
@@ -133,8 +133,8 @@ RESTART_IN_NEW_SANDBOX = Rule(
     "kubelet.restart.new-sandbox",
     Effect.ACTS,
     brief="restart container {part} in a new sandbox",
-    text="Container {part} of Pod {name} {cause}. The Pod lost its sandbox, so the kubelet created a new one and began "
-    "restart number {count}.",
+    text="Pod {name} had lost its sandbox, so the kubelet created a new one and began restart number {count} of "
+    "container {part}, which {cause}.",
     controlled_by="spec.restartPolicy",
 )
 CRASH_LOOP = (
