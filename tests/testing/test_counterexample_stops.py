@@ -48,6 +48,13 @@ def stops_after(body, **options):
 
     with pytest.raises(AssertionError, match="counterexample is saved"):
         belief()
+    stops = saved_stops()
+    assert 3 <= len(stops) <= 10
+    assert [stop.words.title for stop in stops[-2:]] == ["Why this happens", "The property is broken"]
+    return stops
+
+
+def saved_stops():
     if (SAVED / "scenario.yaml").exists():
         recording = io.BytesIO()
         run(lambda: run_scenario(load_scenario(SAVED / "scenario.yaml"), lambda _: None, trace_to=recording))
@@ -55,8 +62,6 @@ def stops_after(body, **options):
     else:
         rows = read_recording(SAVED / "recording.jsonl.gz")
     stops, _ = stops_of(rows)
-    assert 3 <= len(stops) <= 10
-    assert [stop.words.title for stop in stops[-2:]] == ["Why this happens", "The property is broken"]
     return stops
 
 
@@ -446,3 +451,20 @@ def test_a_remedy_keeps_the_fix_that_follows_its_first_sentence():
 
     note = stops_after(body)[-2].words.note
     assert "Possible fix: A failed Job is never retried. Fix the cause, then delete the Job and create it again" in note
+
+
+def test_a_deletion_is_the_reason_before_its_controller_reacts():
+    steps = [
+        {"at": "0s", "kubectl": "create deployment web --image=nginx --replicas=2"},
+        {"at": "10s", "kubectl": "delete pods -l app=web --wait=false"},
+    ]
+    state = {"desired": 2, "updated": 2, "pods": 1, "ready": 1, "terminating": 1}
+    counterexample = {"property": "Two Pods are ready", "state": {"Deployment/web": state}, "readObjects": ["Pod"]}
+    spec = {"title": "Deletion", "until": "10s", "steps": steps, "counterexample": counterexample}
+    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "belief"}, "spec": spec}
+    SAVED.mkdir(parents=True)
+    (SAVED / "scenario.yaml").write_text(json.dumps(scenario))
+    cause = saved_stops()[-2]
+    assert "has deleted Pod" in cause.words.say
+    assert "nothing to reconcile" not in text_of(cause)
+    assert "2 of 2" not in text_of(cause)

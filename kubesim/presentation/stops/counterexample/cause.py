@@ -13,6 +13,7 @@ from itertools import chain, dropwhile
 from textwrap import shorten
 
 from kubesim.api.meta import field
+from kubesim.api.wire import DELETED
 from kubesim.history.decision_text import describe_decision, short_name
 from kubesim.history.moment_order import Moment, Source, StepStart
 from kubesim.history.narration.events import REFUSED
@@ -28,7 +29,7 @@ from kubesim.presentation.stops.counterexample.placement import Placement, is_bi
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance
 from kubesim.presentation.stops.news import ESSENTIAL_RULES, group_of
 from kubesim.presentation.stops.sentences import CODE_SPAN
-from kubesim.sim import DecisionRecord, Effect
+from kubesim.sim import DecisionRecord, Effect, subject_name
 from kubesim.why import History, why
 from kubesim.why.applied import kept_by_apply
 from kubesim.why.ownership import bypassed_budget
@@ -122,12 +123,13 @@ class Causes:
         self._last_action = next((each for each in reversed(episodes) if each.is_action), None)
         before = (each.source for each in moments[: self._last_action.news.first if self._last_action else 0])
         self._earlier_rules = {each.rule.id for each in before if isinstance(each, DecisionRecord)}
+        self._just_deleted = self._find_just_deleted_pods()
 
     def best(self) -> list[Reason]:
         """The best reason with the chain that it is part of, and those of other topics that come close to it."""
         found = chain(
             self._loops(), self._placements(), self._uncounted_pods(), self._kept_fields(), self._errors(),
-            self._limits(), self._answers(), self._history(),
+            self._limits(), self._deletions(), self._answers(), self._history(),
         )  # fmt: skip
         ranked = sorted(found, key=lambda each: -each.score)
         best: dict[str, Reason] = {}
@@ -198,6 +200,8 @@ class Causes:
         is_hypothetical = rule.topic == "eviction.check" and not self._counts["eviction.refused"]
         if rule.id.startswith(BOOKKEEPING_RULES) or is_binding(record) or is_hypothetical:
             return
+        if rule.effect is Effect.SETTLED and self._has_just_lost_pod(record.subject):
+            return  # It describes the state before the deletion.
         text = statement.text.partition("\n")[0]
         if rule.effect is Effect.ACTS and not statement.is_attempt:
             text = describe_decision(record).text  # Without its place in the history that `why` tells.
@@ -275,6 +279,36 @@ class Causes:
                 )
                 score = (DISRUPTION + COUNTED_PODS_BONUS if is_counted else SETTLED) + relevance.of_text(text)
                 yield Reason(DIRECT if is_counted and self._is_recent(creation) else score, text, terminating)
+
+    def _find_just_deleted_pods(self) -> list[str]:
+        """The Pods that the last command has deleted, if the run ends before their controller reacts."""
+        workload_of = self._relevance.workload_of
+        found = []
+        for write in self._last_action.writes if self._last_action else ():
+            change = write.change
+            if change.kind != "Pod" or write.time_ns != self._past.now_ns:
+                continue
+            if change.verb != DELETED and not change.new.metadata.deletion_timestamp:
+                continue
+            pod = subject_name(change.new)
+            later = [each.subject for each in self._decisions if each.after >= change.revision]
+            owners = [each for each in later if kind_of(each) != "Pod"]
+            if workload_of(pod) != pod and workload_of(pod) not in map(workload_of, owners):
+                found.append(pod)
+        return found
+
+    def _has_just_lost_pod(self, owner: str) -> bool:
+        workload_of = self._relevance.workload_of
+        return workload_of(owner) in map(workload_of, self._just_deleted)
+
+    def _deletions(self) -> Iterator[Reason]:
+        """A deletion that no controller has reacted to yet, so that no decision states it."""
+        if pods := self._just_deleted:
+            text = (
+                f"The last command has deleted {pods_named(pods)}. A controller replaces a Pod only after its "
+                "deletion, and has not reacted yet."
+            )
+            yield Reason(ACTION + RECENT_ACTION_BONUS + self._relevance.of_text(text), text, pods)
 
     def _kept_fields(self) -> Iterator[Reason]:
         """The fields that the test's latest `kubectl apply` of an object has not removed."""
