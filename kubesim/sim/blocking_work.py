@@ -36,7 +36,7 @@ def kill_pool(pool: futures.ProcessPoolExecutor) -> None:
     for worker in list(pool._processes.values()):
         worker.kill()
     # A worker may have sent half of a result. The pool waits for the rest as long as any process can write to the pipe.
-    cast(Any, pool._result_queue)._writer.close()
+    cast("Any", pool._result_queue)._writer.close()
     pool.shutdown()
 
 
