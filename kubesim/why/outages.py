@@ -24,7 +24,6 @@ SCHEDULER = "scheduler"
 CONTROL_PLANE_PROCESSES = (APISERVER, ETCD, CONTROLLER_MANAGER, SCHEDULER)
 HEARTBEAT = "node.heartbeat"
 NOT_STORED = "so the API server cannot store changes"
-RECONNECTING = "A fault has just ended, and the kubelet keeps retrying."
 FAILOVER_NS = 90 * 10**9  # By then, the requests and keep-alives to a failed server have timed out.
 ELECTED = (SCHEDULER, CONTROLLER_MANAGER)  # They work only while they hold a leader election Lease.
 
@@ -177,10 +176,10 @@ def _control_plane_node_outage(past: History, process: str) -> Statement | None:
 
 def node_outage(past: History, node: str) -> Statement | None:
     """Reports a node whose machine, kubelet or container runtime is down, or whose heartbeats have stopped."""
-    found = outage(past, f"kubelet/{node}") or outage(past, f"runtime/{node}")
-    seconds = _seconds_since_heartbeat(past, node)
-    if seconds <= past.flags.kubelet.overdue_seconds:
+    found = _kubelet_or_runtime_outage(past, node)
+    if not _is_heartbeat_overdue(past, node):
         return found
+    seconds = _seconds_since_heartbeat(past, node)
     if found is not None:
         return replace(found, text=f"{found.text} The last heartbeat was {format_seconds(seconds)} ago.", is_cause=True)
     if (found := api_outage(past)) is not None:
@@ -191,7 +190,7 @@ def node_outage(past: History, node: str) -> Statement | None:
     root = RootCause(f"Node {node}", HEARTBEAT)
     remedy = f"The kubelet of {node} must be running and able to reach the API server."
     if _is_recovering(past):
-        silence += f" {RECONNECTING}"
+        silence += " A fault has just ended, and the kubelet keeps retrying."
         remedy = ""
     elif rejection := _rejected_heartbeat(past):
         return replace(rejection, text=f"{silence} {rejection.text}")
@@ -203,8 +202,17 @@ def node_outage(past: History, node: str) -> Statement | None:
 
 def is_reconnecting(past: History, node: str) -> bool:
     """Whether a node's outage has ended, but its kubelet has not sent a heartbeat yet."""
-    down = node_outage(past, node)
-    return down is not None and down.text.endswith(RECONNECTING)
+    if not _is_heartbeat_overdue(past, node) or not _is_recovering(past):
+        return False
+    return not (_kubelet_or_runtime_outage(past, node) or api_outage(past) or disturbance(past, f"kubelet/{node}"))
+
+
+def _kubelet_or_runtime_outage(past: History, node: str) -> Statement | None:
+    return outage(past, f"kubelet/{node}") or outage(past, f"runtime/{node}")
+
+
+def _is_heartbeat_overdue(past: History, node: str) -> bool:
+    return _seconds_since_heartbeat(past, node) > past.flags.kubelet.overdue_seconds
 
 
 def _seconds_since_heartbeat(past: History, node: str) -> float:
@@ -214,5 +222,4 @@ def _seconds_since_heartbeat(past: History, node: str) -> float:
 
 def _are_all_silent(past: History) -> bool:
     nodes = past.living("Node")
-    overdue = (_seconds_since_heartbeat(past, each.name) > past.flags.kubelet.overdue_seconds for each in nodes)
-    return len(nodes) > 1 and all(overdue)
+    return len(nodes) > 1 and all(_is_heartbeat_overdue(past, each.name) for each in nodes)
