@@ -11,6 +11,7 @@ from typing import NamedTuple
 from kubesim.api.conditions import condition, is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Stored
+from kubesim.history.imported import Source
 from kubesim.sim import subject_name
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.crashes import printable
@@ -73,6 +74,8 @@ def _still_applies(past: History, warning: WarningEvent) -> bool:
     """Whether the object has not moved on since. `health.py` knows how long a Pod or an HPA may take to start."""
     obj = warning.about.object
     if obj["kind"] != "Pod":
+        if past.source is Source.SNAPSHOT:  # Its revisions do not show whether the object or the Event changed last.
+            return False
         return obj["kind"] != "HorizontalPodAutoscaler" and warning.about.revision < warning.event.revision
     since = condition(obj, "Ready").get("lastTransitionTime")
     if not is_active(obj) or not since:

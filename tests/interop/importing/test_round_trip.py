@@ -17,6 +17,8 @@ from kubesim.kubelet import KubeletConfiguration, NodeConfig
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.why import RecordingHistory
+from kubesim.why.overview import overview
 
 SHOP = """\
 {apiVersion: v1, kind: Namespace, metadata: {name: shop}}
@@ -448,6 +450,25 @@ def test_a_controller_does_not_decide_on_a_kind_that_was_not_exported(tmp_path: 
     web = exported("Deployment", "web", "default", "apps/v1", selector={"matchLabels": {"a": "b"}}, template=template)
     write_scenario(assemble([exported("Node", "a"), {**web, "status": {"replicas": 1}}]), tmp_path)
     assert "deployment-controller" not in str(record_snapshot(tmp_path / "snapshot.json"))
+
+
+def test_a_snapshot_lists_the_recurring_warning_of_a_pod_but_not_of_a_pvc_that_is_now_bound(tmp_path: Path) -> None:
+    first, last = "2026-05-01T10:00:00Z", "2026-05-01T10:10:00Z"
+    claim = exported("PersistentVolumeClaim", "data", accessModes=["ReadWriteOnce"], volumeName="pv")
+    claim["status"] = {"phase": "Bound"}
+    pod = exported("Pod", "p", containers=[{"name": "c", "image": "nginx"}], nodeName="a")
+    ready = {"type": "Ready", "status": "True", "lastTransitionTime": first}
+    pod["status"] = {"phase": "Running", "conditions": [ready]}
+    objects = [exported("Node", "a") | {"status": {"conditions": [ready]}}, claim, pod]
+    for about, reason in ((claim, "ProvisioningFailed"), (pod, "Unhealthy")):
+        event = exported("Event", reason.lower())
+        event["involvedObject"] = {"kind": about["kind"], "name": about["metadata"]["name"]}
+        event |= {"type": "Warning", "reason": reason, "count": 8, "firstTimestamp": first, "lastTimestamp": last}
+        objects.append(event)
+    write_scenario(assemble(objects), tmp_path)
+    problems = str(overview(RecordingHistory(record_snapshot(tmp_path / "snapshot.json")), "default")["problems"])
+    assert "The Warning Unhealthy has occurred 8 times" in problems
+    assert "ProvisioningFailed" not in problems
 
 
 @pytest.mark.parametrize(
