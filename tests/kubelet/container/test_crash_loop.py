@@ -117,6 +117,21 @@ async def test_a_deleted_pod_is_not_restarted(sim: Simulation, new_world: NewWor
     assert world.pod() is None
 
 
+@pytest.mark.parametrize(("second", "exit_code"), [(2.0, 1), (13.3, 137)], ids=["at once", "after a backoff"])
+async def test_a_deletion_between_create_and_start_does_not_report_one_exit_twice(
+    sim: Simulation, new_world: NewWorld, second: float, exit_code: int
+) -> None:
+    world = new_world(sim)
+    world.bind(containers=CRASHING)
+    await world.run_until(second)
+    assert world.reasons()[-1] == "Created"
+    await world.delete()
+    await world.run_until(100)
+    (status,) = world.history()[-1][2]["status"]["containerStatuses"]
+    assert status["state"]["terminated"]["exitCode"] == exit_code
+    assert status["lastState"] != status["state"]
+
+
 async def test_a_new_image_resets_the_backoff(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(containers=CRASHING)
