@@ -68,6 +68,16 @@ def test_a_resize_or_a_new_image_may_reset_the_back_off(machine, change, seconds
     assert main_status(machine)["restartCount"] == 6
 
 
+def test_the_removal_of_a_pod_does_not_undo_the_reset_of_its_back_off(machine):
+    wait(machine, WHILE_WAITING)
+    assert machine.kubectl(RESIZE)
+    wait(machine, 2)
+    assert main_status(machine)["restartCount"] == 4
+    assert machine.kubectl("delete pod task")
+    wait(machine, 40)
+    assert not machine.cluster.pods()
+
+
 def test_a_new_image_during_the_first_run_is_followed_by_two_restarts_without_back_off(machine):
     wait(machine, 4)
     assert (main_status(machine)["restartCount"], *main_status(machine)["state"]) == (0, "running")

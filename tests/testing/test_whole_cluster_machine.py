@@ -325,3 +325,19 @@ def test_a_daemon_set_that_misses_the_availability_of_a_surge_pod_converges_afte
         machine.fault("restart", "kubelet/node-2")
         machine.wait(60)
         assert len(machine.cluster.pods()) == 3
+
+
+def test_a_retried_status_may_reach_a_replica_set_that_has_replaced_another(monkeypatch):
+    monkeypatch.setattr(WholeClusterMachine, "finish", lambda _: None)
+    with started() as machine:
+        assert machine.apply(workload("ReplicaSet", "web", minReadySeconds=10))
+        machine.wait(10)
+        machine.fault("hold", "controller-manager", "apiserver", one_way=True)
+        machine.wait(7)
+        assert machine.kubectl("delete replicaset web")
+        assert machine.apply(workload("ReplicaSet", "web", minReadySeconds=10))
+        machine.fault("repair", "controller-manager", "apiserver")
+        machine.wait(1)
+        successor = machine._history.state.get("ReplicaSet", "web")
+        versions = filter(None, (each.version_of(successor) for each in machine._history.since(0)))
+        assert any(each.get("status.availableReplicas") for each in versions)

@@ -13,6 +13,7 @@ from kubesim.testing.whole_cluster.state import ApiObject, State
 from kubesim.why import ClusterHistory
 
 AMPLE_QUOTA = "100"
+WITHOUT_SURGE = {"maxSurge": 0, "maxUnavailable": 1}
 
 
 def preparations(state: State) -> Iterator[str]:
@@ -61,12 +62,7 @@ def workarounds(situation: Situation) -> Iterator[str]:
         nodes = [pod.node for pod in situation.active_pods(daemon_set) if pod.has("Ready")]
         if daemon_set.spec.get("minReadySeconds") and len(nodes) > len(set(nodes)):
             yield f"annotate daemonset {daemon_set.name} --overwrite sync={now:.0f}"
-    # With maxSurge, a failed Pod is replaced at once, but is deleted only after a back-off of up to 15 minutes. So the
-    # evictions of a node under pressure leave many, and the status counts a node's oldest Pod.
-    for daemon_set in state.all("DaemonSet"):
-        evicted = [pod.name for pod in state.owned(daemon_set) if pod.status.get("reason") == "Evicted"]
-        if len(evicted) > 1 and daemon_set.get("spec.updateStrategy.rollingUpdate.maxSurge"):
-            yield f"delete pod {' '.join(evicted)} --wait=false"
+    yield from after_failed_surges(state)
     # The disruption controller does not notice that a Pod has lost the labels of its budget.
     for budget in state.all("PodDisruptionBudget"):
         has_expression = any(each["key"] == "app" for each in budget.get("spec.selector.matchExpressions", ()))
@@ -81,6 +77,20 @@ def workarounds(situation: Situation) -> Iterator[str]:
                 yield f"annotate replicaset {replica_set.name} --overwrite {desired}"
             yield f"patch deployment {deployment.name} {patch(strategy={'type': 'RollingUpdate'})}"
     yield from after_registrations(situation)
+
+
+def after_failed_surges(state: State) -> Iterator[str]:
+    """Removes the evicted or rejected Pods of a DaemonSet with maxSurge, and stops it from adding more.
+
+    With maxSurge, a failed Pod is replaced at once, but is deleted only after a back-off of up to 15 minutes. The
+    status counts a node's oldest Pod. A kubelet under pressure may also evict one replacement after the other, and
+    never reach the Pod that causes the pressure.
+    """
+    for daemon_set in state.all("DaemonSet"):
+        failed = [pod.name for pod in state.owned(daemon_set) if pod.status["phase"] == "Failed"]
+        if len(failed) > 1 and daemon_set.get("spec.updateStrategy.rollingUpdate.maxSurge"):
+            yield f"patch daemonset {daemon_set.name} {patch(updateStrategy={'rollingUpdate': WITHOUT_SURGE})}"
+            yield f"delete pod {' '.join(failed)} --wait=false --ignore-not-found"
 
 
 def after_registrations(situation: Situation) -> Iterator[str]:

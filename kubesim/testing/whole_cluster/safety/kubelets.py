@@ -93,7 +93,7 @@ def restarts(write: Write) -> Iterator[str]:
     that are generated never run long enough for their back-off to expire.
     """
     pod = write.new
-    if (main := main_status(write)) is None or write.old is None:
+    if (main := main_status(write)) is None or write.old is None or write.is_removal:
         return
     count = main["restartCount"]
     if count < sum(each["restartCount"] for each in write.old.status.get("containerStatuses", ())):
@@ -186,7 +186,8 @@ def termination(write: Write) -> Iterator[str]:
     if write.is_removal and write.by.startswith("kubelet/") and write.request == "delete pods" and not pod.is_finished:
         yield f"{pod} was removed in the phase {pod.status['phase']}"
     main = main_status(write)
-    if main is None or not granted or not is_undisturbed(write):
+    is_evicted = pod.status.get("reason") == "Evicted"  # Node pressure shortens the grace period.
+    if main is None or not granted or is_evicted or not is_undisturbed(write):
         return
     ended = main["state"].get("terminated")
     if ended and ended.get("startedAt") and not flaw_of(pod.spec) and not write.history.faults.has_had("skew"):

@@ -46,6 +46,9 @@ def availability(write: Write) -> Iterator[str]:
     path = "status.numberAvailable" if owner.kind == "DaemonSet" else "status.availableReplicas"
     if owner.get(path, 0) <= write.old.get(path, 0) or write.history.faults.has_had("skew"):
         return
+    # As upstream, a status update is retried by name, so it can reach an object that has replaced the one it is for.
+    if any((other := view.get(owner.kind, owner.name)) and other.uid != owner.uid for view in write.views):
+        return
     minimum = min(each.spec.get("minReadySeconds", 0) for each in write.versions(owner))
     clock = write.history.cluster.sim.clock
     latest = clock.unix_seconds() - (clock.now() - write.after.seconds) - minimum + 0.001
