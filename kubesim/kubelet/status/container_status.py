@@ -181,13 +181,13 @@ def _state_without_runtime(
             {"terminated": unknown_termination(REMOVED, RESTARTING)},
             count + 1,
         )
-    if "terminated" in state:
-        return state, last, count
     if created is not None:
         previous = facts.runtime.previous(created.name)
         if previous is not None and previous.state is ContainerState.EXITED:
             last = _state(previous, facts.runtime_name)
         return waiting, last, count
+    if "terminated" in state:
+        return state, last, count
     if "running" in state:
         return waiting, {"terminated": unknown_termination(LOST_WHILE_RUNNING)}, count if facts.deleting else count + 1
     return waiting, last, count

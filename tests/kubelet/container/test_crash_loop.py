@@ -117,9 +117,9 @@ async def test_a_deleted_pod_is_not_restarted(sim: Simulation, new_world: NewWor
     assert world.pod() is None
 
 
-@pytest.mark.parametrize(("second", "exit_code"), [(2.0, 1), (13.3, 137)], ids=["at once", "after a backoff"])
+@pytest.mark.parametrize("second", [2.0, 13.3], ids=["at once", "after a backoff"])
 async def test_a_deletion_between_create_and_start_does_not_report_one_exit_twice(
-    sim: Simulation, new_world: NewWorld, second: float, exit_code: int
+    sim: Simulation, new_world: NewWorld, second: float
 ) -> None:
     world = new_world(sim)
     world.bind(containers=CRASHING)
@@ -128,8 +128,24 @@ async def test_a_deletion_between_create_and_start_does_not_report_one_exit_twic
     await world.delete()
     await world.run_until(100)
     (status,) = world.history()[-1][2]["status"]["containerStatuses"]
-    assert status["state"]["terminated"]["exitCode"] == exit_code
-    assert status["lastState"] != status["state"]
+    assert status["state"]["terminated"]["exitCode"] == 137
+    assert status["lastState"]["terminated"]["exitCode"] == 1
+
+
+async def test_a_kubelet_crash_between_create_and_start_keeps_the_last_state(
+    sim: Simulation, new_world: NewWorld
+) -> None:
+    world = new_world(sim)
+    world.bind(containers=CRASHING)
+    await world.run_until(2)
+    assert world.reasons()[-1] == "Created"
+    await world.crash_kubelet()
+    await world.run_until(4)
+    world.start()
+    await world.run_until(30)
+    statuses = [each for *_, pod in world.history() for each in pod["status"].get("containerStatuses", ())]
+    restarted = next(each for each in statuses if "running" in each["state"] and each["restartCount"])
+    assert restarted["lastState"]["terminated"]["exitCode"] == 1
 
 
 async def test_a_new_image_resets_the_backoff(sim: Simulation, new_world: NewWorld) -> None:
