@@ -80,17 +80,21 @@ def workarounds(situation: Situation) -> Iterator[str]:
 
 
 def after_failed_surges(state: State) -> Iterator[str]:
-    """Removes the evicted or rejected Pods of a DaemonSet with maxSurge, and stops it from adding more.
+    """Removes the evicted or rejected Pods that a DaemonSet with maxSurge has piled up on a node.
 
     With maxSurge, a failed Pod is replaced at once, but is deleted only after a back-off of up to 15 minutes. The
     status counts a node's oldest Pod. A kubelet under pressure may also evict one replacement after the other, and
     never reach the Pod that causes the pressure.
     """
     for daemon_set in state.all("DaemonSet"):
-        failed = [pod.name for pod in state.owned(daemon_set) if pod.status["phase"] == "Failed"]
-        if len(failed) > 1 and daemon_set.get("spec.updateStrategy.rollingUpdate.maxSurge"):
+        if not daemon_set.get("spec.updateStrategy.rollingUpdate.maxSurge"):
+            continue
+        failed = [pod for pod in state.owned(daemon_set) if pod.status["phase"] == "Failed"]
+        nodes = [node for node in state.all("Node") if sum(pod.node == node.name for pod in failed) > 1]
+        if any(node.has("MemoryPressure") or node.has("DiskPressure") for node in nodes):
             yield f"patch daemonset {daemon_set.name} {patch(updateStrategy={'rollingUpdate': WITHOUT_SURGE})}"
-            yield f"delete pod {' '.join(failed)} --wait=false --ignore-not-found"
+        if nodes:
+            yield f"delete pod {' '.join(pod.name for pod in failed)} --wait=false --ignore-not-found"
 
 
 def after_registrations(situation: Situation) -> Iterator[str]:

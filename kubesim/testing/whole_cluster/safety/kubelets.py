@@ -186,8 +186,7 @@ def termination(write: Write) -> Iterator[str]:
     if write.is_removal and write.by.startswith("kubelet/") and write.request == "delete pods" and not pod.is_finished:
         yield f"{pod} was removed in the phase {pod.status['phase']}"
     main = main_status(write)
-    is_evicted = pod.status.get("reason") == "Evicted"  # Node pressure shortens the grace period.
-    if main is None or not granted or is_evicted or not is_undisturbed(write):
+    if main is None or not granted or not is_undisturbed(write):
         return
     ended = main["state"].get("terminated")
     if ended and ended.get("startedAt") and not flaw_of(pod.spec) and not write.history.faults.has_had("skew"):
@@ -199,9 +198,10 @@ def stop_problems(write: Write, ended: Object) -> Iterator[str]:
     pod = write.new
     grace = pod.metadata["deletionGracePeriodSeconds"]
     seconds = parse_timestamp(ended["finishedAt"]) - parse_timestamp(pod.metadata["deletionTimestamp"]) + grace
-    if "lifecycle" in pod.spec["containers"][0] and seconds < min(grace, PRE_STOP_SECONDS):
+    promised = 0 if pod.status.get("reason") == "Evicted" else grace  # Node pressure shortens the grace period.
+    if "lifecycle" in pod.spec["containers"][0] and seconds < min(promised, PRE_STOP_SECONDS):
         yield f"{pod} was stopped after {seconds:.0f} s, before its preStop hook had finished"
-    if ended["exitCode"] == KILLED and seconds < grace - 1:
+    if ended["exitCode"] == KILLED and seconds < promised - 1:
         yield f"{pod} was killed after {seconds:.0f} s of its grace period of {grace} s"
     if write.is_reliable and seconds > grace + KILL_SECONDS_MAX:
         yield f"{pod} ran for {seconds:.0f} s with a grace period of {grace} s"
