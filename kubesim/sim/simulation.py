@@ -1,12 +1,13 @@
 """`Simulation` bundles the clock, randomness, network, faults and trace; `run` runs a coroutine in virtual time.
 
-There is no global state, so one process can run several simulations, in sequence or on separate loops.
+Simulations share no state, so one process can run several simulations, in sequence or on separate loops.
 """
 
 from __future__ import annotations
 
 import asyncio
 import gc
+import sys
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import ExitStack, contextmanager
 from copy import copy
@@ -25,6 +26,7 @@ from kubesim.sim.trace import Trace
 from kubesim.system.interrupts import deferring_interrupt
 
 ALLOCATIONS_BETWEEN_COLLECTIONS = 100_000
+GROWTH_BETWEEN_FULL_COLLECTIONS = 3
 
 Result = TypeVar("Result")
 
@@ -126,6 +128,24 @@ def resume(loop: SimLoop, work: Coroutine[Any, Any, Result]) -> Result:
     return result
 
 
+class _EarlierRuns:
+    """Frees finished clusters. They have reference cycles, and `gc.freeze` hides them from automatic collections."""
+
+    def __init__(self) -> None:
+        self._live_blocks = 0
+
+    def collect(self) -> None:
+        """Collects all garbage if the heap has grown enough since the last time. The first run has none to collect."""
+        if not self._live_blocks:
+            self._live_blocks = sys.getallocatedblocks()
+        elif sys.getallocatedblocks() > GROWTH_BETWEEN_FULL_COLLECTIONS * self._live_blocks:
+            gc.collect()
+            self._live_blocks = sys.getallocatedblocks()
+
+
+_EARLIER_RUNS = _EarlierRuns()  # Like the garbage collector, it belongs to the process.
+
+
 @contextmanager
 def collecting_rarely() -> Iterator[None]:
     """Makes the garbage collector run less often.
@@ -138,6 +158,7 @@ def collecting_rarely() -> Iterator[None]:
     if was_enabled and thresholds[0] == ALLOCATIONS_BETWEEN_COLLECTIONS:
         yield  # Nested use. Freezing again would keep the garbage of earlier runs alive.
         return
+    _EARLIER_RUNS.collect()
     gc.freeze()  # Imported modules never become garbage.
     gc.set_threshold(ALLOCATIONS_BETWEEN_COLLECTIONS, 50, 100)
     gc.enable()
