@@ -5,7 +5,8 @@
 
 `at` is a date, a time of day, or how long ago ("5m"). Without an `object`, the response lists what is wrong in the
 namespace, or with `"allNamespaces": true` in all of them. With `from`, the object is a URL or a DNS name
-(`symptom.py`). A dashboard sends a position instead of `at` (`position.py`).
+(`symptom.py`). A dashboard sends a position instead of `at` (`position.py`). With `"timeline": false`, `lines` has
+only the object's own changes and their causes, which avoids reading the history of a workload's Pods.
 """
 
 from __future__ import annotations
@@ -105,10 +106,11 @@ def answer_to(past: History, body: Body) -> Fields:
     """Answers a request from one history."""
     if is_about_all(body):
         return overview_of_all(dict.fromkeys(namespaces_of(past), past))
-    return answer_as_data(past, str(body.get("object") or ""), str(body.get("namespace") or "default"))
+    wanted, namespace = str(body.get("object") or ""), str(body.get("namespace") or "default")
+    return answer_as_data(past, wanted, namespace, with_timeline=bool(body.get("timeline", True)))
 
 
-def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
+def answer_as_data(past: History, wanted: str, namespace: str, *, with_timeline: bool = True) -> Fields:
     """The explanation as JSON data. Raises NotFoundError with the available names.
 
     Without an object, it lists what is wrong in the namespace.
@@ -152,7 +154,7 @@ def answer_as_data(past: History, wanted: str, namespace: str) -> Fields:
             if each.key.startswith(f"{namespace}/" * resource.namespaced)
         ]
         raise NotFoundError(f'there is no {resource.kind} "{name}"{where}, now or in the history; {some_of(known)}')
-    data = as_data(answer, past.began_unix_ns, timeline_of(past, answer.object))
+    data = as_data(answer, past.began_unix_ns, timeline_of(past, answer.object) if with_timeline else None)
     data |= {"namesakes": namesakes} if namesakes else {}
     return data | {"importedFrom": past.import_directory} if past.import_directory else data
 

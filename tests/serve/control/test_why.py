@@ -163,3 +163,15 @@ async def test_a_bare_name_does_not_select_the_pod_of_another_workload(cluster: 
 @pytest.mark.parametrize("text", ["09:00:00", "9:00", "9:00:00", "2024-01-13 09:00", "2024-01-13T10:00+01:00"])
 async def test_a_time_needs_no_leading_zero_and_no_zone(sim: Simulation, text: str) -> None:
     assert moment(sim.clock, text) == 0
+
+
+async def test_a_request_without_the_timeline_omits_only_the_lines_about_pods(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.run_for(10)
+    await cluster.kubectl.run("delete pod -l app=web")
+    await cluster.run_for(10)
+    whole = await ask(cluster, "deployment/web")
+    short = await ask(cluster, "deployment/web", timeline=False)
+    assert "deleted" in [line["type"] for line in whole.pop("lines")]
+    assert "deleted" not in [line["type"] for line in short.pop("lines")]
+    assert short == whole

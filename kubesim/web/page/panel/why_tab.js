@@ -47,7 +47,7 @@ const isCreatedLater = ({ key, run, picture }) => !run.changeOf(key, picture.tur
 async function askWhy(context) {
   if (isCreatedLater(context)) return [note("It has not been created yet.")];
   const { kind, name, namespace } = partsOf(context.key);
-  const body = { object: `${kind.toLowerCase()}/${name}`, namespace, ...positionOf(context) };
+  const body = { object: `${kind.toLowerCase()}/${name}`, namespace, timeline: false, ...positionOf(context) };
   const answer = await context.host.ask?.("do/why", body);
   const { summary, notes, awaited } = answer;
   const due = [...awaited]
