@@ -1,2 +1,0 @@
-# An old import path, for type checkers. See kubesim/_moved.py.
-from kubesim.testing.checks import *
