@@ -38,7 +38,7 @@ from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.kubectl import Output, Text
 from kubesim.kubectl.shell import StudentShell
 from kubesim.kubelet import NodeConfig
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.scheduler.config.file import API_VERSION, KIND, parse_configuration
 from kubesim.scheduler.framework.interface import Plugin
 from kubesim.serve.control.why import explain_object

@@ -20,8 +20,8 @@ from kubesim.availability.findings import (
     WarningKind,
     subject_of,
 )
-from kubesim.history.decision_text import format_seconds
 from kubesim.kubectl.manifests import ManifestError
+from kubesim.phrases import format_duration
 
 ANNOTATION = "kubesim.dev/accept-"
 KINDS = tuple(each.value for each in (*FindingKind, *WarningKind))
@@ -229,4 +229,4 @@ def _describe(entry: Known, finding: Finding) -> str:
     occasion = _occasion(finding)
     if occasion not in entry.after:
         return f"in which no {occasion} has this effect"
-    return f"in which it lasts {format_seconds(entry.after[occasion])}"
+    return f"in which it lasts {format_duration(entry.after[occasion])}"

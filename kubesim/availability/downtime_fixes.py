@@ -32,8 +32,8 @@ from kubesim.availability.fixes import (
 from kubesim.availability.placement import PlacedNode, Placement
 from kubesim.availability.replication import SHARED_CLAIM, with_caveats
 from kubesim.availability.workloads import Workload, containers_of, desired_replicas, labels_of, pod_template, target_of
-from kubesim.history.decision_text import format_list
 from kubesim.kubelet.admission import matches_node_affinity
+from kubesim.phrases import join_names
 from kubesim.sim import subject_name
 
 READINESS_PROBE = "readinessProbe"
@@ -91,7 +91,7 @@ def for_downtime(exposure: Exposure) -> Fix:
 def describe_exposure(exposure: Exposure, fix: Fix) -> str:
     """The fact that explains the downtime, which no component's decision states."""
     disruption = exposure.sequence[-1]
-    owners = format_list([each.subject for each in exposure.workloads])
+    owners = join_names([each.subject for each in exposure.workloads])
     if exposure.pods == 1:
         return f"{owners} has only one replica."
     if fix.field.endswith(READINESS_PROBE):
@@ -251,7 +251,7 @@ def _weakness_of_constraint(exposure: Exposure, constraint: Object) -> tuple[str
     if others and not constraint.get("matchLabelKeys"):
         return (
             "labelSelector",
-            f"It also counts the Pods of {format_list(others)}. Add a label that only these Pods have.",
+            f"It also counts the Pods of {join_names(others)}. Add a label that only these Pods have.",
         )
     had_rollout = any(each.kind is DisruptionKind.ROLLOUT for each in exposure.sequence)
     if had_rollout and exposure.workload.kind == "Deployment" and not constraint.get("matchLabelKeys"):

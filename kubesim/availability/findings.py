@@ -9,7 +9,7 @@ from typing import Literal
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 
 SAVED_MARK = "Found by `kubesim test app`."  # The description of a saved finding begins with it.
 
@@ -41,7 +41,7 @@ class Disruption(msgspec.Struct, frozen=True):
             case DisruptionKind.ZONE_LOSS:
                 return f"loss of zone {self.zone}"
             case DisruptionKind.NODE_UPGRADE:
-                return f"drain of {format_list(self.nodes)}, one after another"
+                return f"drain of {join_names(self.nodes)}, one after another"
         return f"{self.kind} of {self.nodes[0]}"
 
 

@@ -32,8 +32,8 @@ from kubesim.availability.helm_hooks import (
     runs_to_completion,
     with_keys_of,
 )
-from kubesim.history.decision_text import format_list
 from kubesim.interop.importing.world import pod_specs
+from kubesim.phrases import join_names
 
 ANNOTATIONS = "metadata.annotations"
 SECRET_OWNERS = ("ExternalSecret", "SealedSecret")
@@ -164,11 +164,11 @@ class _Operation:
             found = list(lacks)
             reason = f"which only hooks of other phases create, and which will not exist during {phase}"
             first, *others = dict.fromkeys(each.subject for each in found)
-            advice = f"Add {phase} to {HOOK}, also in {format_list(others)}." if others else f"Add {phase} to {HOOK}."
+            advice = f"Add {phase} to {HOOK}, also in {join_names(others)}." if others else f"Add {phase} to {HOOK}."
             if any(hook_order(obj) > hook_order(hook) for each in found for obj in sources[each]):
                 advice += f" Use a lower {weight} than that of {subject}."
             fix = Fix(first, ANNOTATIONS, advice)
-        cause = f"Its Pod needs {format_list(list(map(str, found)))}, {reason}."
+        cause = f"Its Pod needs {join_names(list(map(str, found)))}, {reason}."
         return Mistake(FindingKind.NOT_STARTED, subject, f"{subject} blocks {self._occasion}", cause, fix)
 
     def _for_workload(self, subject: str, lacks: Sequence[Lack]) -> Mistake:
@@ -177,7 +177,7 @@ class _Operation:
         reason, advice = self._explain(first)
         cause = f"They need {first}{reason}"
         if similar := [str(each) for each in others if self._explain(each) == (reason, advice)]:
-            cause += f" The same applies to {format_list(similar)}."
+            cause += f" The same applies to {join_names(similar)}."
         summary = f"Pods of {subject} cannot start"
         if self._phases is UPGRADE_PHASES:
             summary = f"New {summary} after the upgrade"

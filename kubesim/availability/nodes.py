@@ -17,9 +17,8 @@ from kubesim.api.validation.metadata import dns_subdomain
 from kubesim.availability.demands import Demand, demands_of
 from kubesim.availability.node_pools import DEFAULT_NODES, NODES_MAX, PlannedNode, plan_nodes
 from kubesim.availability.selection import listing
-from kubesim.history.decision_text import format_list
 from kubesim.kubectl.manifests import ManifestError
-from kubesim.plurals import pluralize
+from kubesim.phrases import join_names, pluralize
 
 DISK = "ephemeral-storage"
 DEFAULT_SIZE = {CPU: "4", MEMORY: "16Gi", DISK: "61255492Ki"}
@@ -148,10 +147,10 @@ def _scenario_node(node: PlannedNode, size: dict[str, str]) -> Object:
 
 
 def _describe_pool(nodes: Sequence[PlannedNode], size: dict[str, str], *, is_only: bool) -> Iterator[str]:
-    names = format_list([node.name for node in nodes])
+    names = join_names([node.name for node in nodes])
     subject = "Each node" if is_only else f"Each of the nodes {names}"
     resources = [f"{size[CPU]} CPUs", *(f"{amount} of {name}" for name, amount in size.items() if name != CPU)]
-    yield f"{subject} has {format_list(resources)}, and runs nothing else."
+    yield f"{subject} has {join_names(resources)}, and runs nothing else."
     shared = [each for each in nodes[0].labels.items() if all(each in node.labels.items() for node in nodes)]
     if shared:
         yield f"{subject} has these labels: {listing(f'{key}={value}' for key, value in shared)}."

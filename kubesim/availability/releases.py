@@ -30,9 +30,9 @@ from kubesim.availability.upgrade import METHOD, Upgrade
 from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade
 from kubesim.availability.upgrade_risks import upgrade_risks
 from kubesim.availability.workloads import RESOURCES
-from kubesim.history.decision_text import format_list
 from kubesim.kubectl import ManifestError
 from kubesim.lessons.scenario import Loaded
+from kubesim.phrases import join_names
 
 
 class Release:
@@ -140,7 +140,7 @@ class Release:
         before = fit_nodes(self._cluster, [old]).properties
         after = fit_nodes(self._cluster, [old, self.environment.installation.objects]).properties
         if added := [each for each in after if each not in before]:
-            summary = f"Unlike the previous release, the new one is tested with {format_list(added)}"
+            summary = f"Unlike the previous release, the new one is tested with {join_names(added)}"
             advice = "Check its requests and node selectors. To test your real nodes, pass --cpu, --memory or --on."
             yield Risk(WarningKind.NEW_NODES, "The cluster", summary, Fix("the workloads", "spec.template", advice))
 

@@ -18,8 +18,7 @@ from kubesim.availability.findings import (
     Risk,
     describe_sequence,
 )
-from kubesim.history.decision_text import format_seconds
-from kubesim.plurals import pluralize
+from kubesim.phrases import format_duration, pluralize
 from kubesim.system.processes import quote_path
 
 WIDTH = 100
@@ -116,7 +115,7 @@ def remarks(report: Report, *, is_verbose: bool) -> Iterator[str]:
         count = pluralize(len(report.assumptions), "assumption")
         yield f"The result rests on {count}, such as that the programs work; --verbose lists them."
     if report.tolerated_seconds:
-        yield f"The longest tolerated downtime was {format_seconds(report.tolerated_seconds)}."
+        yield f"The longest tolerated downtime was {format_duration(report.tolerated_seconds)}."
     if report.skipped:
         yield f"{pluralize(report.skipped, 'similar sequence')} did not run; --exhaustive runs them."
 
@@ -131,7 +130,9 @@ def _is_plain_single_replica(finding: Finding) -> bool:
 
 
 def _single_replicas(singles: Sequence[Saved]) -> Iterator[str]:
-    names = ", ".join(f"{each.subject.rpartition('/')[2]} ({format_seconds(each.seconds or 0)})" for each, _ in singles)
+    names = ", ".join(
+        f"{each.subject.rpartition('/')[2]} ({format_duration(each.seconds or 0)})" for each, _ in singles
+    )
     yield _wrap(f"Single replica, so losing the Pod causes an outage: {names}", "✘ ")
     objects: dict[tuple[str, str], list[str]] = {}
     for finding, _ in singles:

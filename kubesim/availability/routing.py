@@ -20,7 +20,7 @@ from kubesim.availability.ports import PodPorts, client_ports, probed_ports
 from kubesim.availability.upgrade_plan import UpgradePlan
 from kubesim.availability.workloads import BATCH_RESOURCES, Workload, current, labels_of
 from kubesim.cluster import SimCluster
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 
 TARGET_PORT = "spec.ports[].targetPort"
 USE_DECLARED_PORT = "Use a port that the containers declare. If the program listens on this one too, declare it."
@@ -73,7 +73,7 @@ class ServiceRouting:
             if isinstance(port["targetPort"], int):
                 backends |= {owner: twin for owner in self._workloads if (twin := self._twin(owner, port))}
             if any(_have_different_roles(*pair) for pair in combinations(backends.values(), 2)):
-                owners = format_list([each.subject for each in backends])
+                owners = join_names([each.subject for each in backends])
                 summary = f"{self._subject} balances port {port['port']} across different programs: {owners}"
                 fix = Fix(self._subject, "spec.selector", NARROW_SELECTOR)
                 yield Risk(WarningKind.MIXED_BACKENDS, self._subject, summary, fix)
@@ -112,7 +112,7 @@ class ServiceRouting:
         return next((container for container in pod.containers if _program(container) in programs), None)
 
     def _dead_port(self, port: Object, *, is_only: bool) -> Mistake:
-        owners = format_list([each.subject for each in self._workloads])
+        owners = join_names([each.subject for each in self._workloads])
         return Mistake(
             FindingKind.NOT_STARTED if is_only else FindingKind.PARTIAL_OUTAGE,
             self._subject,
@@ -123,7 +123,7 @@ class ServiceRouting:
         )
 
     def _stranger(self, owner: Workload, port: Object) -> Mistake:
-        servers = format_list([each.subject for each in self._servers(port)])
+        servers = join_names([each.subject for each in self._servers(port)])
         when = "While they run, they" if owner.kind in BATCH_RESOURCES else "They"
         path = pod_field(owner, "").removesuffix("spec.")
         labels = {"get": f"{owner.kind.lower()}/{owner.name}", "field": f"{path}metadata.labels"}
@@ -164,7 +164,7 @@ class ServiceRouting:
     def _declared(self) -> str:
         ports = dict.fromkeys(port for pod in self._workloads.values() for port in pod.declared)
         names = [_describe(port.number, port.protocol) + f" ({port.name})" * bool(port.name) for port in ports]
-        return f"only {format_list(names)}" if names else "no port"
+        return f"only {join_names(names)}" if names else "no port"
 
     def _check(self, where: Object) -> Object:
         return {"get": f"service/{self._service.name}", "namespace": self._service.namespace, "where": where}
@@ -194,7 +194,7 @@ def ingress_mistakes(cluster: SimCluster, ingress: Stored) -> Iterator[Mistake |
                 FindingKind.PARTIAL_OUTAGE,
                 subject,
                 f"{subject} routes to port {port}, which Service {service.key} does not have",
-                f"The Service has only {format_list([_name_and_number(each) for each in ports])}.",
+                f"The Service has only {join_names([_name_and_number(each) for each in ports])}.",
                 Fix(subject, f"{path}.service.port", f"Use the name or the number of a port of Service {name}."),
                 {"get": f"service/{name}", "namespace": service.namespace, "where": where},
             )

@@ -32,9 +32,9 @@ from kubesim.availability.workloads import (
 from kubesim.cluster import NotReachedError
 from kubesim.flags.delays import extra_delays
 from kubesim.flags.extra_config import ExtraConfig
-from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.recording import Change
 from kubesim.kubectl.errors import FAILURES
+from kubesim.phrases import format_duration, join_names
 
 CRASH_SECONDS = 600  # Enough to notice the crash (50 s), evict the Pods (300 s) and start their replacements.
 CORDON_SECONDS = 300
@@ -48,11 +48,11 @@ PROBES = ("startupProbe", "readinessProbe")
 def describe_repairs(flags: ExtraConfig) -> str:
     """The assumption about how long a disruption lasts."""
     extra = extra_delays(flags)
-    crash = format_seconds(CRASH_SECONDS + extra.detection + extra.toleration)
+    crash = format_duration(CRASH_SECONDS + extra.detection + extra.toleration)
     return (
         f"Only one thing fails at a time. A node is back as soon as its Pods are replaced, and at the latest {crash} "
-        f"after a crash or {format_seconds(CORDON_SECONDS)} after a drain. A node upgrade drains the next node after "
-        f"{format_seconds(UPGRADE_SECONDS)}."
+        f"after a crash or {format_duration(CORDON_SECONDS)} after a drain. A node upgrade drains the next node after "
+        f"{format_duration(UPGRADE_SECONDS)}."
     )
 
 
@@ -159,7 +159,7 @@ class Trial:
         return findings
 
     async def _crash(self, nodes: Sequence[str]) -> list[Finding]:
-        subject = f"{format_list(nodes)} {'is' if len(nodes) == 1 else 'are'}"
+        subject = f"{join_names(nodes)} {'is' if len(nodes) == 1 else 'are'}"
         await self.align()
         self.inspector.record({"say": f"{subject} powered off.", "fault": [{"crash": node} for node in nodes]})
         with crashed(self.cluster, nodes):

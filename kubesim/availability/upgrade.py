@@ -25,11 +25,11 @@ from kubesim.availability.routing import lost_backends
 from kubesim.availability.trial import Trial
 from kubesim.availability.upgrade_plan import UpgradePlan, missing_prerequisites
 from kubesim.availability.upgrade_risks import replica_resets
-from kubesim.history.decision_text import format_list
 from kubesim.history.scenario_writer import write_files
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.errors import FAILURES
 from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.phrases import join_names
 from kubesim.sim import run
 
 UPGRADE = (Disruption(DisruptionKind.UPGRADE),)
@@ -168,7 +168,7 @@ class Upgrade:
 def describe_lasting_outage(service: str, outages: Sequence[Outage]) -> str:
     """The summary for a Service that has not recovered. It names the failed ports if the others still answer."""
     last = [each for each in outages if each.subject == service][-1]
-    where = f" on port {format_list(last.ports)}" if last.is_partial else ""
+    where = f" on port {join_names(last.ports)}" if last.is_partial else ""
     return f"{service} has no endpoint that answers{where} after the upgrade"
 
 

@@ -25,10 +25,9 @@ from typing import Any, NamedTuple
 
 from typing_extensions import override
 
-from kubesim.plurals import pluralize
+from kubesim.phrases import NAMES_MAX, format_duration, join_names, pluralize
 from kubesim.sim import DecisionRecord
 
-LISTED_MAX = 3
 NUMBER_FORMAT = re.compile(r"[+,]?(\.\d\d?)?[dfg%]?")
 
 
@@ -65,7 +64,7 @@ def _values_of(record: DecisionRecord, now_ns: int | None) -> dict[str, Any]:
     fields["waits_for"] = format_blockers(record.decision.waits_for)
     if record.until_ns is not None:
         since_ns = record.time_ns if now_ns is None else now_ns
-        fields["wait"] = format_seconds(max(0, record.until_ns - since_ns) / 1e9)
+        fields["wait"] = format_duration(max(0, record.until_ns - since_ns) / 1e9)
     return {**fields, **record.values}
 
 
@@ -75,36 +74,12 @@ def short_name(subject: str) -> str:
     return f"{kind} {key.rpartition('/')[2]}"
 
 
-def format_list(items: Sequence[Any]) -> str:
-    """`a`, `a and b`, `a, b, c and 4 more`."""
-    words = [str(item) for item in items[: LISTED_MAX + 1]]
-    if len(items) > len(words):  # "1 more" would be no shorter than the item.
-        words[LISTED_MAX:] = [f"{len(items) - LISTED_MAX} more"]
-    if len(words) < 2:
-        return "".join(words)
-    return f"{', '.join(words[:-1])} and {words[-1]}"
-
-
 def format_blockers(subjects: Sequence[str]) -> str:
     """`Pod a, Pod b, Pod c and others`. A decision names only the first few, so their number is unknown."""
     names = [short_name(each) for each in subjects]
-    if len(names) > LISTED_MAX + 1:
-        names[LISTED_MAX:] = ["others"]
-    return format_list(names)
-
-
-def format_seconds(seconds: float) -> str:
-    """`5 ms`, `45 s`, `3 min 32 s`, `2 h 5 min`, `3 d 4 h`."""
-    if 0 < seconds < 1:
-        return f"{max(1, round(seconds * 1000))} ms"
-    minutes, whole_seconds = divmod(round(seconds), 60)
-    hours, minutes = divmod(minutes, 60)
-    days, hours = divmod(hours, 24)
-    units = [(days, "d"), (hours, "h"), (minutes, "min"), (whole_seconds, "s")]
-    first = next((place for place, (amount, _) in enumerate(units) if amount), None)
-    if first is None:
-        return "0 s"
-    return " ".join(f"{amount} {unit}" for amount, unit in units[first : first + 2] if amount)
+    if len(names) > NAMES_MAX + 1:
+        names[NAMES_MAX:] = ["others"]
+    return join_names(names)
 
 
 class TemplateFormatter(Formatter):
@@ -133,11 +108,11 @@ class TemplateFormatter(Formatter):
                 return word
             return f"{count} {word}" if plural else pluralize(count, singular)
         if format_spec == "duration":
-            return format_seconds(value)
+            return format_duration(value)
         if format_spec == "percent":
             return f"{float(value) * 100:g}%"
         if format_spec == "list":
-            return format_list(value)
+            return join_names(value)
         if not NUMBER_FORMAT.fullmatch(format_spec):
             raise ValueError(format_spec)
         return format(value, format_spec)

@@ -23,7 +23,7 @@ from kubesim.api.services import RESTARTED_AT
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.recording import Change
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 SETTLE_SECONDS = 60  # Objects that predate the recorded history are applied first and get this long to start.
 READY = {"Deployment": "readyReplicas", "StatefulSet": "readyReplicas", "DaemonSet": "numberReady"}

@@ -28,7 +28,7 @@ from kubesim.kubectl.login import entry_of, own_config
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
 from kubesim.kubectl.verbs import function_of
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.sim.causes import USER_COMMAND, UserCommand
 
 DEPRECATED = "Deprecated: "

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-NAMED_MAX = 3
+from kubesim.phrases import join_names
+
 # How to select strict images, by the way in which the cluster was created.
 IN_SCENARIO = "add `strictImages: true` to the scenario's `cluster`"
 IN_LESSON = "add `--set cluster.strictImages=true`"
@@ -17,11 +18,5 @@ def assumed_images_notice(images: Sequence[str], remedy: str) -> str:
     """The notice for `Registries.assumed_images`; "" if there are none."""
     if not images:
         return ""
-    names = name_images(images)
+    names = join_names(images)
     return f"kubesim pulled {names}, but a real cluster probably cannot. To make such a pull fail, {remedy}."
-
-
-def name_images(images: Sequence[str]) -> str:
-    """`a`, `a and b`, or `a, b, c and 2 more`."""
-    *first, last = images if len(images) <= NAMED_MAX else (*images[:NAMED_MAX], f"{len(images) - NAMED_MAX} more")
-    return f"{', '.join(first)} and {last}" if first else last

@@ -9,6 +9,8 @@ SimulationError
 
 from __future__ import annotations
 
+from kubesim.phrases import join_names
+
 NAMES_SHOWN_MAX = 8
 
 
@@ -61,6 +63,4 @@ class StalledError(SimulationError):
 
 def shorten(names: tuple[str, ...]) -> str:
     """At most a handful of names, and how many more there are."""
-    shown = ", ".join(names[:NAMES_SHOWN_MAX]) or "none"
-    more = len(names) - NAMES_SHOWN_MAX
-    return f"{shown} and {more} more" if more > 0 else shown
+    return join_names(names, limit=NAMES_SHOWN_MAX) or "none"

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.testing.fault import AT_WRITES, Fault, Faults, InjectionPoints
 from kubesim.testing.faults import Exploration
 

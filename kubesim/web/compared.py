@@ -18,7 +18,7 @@ from kubesim.history.narration.causes import is_command
 from kubesim.history.narration.events import What
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.recording.moments import recorded
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.web.compared_lives import object_part
 from kubesim.web.report import file_of
 from kubesim.web.run_data import data_of, position_of_line

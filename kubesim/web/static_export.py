@@ -22,7 +22,7 @@ from kubesim.history.moment_order import line_of
 from kubesim.history.narration.events import What
 from kubesim.history.narration.formats import clock
 from kubesim.history.narration.traffic_outages import merge_outages
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.picture.beats import headline_of, is_news
 from kubesim.presentation.picture.entries import Headline, Node, Pod, by_number, clock_of, short
 from kubesim.presentation.picture.overview import Picture

@@ -12,9 +12,9 @@ from kubesim.api.schema import Schema
 from kubesim.api.services import LAST_APPLIED, RESTARTED_AT, TEMPLATE_GENERATION
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import MERGE_PATCH, STRATEGIC_MERGE_PATCH
-from kubesim.history.decision_text import format_list
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.patches import patched, three_way
+from kubesim.phrases import join_names
 from kubesim.sim import subject_name
 from kubesim.why.past import History
 from kubesim.why.statement import Statement
@@ -85,7 +85,7 @@ def kept_by_apply(past: History, stored: Stored) -> Iterator[Statement]:
             commands = (f"`{each}`" for each in map(str, write.origin.causes) if each.startswith("kubectl "))
             yield Statement(
                 "`kubectl apply` removes only fields that are in the annotation last-applied-configuration, so it "
-                f"keeps {format_list([f'`{short_path(each)}`' for each in kept])} of {stored.object['kind']} "
+                f"keeps {join_names([f'`{short_path(each)}`' for each in kept])} of {stored.object['kind']} "
                 f"{stored.name}. The annotation was not updated when {next(commands, 'another command')} set "
                 f"{'that field' if len(kept) == 1 else 'these fields'}.",
                 "Add the field to the manifest and apply it, and then remove it and apply again.",

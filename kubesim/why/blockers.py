@@ -16,8 +16,9 @@ from msgspec.structs import replace
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import describe_decision, format_list, short_name
+from kubesim.history.decision_text import describe_decision, short_name
 from kubesim.history.imported import Source
+from kubesim.phrases import join_names
 from kubesim.sim import subject_name
 from kubesim.why.changes import last_pod_loss
 from kubesim.why.checks import pending_deletion
@@ -190,7 +191,7 @@ def _gist(statement: Statement, pod: Stored) -> str:
 def _same_for(others: list[tuple[Stored, list[Statement]]]) -> Iterator[Statement]:
     if names := [stored.name for stored, own in others if own]:
         kind = others[0][0].object["kind"]
-        text = f"The same applies to {kind}{'' if len(names) == 1 else 's'} {format_list(names)}."
+        text = f"The same applies to {kind}{'' if len(names) == 1 else 's'} {join_names(names)}."
         yield Statement(text, is_repetition=True)
 
 

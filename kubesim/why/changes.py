@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import describe_decision, format_seconds
+from kubesim.history.decision_text import describe_decision
 from kubesim.history.imported import IMPORT_COMMANDS, Source
 from kubesim.history.narration.causes import DISRUPTED, POD_LOSSES, SPEC_CHANGES, InterpretedChange
 from kubesim.history.narration.events import Because, Event, Fact, FactPattern, Line, What, Why, name_of
@@ -26,6 +26,7 @@ from kubesim.history.narration.words import describe_fault, describe_in_past_ten
 from kubesim.history.outcomes import describe_attempt
 from kubesim.history.recording import Change
 from kubesim.history.recording.moments import Write
+from kubesim.phrases import format_duration
 from kubesim.sim import Record, subject_name
 from kubesim.why.fault_text import describe_link
 from kubesim.why.inputs import deletion_inputs, lost_pods
@@ -272,7 +273,7 @@ def _is_deletion(step: Link) -> bool:
 
 def _before(time_ns: int, later_ns: int) -> str:
     seconds = (later_ns - time_ns) / 1e9
-    return "Just before that" if seconds < 1 else f"{format_seconds(seconds)} before that"
+    return "Just before that" if seconds < 1 else f"{format_duration(seconds)} before that"
 
 
 def _describe_writer(actor: str) -> str:

@@ -12,8 +12,8 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.pod_references import single_node_claim
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Pod
-from kubesim.history.decision_text import format_list
 from kubesim.kubelet.admission import matches_node_affinity
+from kubesim.phrases import join_names
 from kubesim.sim import subject_name
 from kubesim.why.lost_data import loses_data_if_moved
 from kubesim.why.observations import is_selected
@@ -43,7 +43,7 @@ def preferences(pod: Stored) -> Iterator[Statement]:
         soft.append("a topology spread constraint with ScheduleAnyway")
     if soft and field(pod.object, "spec.nodeName"):
         yield Statement(
-            f"Pod {pod.name} has {format_list(soft)}. Such a preference affects a node's score, but excludes no node.",
+            f"Pod {pod.name} has {join_names(soft)}. Such a preference affects a node's score, but excludes no node.",
             "To enforce a preference, use requiredDuringSchedulingIgnoredDuringExecution for affinity, or "
             "whenUnsatisfiable: DoNotSchedule for topology spread.",
         )
@@ -106,7 +106,7 @@ def _recovered_nodes(
     newest = max(pods, key=lambda pod: pod.object["metadata"]["creationTimestamp"])
     created = min(each.change.revision for each in past.life(subject_name(newest)))
     if names := [node.name for node in unused if _lost_pods(past, workload, node, created)]:
-        subject = f"Node {names[0]} is" if len(names) == 1 else f"The nodes {format_list(names)} are"
+        subject = f"Node {names[0]} is" if len(names) == 1 else f"The nodes {join_names(names)} are"
         yield Statement(
             f"{subject} schedulable again, but the scheduler does not move running Pods back.",
             _rebalancing(pods),
@@ -161,9 +161,9 @@ def unnoticed_outages(past: History, stored: Stored) -> Iterator[Statement]:
             continue
         pods = [pod for pod in pods_on(past, node.name) if is_active(pod.object) and is_ready(pod.object)]
         if names := [pod.name for pod in pods if _depends_on(past, stored, pod)]:
-            stale = f"The control plane has not noticed that yet, so it still counts {format_list(names)} as ready."
+            stale = f"The control plane has not noticed that yet, so it still counts {join_names(names)} as ready."
             if not is_ready(node.object):
-                stale = f"The control plane still counts {format_list(names)} as ready."
+                stale = f"The control plane still counts {join_names(names)} as ready."
             yield replace(down, text=f"{down.text} {stale}")
 
 

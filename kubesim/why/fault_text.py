@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubesim.history.decision_text import format_seconds
 from kubesim.history.narration.words import describe_fault
+from kubesim.phrases import format_duration
 from kubesim.sim import Record
 from kubesim.sim.network import ANY
 from kubesim.why.active_faults import CONTROL_PLANE, amount_of
@@ -69,7 +69,7 @@ def describe_link(fault: Record) -> str:
 def _describe(past: History, fault: Record) -> str:
     name = fault.fields["name"]
     amount = amount_of(fault)
-    seconds = format_seconds(abs(amount))
+    seconds = format_duration(abs(amount))
     ago = when(past, fault)
     match fault.fields["verb"]:
         case "partition":

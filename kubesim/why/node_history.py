@@ -8,12 +8,11 @@ from typing import NamedTuple
 
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.narration.causes import EVICTING
 from kubesim.history.narration.events import Fact, FactPattern, What
 from kubesim.history.narration.words import describe_fault
 from kubesim.history.recording.moments import Write
-from kubesim.plurals import pluralize
+from kubesim.phrases import format_duration, join_names, pluralize
 from kubesim.sim import Record, subject_name
 from kubesim.why.active_faults import POWER_OFF
 from kubesim.why.changes import Chain, faulty_part
@@ -105,7 +104,7 @@ def describe_evicted_pods(past: History, node: Stored) -> list[Statement]:
     first = age(first_ns, past.now_ns)
     when = first if last_ns - first_ns < 1e9 else f"between {first} and {age(last_ns, past.now_ns)}"
     pods = f"{pluralize(len(found), 'Pod')} {'was' if len(found) == 1 else 'were'}"
-    names = format_list(list(dict.fromkeys(fact.name for _, fact in found)))
+    names = join_names(list(dict.fromkeys(fact.name for _, fact in found)))
     return [Statement(f"{when.capitalize()}, {pods} evicted from Node {node.name}: {names}.", time_ns=last_ns)]
 
 
@@ -132,7 +131,7 @@ def _unready_period(past: History, node: Stored) -> UnreadyPeriod | None:
 
 
 def _describe_unready_period(past: History, node: Stored, period: UnreadyPeriod) -> Statement:
-    duration = format_seconds((period.ended_ns - period.began.time_ns) / 1e9)
+    duration = format_duration((period.ended_ns - period.began.time_ns) / 1e9)
     until = age(period.ended_ns, past.now_ns)
     text = f"Node {node.name} was Ready={period.fact.get('status')} for {duration}, until {until}."
     fault = Chain(past).follow(period.began, period.fact).fault

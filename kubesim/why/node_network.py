@@ -9,7 +9,7 @@ from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import kernel_of
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 from kubesim.sim import Record
 from kubesim.why.fault_text import fault_statement
 from kubesim.why.findings import Finding
@@ -43,7 +43,7 @@ def node_network(past: History, namespace: str) -> Iterator[Finding]:
     cut = {name: faults.cuts(*ends) for name, ends in links.items()}
     yield from _finding(past, cut, "The network is partitioned, so Pods cannot connect {}.")
     if impaired := [name for name, ends in links.items() if faults.between(*ends) and not cut[name]]:
-        yield Finding(f"A fault delays or drops the traffic {format_list(impaired)}.", may_be_intended=True)
+        yield Finding(f"A fault delays or drops the traffic {join_names(impaired)}.", may_be_intended=True)
 
 
 def unready_proxy_pod(past: History, node: str) -> Stored | None:
@@ -56,4 +56,4 @@ def _finding(past: History, faults: dict[str, list[Record]], template: str) -> I
     """Fills in a template with the places that have faults, if any have."""
     places = [place for place, found in faults.items() if found]
     if cause := fault_statement(past, [fault for place in places for fault in faults[place]]):
-        yield Finding(template.format(format_list(places)), remedy=cause.remedy, root=cause.root)
+        yield Finding(template.format(join_names(places)), remedy=cause.remedy, root=cause.root)

@@ -16,8 +16,7 @@ from kubesim.api.scheduling import CPU, pod_requests
 from kubesim.api.services import TERMINAL_PHASES, pod_labels, selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
-from kubesim.history.decision_text import format_list
-from kubesim.plurals import pluralize
+from kubesim.phrases import join_names, pluralize
 from kubesim.why.active_faults import amount_of
 from kubesim.why.fault_text import fault_statement
 from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, api_outage, disturbance, node_outage, outage, process_of
@@ -226,7 +225,7 @@ def _node_restrictions(node: Stored, standing: Standing) -> Iterator[Statement]:
     ]
     if taints:
         yield Statement(
-            f"Node {node.name} only accepts Pods that tolerate {format_list(taints)}.",
+            f"Node {node.name} only accepts Pods that tolerate {join_names(taints)}.",
             f"Add a toleration to the Pods, or run `kubectl taint node {node.name} {taints[0]}-`.",
         )
 

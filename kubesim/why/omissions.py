@@ -11,8 +11,8 @@ from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
 from kubesim.apiserver.omissions.finding import POD_PATHS, find_omissions
 from kubesim.containers.listening import passes_http_probes
-from kubesim.history.decision_text import format_list
 from kubesim.history.imported import Source
+from kubesim.phrases import join_names
 from kubesim.why.custom_status import NO_CONTROLLERS, has_unwritten_status
 from kubesim.why.observations import is_selected
 from kubesim.why.ownership import is_controlled_by
@@ -44,7 +44,7 @@ def with_skipped_programs(past: History, stored: Stored, reasons: list[Statement
     if not programs:
         return reasons
     fact = Statement(
-        f"kubesim does not run the program{'s' * (len(programs) > 1)} {format_list(programs)}, so a real cluster may "
+        f"kubesim does not run the program{'s' * (len(programs) > 1)} {join_names(programs)}, so a real cluster may "
         "behave differently. To describe a program, see `kubesim manual containers`."
     )
     leading = list(takewhile(lambda each: each.rule not in ROUTINE, reasons))

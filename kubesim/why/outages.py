@@ -9,9 +9,10 @@ from msgspec.structs import replace
 
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.flags.history import flags_at
-from kubesim.history.decision_text import describe_decision, format_seconds
+from kubesim.history.decision_text import describe_decision
 from kubesim.history.narration.words import describe_fault
 from kubesim.history.recording.moments import BREAKS, RECOVERIES, REPAIRS
+from kubesim.phrases import format_duration
 from kubesim.sim import DecisionRecord, Effect, Record
 from kubesim.why.active_faults import APISERVER, ETCD, POWER_OFF, all_broken, host_of
 from kubesim.why.fault_text import describe_target, fault_statement, remedy_for, root_of, when
@@ -181,10 +182,12 @@ def node_outage(past: History, node: str) -> Statement | None:
         return found
     seconds = _seconds_since_heartbeat(past, node)
     if found is not None:
-        return replace(found, text=f"{found.text} The last heartbeat was {format_seconds(seconds)} ago.", is_cause=True)
+        return replace(
+            found, text=f"{found.text} The last heartbeat was {format_duration(seconds)} ago.", is_cause=True
+        )
     if (found := api_outage(past)) is not None:
         return replace(found, text=f"{found.text} The kubelet of {node} cannot report its status.")
-    silence = f"Node {node} has sent no heartbeat for {format_seconds(seconds)}."
+    silence = f"Node {node} has sent no heartbeat for {format_duration(seconds)}."
     if (found := disturbance(past, f"kubelet/{node}")) is not None:
         return replace(found, text=f"{silence} {found.text}")
     root = RootCause(f"Node {node}", HEARTBEAT)

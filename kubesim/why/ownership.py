@@ -11,7 +11,7 @@ from kubesim.api.pod_references import claim_names
 from kubesim.api.selectors import label_selector
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 from kubesim.sim import subject_name
 from kubesim.why.past import History
 from kubesim.why.standing import latest_decisions, standing_of
@@ -88,7 +88,7 @@ def retention(past: History, pod: Stored) -> Iterator[Statement]:
     parent = controller_of(job.object) or {}
     if parent.get("kind") == "CronJob" and (cron_job := past.get("CronJob", f"{pod.namespace}/{parent['name']}")):
         limits = [f"{name} {field(cron_job.object, f'spec.{name}')}" for name in HISTORY_LIMITS]
-        text += f" CronJob {cron_job.name} keeps its latest finished Jobs: {format_list(limits)}."
+        text += f" CronJob {cron_job.name} keeps its latest finished Jobs: {join_names(limits)}."
         remedy = "Lower the CronJob's history limits, or set ttlSecondsAfterFinished in its Job template."
     if (seconds := field(job.object, "spec.ttlSecondsAfterFinished")) is not None:
         remedy = f"Delete Job {job.name}, or wait until {seconds} s after it has finished (ttlSecondsAfterFinished)."

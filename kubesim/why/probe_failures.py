@@ -6,7 +6,7 @@ import re
 
 from kubesim.api.stored import Object
 from kubesim.containers.diagnosis import ON_LOOPBACK, describe_ports
-from kubesim.history.decision_text import format_seconds
+from kubesim.phrases import format_duration
 from kubesim.why.crashes import Failure, printable
 from kubesim.why.statement import Statement
 
@@ -39,7 +39,7 @@ def describe_probe(failure: Failure) -> list[Statement]:
         verb = "failed" if kind == "liveness" else "fails"
         effect = [Statement("A readiness probe never restarts a container.")] if kind == "readiness" else []
         return [Statement(f"The {kind} probe of {failure.subject} {verb}: {result}.", remedy), *effect]
-    when = f" {format_seconds(values['age'])} after its start" if "age" in values else ""
+    when = f" {format_duration(values['age'])} after its start" if "age" in values else ""
     settings = (
         f"initialDelaySeconds {values.get('delay')}, periodSeconds {values.get('period')} and failureThreshold "
         f"{values.get('threshold')}"

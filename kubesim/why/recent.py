@@ -15,10 +15,10 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.ownership import controllers_of
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
-from kubesim.history.decision_text import format_list
 from kubesim.history.imported import Source
 from kubesim.history.narration.events import What
 from kubesim.history.recording.moments import Write
+from kubesim.phrases import join_names
 from kubesim.sim import Effect, subject_name
 from kubesim.why.blockers import DEPENDENT_KINDS, autoscalers_of
 from kubesim.why.changes import Chain, explain_changes, own_changes
@@ -105,7 +105,7 @@ def _describe_edit(past: History, edit: Edit) -> Statement:
     fields = sorted(edit.fields, key=lambda each: not each.startswith(TEMPLATES))
     names = [*fields[:FIELDS_MAX], *(["other fields"] if fields[FIELDS_MAX:] else [])]
     when = age(change.time_ns, past.now_ns).capitalize()
-    text = f"{when}, {edit.write.origin.by} changed {format_list(names)} of {change.kind} {change.new.name}."
+    text = f"{when}, {edit.write.origin.by} changed {join_names(names)} of {change.kind} {change.new.name}."
     if edit.is_scaling:
         text = f"{text.removesuffix('.')} to {change.object['spec']['replicas']}."
     elif edit.changes_template and change.kind in TEMPLATE_EFFECTS:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kubesim.api.conditions import is_active
 from kubesim.api.ownership import workload_of
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 from kubesim.why.observations import selected_pods
 from kubesim.why.ownership import is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History
@@ -33,7 +33,7 @@ def foreign_pods(past: History, autoscaler: Stored, _: list[Statement]) -> Itera
     if foreign := [pod.name for pod in matching_pods(past, target) if not is_controlled_by(past, pod, target)]:
         yield Statement(
             f"The selector of {target.object['kind']} {target.name} also matches Pods that it does not own: "
-            f"{format_list(foreign)}. An HPA finds Pods by that selector, so it counts these too.",
+            f"{join_names(foreign)}. An HPA finds Pods by that selector, so it counts these too.",
             FOREIGN_PODS_REMEDY,
         )
 
@@ -44,7 +44,7 @@ def service_targets(past: History, service: Stored, reasons: list[Statement]) ->
     workloads = [workload_of(pod, past.get) for pod in pods]
     names = list(dict.fromkeys(f"{each.object['kind']} {each.name}" for each in workloads))
     if len(names) > 1:
-        yield Statement(f"Service {service.name} selects Pods by their labels alone, and matches {format_list(names)}.")
+        yield Statement(f"Service {service.name} selects Pods by their labels alone, and matches {join_names(names)}.")
     policies = [service.object["spec"].get(name) for name in ("externalTrafficPolicy", "internalTrafficPolicy")]
     if pods and policies == ["Local", "Cluster"]:
         yield Statement(
@@ -62,6 +62,6 @@ def service_targets(past: History, service: Stored, reasons: list[Statement]) ->
             default = " (targetPort defaults to port)" if target == port["port"] else ""
             yield Statement(
                 f"Service {service.name} forwards port {port['port']} to targetPort {target}{default}, and its Pods "
-                f"declare only containerPort {format_list(list(map(str, declared)))}. A containerPort is only "
+                f"declare only containerPort {join_names(list(map(str, declared)))}. A containerPort is only "
                 f"informational: what matters is whether the program listens on {target}."
             )

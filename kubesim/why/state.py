@@ -11,7 +11,7 @@ from kubesim.api.services import balancer_addresses, is_endpoint_ready
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.kinds.core.pod_printer import status_column
 from kubesim.history.imported import Source
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.why.outages import outage
 from kubesim.why.past import History
 

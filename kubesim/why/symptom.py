@@ -17,8 +17,8 @@ from kubesim.api.stored import Stored
 from kubesim.api.traffic import ANSWERED, AT_API_SERVER, Connection, Reply
 from kubesim.api.urls import Target, http_url
 from kubesim.containers.http_message import NOTICE_HEADER
-from kubesim.history.decision_text import format_list
 from kubesim.history.observed_cluster import ObservedCluster
+from kubesim.phrases import join_names
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.proxy.packet import number_of
 from kubesim.why.answer import Answer, blockers_of
@@ -85,7 +85,7 @@ async def try_symptom(cluster: ObservedCluster, source: str, text: str, namespac
     if sender.pod is not None and not running_since(sender.pod.object):
         notes += (f"Pod {sender.pod.name} has no running container; the attempt used its address and DNS settings.",)
     if not target.port:
-        outcome = f"From {describe_sender(sender.node, pod)}, {target.host} resolves to {format_list(addresses)}."
+        outcome = f"From {describe_sender(sender.node, pod)}, {target.host} resolves to {join_names(addresses)}."
         return Trial(text, outcome=outcome, notes=notes)
     trial = await _try_connection(cluster, sender, text, target, addresses[0])
     return trial._replace(notes=(*notes, *trial.notes))

@@ -8,12 +8,12 @@ from typing import NamedTuple
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import describe_component, format_seconds, short_name
+from kubesim.history.decision_text import describe_component, short_name
 from kubesim.history.imported import Source
 from kubesim.history.narration.events import What
 from kubesim.history.narration.narrator import grace_period_end_ns
 from kubesim.history.narration.words import format_line
-from kubesim.plurals import pluralize
+from kubesim.phrases import format_duration, pluralize
 from kubesim.sim import DecisionRecord, subject_name
 from kubesim.why.outages import CONTROLLER_MANAGER, api_outage, outage
 from kubesim.why.past import History
@@ -80,7 +80,7 @@ def describe_evictions(past: History, stored: Stored | None) -> str:
         return ""
     count = sum(each - seconds[0] < 1 for each in seconds)
     later = f", and {len(seconds) - count} more later" if count < len(seconds) else ""
-    return f"Its NoExecute taint evicts {pluralize(count, 'Pod')} in {format_seconds(seconds[0])}{later}."
+    return f"Its NoExecute taint evicts {pluralize(count, 'Pod')} in {format_duration(seconds[0])}{later}."
 
 
 def deadlines(past: History, latest: Iterable[DecisionRecord]) -> list[Deadline]:

@@ -9,7 +9,7 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.pod_references import claim_name, claim_names
 from kubesim.api.services import SHARED_STORAGE
 from kubesim.api.stored import Object, Stored
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 from kubesim.why.crashes import printable
 from kubesim.why.past import History
 from kubesim.why.recent import RECENT_NS
@@ -40,8 +40,8 @@ def lost_files(past: History, stored: Stored) -> list[Statement]:
             if container["name"] == name and mount["name"] in claims
         ]
         if mounts:
-            files = format_list([printable(each) for each in paths])
-            text = f"Container {name} of Pod {pod.name} wrote {files} outside its volumes: {format_list(mounts)}."
+            files = join_names([printable(each) for each in paths])
+            text = f"Container {name} of Pod {pod.name} wrote {files} outside its volumes: {join_names(mounts)}."
             when = age(record.time_ns, past.now_ns)
             return [
                 Statement(text, "To keep such files, mount the volume at the directory that the program writes to."),

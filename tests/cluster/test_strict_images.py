@@ -7,7 +7,7 @@ import pytest
 from kubesim.api.meta import field
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig
-from kubesim.runtime.assumed_images import name_images
+from kubesim.phrases import join_names
 
 # The image and the pull policy of a Pod, and whether strict images refuse its pull.
 PULLS = [
@@ -62,5 +62,5 @@ async def test_an_image_is_listed_once_and_only_after_its_pull_has_succeeded(clu
 
 
 def test_a_notice_names_at_most_three_images() -> None:
-    names = [name_images(list(images)) for images in ("a", "ab", "abc", "abcde")]
+    names = [join_names(list(images)) for images in ("a", "ab", "abc", "abcde")]
     assert names == ["a", "a and b", "a, b and c", "a, b, c and 2 more"]

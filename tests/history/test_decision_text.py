@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubesim.history.decision_text import describe_decision, format_seconds
+from kubesim.history.decision_text import describe_decision
 from kubesim.sim import DecisionRecord, Effect, Rule
 
 
@@ -32,13 +32,6 @@ def test_a_template_is_filled_in(template, values, expected):
 def test_the_wait_counts_down_to_zero():
     waits = [text("{wait}", now_ns, wait_seconds=212) for now_ns in (None, 210 * 10**9, 999 * 10**9)]
     assert waits == ["3 min 32 s", "12 s", "0 s"]
-
-
-@pytest.mark.parametrize(
-    ("seconds", "expected"), [(0.005, "5 ms"), (59.6, "1 min"), (7512, "2 h 5 min"), (3 * 86400 + 60, "3 d")]
-)
-def test_a_duration_has_at_most_two_units(seconds, expected):
-    assert format_seconds(seconds) == expected
 
 
 @pytest.mark.parametrize("template", ["{missing}", "{name.__class__}", "{name:>9999999999}", "{name:duration}", "{"])

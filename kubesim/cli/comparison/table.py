@@ -14,7 +14,7 @@ from kubesim.cli.shared.terminal import Terminal
 from kubesim.history.compare.lesson_results import MARKS
 from kubesim.history.compare.pair import step_actions
 from kubesim.history.compare.runs import Item, Report, side_description
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 STYLES = {
     "same": "green", "later": "yellow", "earlier": "yellow", "different": "bold red", "missing": "bold red",

@@ -15,6 +15,7 @@ from kubesim.lessons.course import Catalog
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario.library import NUMBER
+from kubesim.phrases import join_names
 from kubesim.serve.courses.course import is_unfinished, settings_for
 from kubesim.serve.courses.exercise_cluster import renew, settings_of
 from kubesim.serve.errors import ServiceError
@@ -90,8 +91,7 @@ def confirm_scripts(told: str, scripts: list[str]) -> None:
     """Asks whether the task's scripts may run. Raises ServiceError if declined or without a terminal."""
     if not scripts:
         return
-    more = f" and {len(scripts) - SCRIPTS_SHOWN} more" if len(scripts) > SCRIPTS_SHOWN else ""
-    named = visible(f"{', '.join(scripts[:SCRIPTS_SHOWN])}{more}")
+    named = visible(join_names(scripts, limit=SCRIPTS_SHOWN))
     told = f"{told} on this machine, with your permissions: {named}."
     if not sys.stdin.isatty():
         raise ServiceError(f"{told} Read them, then allow them with --allow-scripts")

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from kubesim.plurals import pluralize
+from kubesim.phrases import join_names, pluralize
 from kubesim.scheduler.explain.preemption import format_preemption
-from kubesim.scheduler.explain.text import join_names
 
 ROWS_MAX = 20
 

@@ -20,7 +20,7 @@ from kubesim.cli.main import FAILED
 from kubesim.cli.shared.output import output_option, print_json
 from kubesim.cli.shared.service_options import SPEED, Number
 from kubesim.cli.visible import visible
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 if TYPE_CHECKING:
     from kubesim.testing.fault_search.failure_file import FailureFile

@@ -18,7 +18,7 @@ from kubesim.cli.main import FAILED
 from kubesim.cli.shared.output_files import UNSUPPORTED_SUFFIXES, check_report_path
 from kubesim.cli.visible import visible
 from kubesim.extras import install_advice
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 if TYPE_CHECKING:
     from kubesim.lessons.scenario import Loaded

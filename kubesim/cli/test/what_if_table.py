@@ -8,7 +8,7 @@ import click
 
 from kubesim.cli.shared.service_options import print_table
 from kubesim.cli.visible import visible
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.what_if import Answer, Capacity, Move, NotRunning
 
 NONE = "-"

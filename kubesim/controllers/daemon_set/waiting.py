@@ -9,6 +9,7 @@ from kubesim.controllers.blockers import BLOCKERS_MAX, blocker_names
 from kubesim.controllers.daemon_set import rules
 from kubesim.controllers.daemon_set.nodes import NodeEligibility
 from kubesim.controllers.daemon_set.plan import Daemon, NodePlan, Omitted, PodsOfNodes, UpdateLimit
+from kubesim.phrases import join_names
 from kubesim.sim import Decision
 
 
@@ -20,16 +21,13 @@ def decide_eligibility(nodes: Mapping[str, NodeEligibility]) -> Decision:
             by_reason.setdefault(eligibility.reason, []).append(node)
     if not by_reason:
         return rules.ALL_ELIGIBLE(nodes=len(nodes))
-    excluded = [f"{_summarize(sorted(names))} ({reason})" for reason, names in sorted(by_reason.items())]
+    excluded = [
+        f"{join_names(sorted(names), limit=BLOCKERS_MAX)} ({reason})" for reason, names in sorted(by_reason.items())
+    ]
     eligible = len(nodes) - sum(map(len, by_reason.values()))
     rule = rules.SOME_EXCLUDED if eligible else rules.NONE_ELIGIBLE
     change = ", or ".join(sorted({each.change for each in nodes.values() if not each.should_run}))
     return rule(nodes=len(nodes), eligible=eligible, excluded=excluded, change=change)
-
-
-def _summarize(names: list[str]) -> str:
-    more = f" and {len(names) - BLOCKERS_MAX} more" if len(names) > BLOCKERS_MAX else ""
-    return ", ".join(names[:BLOCKERS_MAX]) + more
 
 
 def decide_without_step(

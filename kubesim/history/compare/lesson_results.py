@@ -11,7 +11,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.history.compare.recorded_run import AGAINST_KUBESIM
 from kubesim.history.compare.runs import Report, as_object, unchecked_note
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 Status = Literal["agrees", "explained", "differs", "skipped", "not run"]
 MARKS = {"agrees": "✔", "explained": "≈", "differs": "✘", "skipped": "-", "not run": "✘"}

@@ -40,7 +40,7 @@ from kubesim.history.compare.timelines import (
 )
 from kubesim.history.recording import Entry, Outcome
 from kubesim.history.recording.outcome import without_pod_numbers
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 # After this many steps, only changed counters are compared. Otherwise there is a finding per step and object.
 STEPS_IN_FULL = 20

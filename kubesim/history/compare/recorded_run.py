@@ -22,7 +22,7 @@ from kubesim.api import json_codec
 from kubesim.api.files import read_lines
 from kubesim.api.stored import Object
 from kubesim.history.recording import Outcome, facts, ordered_outcome
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 SUFFIXES = (".jsonl", ".jsonl.gz")
 NO_SEED = -1  # The seed in the first line of a replay's recording.

@@ -23,7 +23,7 @@ from kubesim.history.compare.pair import Rules, compare_pair
 from kubesim.history.compare.recorded_run import AGAINST_KUBESIM, RecordedRun, RecordingError
 from kubesim.history.recording import Outcome
 from kubesim.history.recording.moments import scenario_name
-from kubesim.plurals import pluralize
+from kubesim.phrases import join_names, pluralize
 
 DELAYS_TOLERATED = 20  # This matches the default tolerance of 2 s for an API server with a latency of 0.1 s.
 WIDENED_SECONDS_MAX = 10.0  # The shortest back-off must still show as a difference.
@@ -201,8 +201,7 @@ def not_compared(reports: Sequence[Report]) -> str:
 
 def steps_in_words(steps: Sequence[int]) -> str:
     """`step 1`, or `steps 0, 1 and 3`."""
-    *first, last = steps
-    return f"steps {', '.join(map(str, first))} and {last}" if first else f"step {last}"
+    return f"{'step' if len(steps) == 1 else 'steps'} {join_names(steps, limit=None)}"
 
 
 def unchecked_note(count: int) -> str:

@@ -1,4 +1,4 @@
-"""Formats durations and virtual times for the narration and other output."""
+"""Formats virtual times for the narration and other output."""
 
 from __future__ import annotations
 
@@ -10,14 +10,6 @@ from kubesim.history.narration.events import Line
 from kubesim.sim.clock import DURATION_SECONDS_MAX, UNIX_EPOCH
 
 CLOCK_WIDTH = 10
-
-
-def span(seconds: float) -> str:
-    """A duration in whole seconds: `12 s`, `4 min`, `4 min 12 s`."""
-    minutes, rest = divmod(round(seconds), 60)
-    if not minutes:
-        return f"{rest} s"
-    return f"{minutes} min {rest} s" if rest else f"{minutes} min"
 
 
 def clock(seconds: float) -> str:

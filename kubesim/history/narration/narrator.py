@@ -39,7 +39,7 @@ from kubesim.history.recording.moments import (
     Write,
     recorded,
 )
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.sim import NANOSECONDS_PER_SECOND, Origin, Record, Simulation, Trace
 from kubesim.sim.idle import IdleTime
 from kubesim.sim.trace import FlagChange

@@ -25,6 +25,7 @@ from kubesim.history.narration.events import (
     values,
 )
 from kubesim.history.narration.template import fill_template
+from kubesim.phrases import join_names
 from kubesim.sim import DecisionRecord
 
 Item = TypeVar("Item", bound=Hashable)
@@ -260,7 +261,7 @@ def subject(kind: str, names: list[str]) -> str:
     shares_prefix = len(prefix) >= SHARED_PREFIX_LENGTH_MIN and all(name.startswith(prefix) for name in names)
     if len(names) <= NAMES_SHOWN_MAX:
         others = [f"…-{name.removeprefix(prefix)}" if shares_prefix else name for name in names[1:]]
-        return f"{kinds} {_join_with_and([names[0], *others])}"
+        return f"{kinds} {join_names([names[0], *others], limit=None)}"
     if shares_prefix:
         return f"{len(names)} {kinds} {prefix}…"
     return f"{len(names)} {kinds}"
@@ -306,7 +307,7 @@ def _tally_details(facts: Sequence[Fact]) -> str:
         entries = sorted(counts)
     else:
         entries = list(counts)  # In the order in which the sentence names the objects.
-    return fill_template(DETAILS[facts[0].what], ((detail_name, _join_with_and(entries)),))
+    return fill_template(DETAILS[facts[0].what], ((detail_name, join_names(entries, limit=None)),))
 
 
 def _describe_cause(events: Sequence[Event]) -> str:
@@ -354,11 +355,6 @@ def plural_of(kind: str) -> str:
     if kind.endswith("y") and not kind.endswith(("ay", "ey", "oy")):
         return f"{kind[:-1]}ies"
     return f"{kind}es" if kind.endswith("s") else f"{kind}s"
-
-
-def _join_with_and(words: list[str]) -> str:
-    """`a`, `a and b`, `a, b and c`."""
-    return words[0] if len(words) == 1 else f"{', '.join(words[:-1])} and {words[-1]}"
 
 
 def _distinct(items: Iterable[Item]) -> list[Item]:

@@ -17,7 +17,7 @@ from kubesim.history.compare.runs import Item
 from kubesim.history.compare.settled_state import differing_facts
 from kubesim.interop.comparison.side import Side
 from kubesim.interop.comparison.states import NONE, at_end_of_step
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 BEST_FIRST = ("agrees", "explained", "not recorded", "differs")
 

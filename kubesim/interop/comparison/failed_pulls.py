@@ -14,8 +14,8 @@ from kubesim.history.compare.recorded_run import RecordedRun
 from kubesim.interop.realcluster.fitting import with_spec
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.registries import act
+from kubesim.phrases import join_names
 from kubesim.runtime import Registries
-from kubesim.runtime.assumed_images import name_images
 
 STRICT_IMAGES = "strictImagesFor"  # The entry of a simulated run's first line with the images that made it strict.
 PULL_FAILURES = ("ErrImagePull", "ImagePullBackOff")
@@ -50,7 +50,7 @@ def why_strict(runs: Sequence[RecordedRun]) -> str:
     images = list(dict.fromkeys(str(image) for run in runs for image in run.meta.get(STRICT_IMAGES, ())))
     if not images:
         return ""
-    return f"kubesim ran with `strictImages: true`, because the real cluster could not pull {name_images(images)}"
+    return f"kubesim ran with `strictImages: true`, because the real cluster could not pull {join_names(images)}"
 
 
 def doubts_about_pulls(runs: Sequence[RecordedRun]) -> Iterator[str]:
@@ -59,7 +59,7 @@ def doubts_about_pulls(runs: Sequence[RecordedRun]) -> Iterator[str]:
     expected = {image for run in simulated for image, _ in failed_pulls(run.rows)}
     real = dict.fromkeys(image for run in runs if not run.is_simulated for image, _ in failed_pulls(run.rows))
     if simulated and (images := [image for image in real if image not in expected]):
-        yield f"Only the real cluster failed to pull {name_images(images)}, which may be the cause."
+        yield f"Only the real cluster failed to pull {join_names(images)}, which may be the cause."
 
 
 def failed_pulls(rows: Iterable[Object]) -> Iterator[tuple[str, str]]:

@@ -16,7 +16,7 @@ from kubesim.history.scenario_writer import (
 )
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.interop.importing.world import World
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 MANIFESTS = "manifests"
 STATIC = "static-pods"

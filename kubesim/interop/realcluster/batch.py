@@ -20,7 +20,7 @@ from kubesim.interop.realcluster.interruption import run_uninterrupted
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.interop.realcluster.settling import Predict
 from kubesim.lessons.scenario import Line, Loaded, ScenarioError
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.sim import Simulation, Tasks
 
 STAGGER_SECONDS = 7.0  # Most scenarios act on multiples of ten seconds, and a node starts containers one by one.

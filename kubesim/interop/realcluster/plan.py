@@ -42,7 +42,7 @@ from kubesim.kubectl.command import Command
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.load import node_names
 from kubesim.lessons.scenario.schema import Step
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.picture.entries import total_requests
 
 NOT_MARKED = "its author has not marked it replayable"

@@ -11,7 +11,7 @@ from kubesim.lessons.scenario.load import Loaded
 from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.schema import Counterexample, Expectation, Spec
 from kubesim.lessons.scenario.traffic import describe_expectations
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 NO_REQUESTS = "a replay sends no requests to Pods"
 

@@ -8,12 +8,11 @@ from typing import Any
 
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import format_list
 from kubesim.history.narration.words import plural_of
 from kubesim.history.user_objects import objects_of, stable_name_of
 from kubesim.history.where import World
 from kubesim.lessons.scenario.state_facts import BUILT_IN, WORKLOAD_FIELDS, ZONE, Facts, facts_of
-from kubesim.plurals import pluralize
+from kubesim.phrases import join_names, pluralize
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value
 
 DESCRIBED_MAX = 2  # Workloads, kinds, objects of a kind, or fields of an object.
@@ -45,7 +44,7 @@ def _describe_kind(world: World, kind: str, reads: Reads) -> str:
         return " ".join(values)
     if kind in WORKLOAD_FIELDS and len(found) == 1 and not controller_of(found[0].object):
         return ""
-    names = format_list([each.name for each in found])
+    names = join_names([each.name for each in found])
     return f"{kind} {names} exists." if len(found) == 1 else f"{len(found)} {plural_of(kind)} exist: {names}."
 
 
@@ -72,7 +71,7 @@ def _describe_fields(stored: Stored, reads: Reads) -> Iterator[str]:
     for path, value in _read_values(stored.object, reads):
         values.setdefault(".".join(path), []).append(format_value(value))
     if values:
-        told = [f"{path}: {format_list(values[path])}" for path in list(values)[:DESCRIBED_MAX]]
+        told = [f"{path}: {join_names(values[path])}" for path in list(values)[:DESCRIBED_MAX]]
         yield f"{stored.object['kind']} {stored.name} has {'; '.join(told)}."
 
 
@@ -111,9 +110,9 @@ def _placement(world: World, name: str, facts: Facts, reads: Reads) -> str:
     active = (pod.object for pod in pods if "deletionTimestamp" not in pod.object["metadata"])
     in_zone = Counter(zones.get(field(pod, "spec.nodeName")) for pod in active)
     if (names := sorted(set(filter(None, zones.values())))) and "zone" in reads.claim.lower():
-        return format_list([f"zone {zone} has {in_zone[zone]}" for zone in names])
-    *others, last = map(str, facts[name]["podsPerNode"] or [0])
-    return f"the nodes have {', '.join(others)} and {last}" if others else ""
+        return join_names([f"zone {zone} has {in_zone[zone]}" for zone in names])
+    counts = facts[name]["podsPerNode"] or ()
+    return f"the nodes have {join_names(counts, limit=None)}" if len(counts) > 1 else ""
 
 
 def describe_workload(name: str, facts: Mapping[str, Any], placement: str = "") -> str:

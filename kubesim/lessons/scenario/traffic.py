@@ -38,7 +38,7 @@ from kubesim.lessons.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.lessons.scenario.failure_causes import cause_of, cause_of_timeout
 from kubesim.lessons.scenario.packets import NO_NAME, TIMED_OUT, hops_field, short_url
 from kubesim.lessons.scenario.schema import Answers, Count, Traffic
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.sim import Tasks
 from kubesim.why.sender import Sender, resolve_without_dns, with_loopback, with_resolver
 

@@ -13,7 +13,7 @@ from kubesim.api.stored import Object
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.client_cache import CONTROLLER_MANAGER, ClientCache
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places

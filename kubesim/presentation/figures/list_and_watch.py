@@ -18,7 +18,7 @@ from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVE
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
 from kubesim.history.recording.moments import Write
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.client_cache import CONTROLLER_MANAGER, ClientCache, KubectlCache
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places

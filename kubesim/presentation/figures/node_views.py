@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from kubesim.api.conditions import condition
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, node_of
 from kubesim.presentation.figures.figure import Places
 from kubesim.presentation.picture.entries import short

@@ -16,7 +16,7 @@ from kubesim.api.wire import DELETED
 from kubesim.controllers.deployment.plan import Limits, resolve_limits
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of
 from kubesim.presentation.figures.control_loop import replicas_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places

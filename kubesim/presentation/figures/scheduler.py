@@ -17,7 +17,7 @@ from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import Write
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.node_views import describe_pods

@@ -18,7 +18,7 @@ from kubesim.client.connection import SILENCE_SECONDS_MAX
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line, name_of
 from kubesim.history.recording.moments import Write
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message, MessageKind, Places
 from kubesim.presentation.picture.entries import app_of, by_number, is_of_system, short, slice_of

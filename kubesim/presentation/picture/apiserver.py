@@ -9,7 +9,7 @@ from typing_extensions import override
 
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
 from kubesim.apiserver.request_progress import REQUEST, WATCHES
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 from kubesim.presentation.picture.actors import APISERVER, METHODS
 from kubesim.presentation.picture.component import ComponentBuilder, Step
 from kubesim.presentation.picture.request_stages import Fields, StageView, stages_of, status_of
@@ -159,9 +159,9 @@ def _headline_of(fields: Fields, view: RequestView) -> tuple[str, str]:
         return f"{refuser} rejects {request}", f"{view.status}: {fields['message']}"
     outcomes = []
     if "changed_by" in fields:
-        outcomes.append(f"{format_list(fields['changed_by'])} changed the object.")
+        outcomes.append(f"{join_names(fields['changed_by'])} changed the object.")
     if "writes" in fields:
         outcomes.append(f"etcd is now at revision {fields['writes'][-1][0]}.")
     if view.receivers:
-        outcomes.append(f"The watch event goes to {format_list(list(view.receivers))}.")
+        outcomes.append(f"The watch event goes to {join_names(list(view.receivers))}.")
     return f"The API server accepts {request}", " ".join(outcomes) or f"{view.status}. Nothing is written to etcd."

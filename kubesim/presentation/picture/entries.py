@@ -13,7 +13,7 @@ from kubesim.api.quantity import milli
 from kubesim.api.services import is_endpoint_ready
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import name_of
-from kubesim.history.narration.formats import span
+from kubesim.phrases import format_duration
 
 WHOLE = "Cluster"  # The key of the cluster's summary entry.
 NODE_STATES = {"True": ("running", "Ready"), "False": ("failed", "NotReady")}
@@ -114,8 +114,8 @@ class Headline(msgspec.Struct, frozen=True):
         """Fills in the countdown at `seconds` (skipped if None), and replaces empty sentences with the last line."""
         what = self.what or last["text"]
         if self.wait is not None and seconds is not None and seconds < self.wait.due:
-            since = span(seconds - self.wait.begin)
-            left = span(self.wait.due - seconds)
+            since = format_duration(round(seconds - self.wait.begin))
+            left = format_duration(round(self.wait.due - seconds))
             what = self.counting.replace("{since}", since).replace("{left}", left)
         return Headline(what, self.why or " ← ".join(filter(None, (last["text"], last.get("because")))))
 
@@ -214,8 +214,9 @@ def clock_of(node: Node, seconds: float) -> str:
     if node.wait is None or seconds >= node.wait.due:
         return trouble
     if node.wait.why == "silence":
-        return ", ".join(filter(None, (trouble, f"no heartbeat for {span(seconds - node.wait.begin)}")))
-    return f"Pods evicted in {span(node.wait.due - seconds)}"
+        silence = format_duration(round(seconds - node.wait.begin))
+        return ", ".join(filter(None, (trouble, f"no heartbeat for {silence}")))
+    return f"Pods evicted in {format_duration(round(node.wait.due - seconds))}"
 
 
 def counts(kind: str, obj: Object) -> tuple[int, int]:

@@ -20,10 +20,9 @@ from kubesim.api.conditions import condition, has_terminated
 from kubesim.api.stored import Object
 from kubesim.flags.extra_config import DEFAULTS, ExtraConfig
 from kubesim.history.narration.events import What, name_of
-from kubesim.history.narration.formats import span
 from kubesim.history.recording import Change
 from kubesim.history.recording.outages import is_cut
-from kubesim.plurals import pluralize
+from kubesim.phrases import format_duration, pluralize
 from kubesim.presentation.picture.beats import are_alike, is_news
 from kubesim.presentation.picture.entries import (
     WHOLE,
@@ -267,7 +266,7 @@ class PictureBuilder:
         return Headline(what, why, f"{name_nodes(nodes, 'has', 'have')} {counting}", wait)
 
     def _toleration(self, nodes: list[str], wait: Countdown) -> Headline:
-        limit = span(wait.due - wait.begin)
+        limit = format_duration(round(wait.due - wait.begin))
         whose = "its Pods are" if len(nodes) == 1 else "the first Pods are"
         state = "unreachable"
         why = f"Pods tolerate an unreachable node for {limit}, in case it recovers."

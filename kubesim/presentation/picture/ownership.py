@@ -10,7 +10,7 @@ import msgspec
 from kubesim.api.conditions import condition, is_active, is_ready
 from kubesim.api.stored import Object
 from kubesim.controllers.deployment.plan import resolve_limits
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.picture.entries import owner_of
 from kubesim.presentation.picture.revisions import revision_number
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object
-from kubesim.history.decision_text import describe_decision, format_list
+from kubesim.history.decision_text import describe_decision
+from kubesim.phrases import join_names
 from kubesim.presentation.picture.actors import ETCD
 from kubesim.presentation.picture.component import Step
 from kubesim.sim import DecisionRecord
@@ -109,7 +110,7 @@ class RaftSteps:
         if self._followed == (name, index) and leader["commit"] == index:
             self._followed = None
             holders = [each["name"] for each in self._members if term_at(each, index) == leader["term"]]
-            why = f"{format_list(holders)} have stored it, and the quorum is {quorum}. Now the members can apply it."
+            why = f"{join_names(holders)} have stored it, and the quorum is {quorum}. Now the members can apply it."
             messages = [_message(other, name, "stored") for other in holders if other != name]
             return Step(ETCD, f"{name} commits entry {index}", why, {"member": name, "messages": messages})
         if old["role"] != "leader" or index == old["last"] or leader["commit"] != index - 1:
@@ -151,9 +152,9 @@ def _repaired(old: Object, new: Object, before: Sequence[Object]) -> Step | None
 
 
 def _missed_heartbeats(followers: Sequence[Object]) -> Step:
-    timeouts = format_list([f"{each['timeout']} s for {each['name']}" for each in followers])
+    timeouts = join_names([f"{each['timeout']} s for {each['name']}" for each in followers])
     why = f"A follower starts an election after a random timeout, which makes a split vote unlikely: {timeouts}."
-    names = format_list([each["name"] for each in followers])
+    names = join_names([each["name"] for each in followers])
     verb = "receives" if len(followers) == 1 else "receive"
     return Step(ETCD, f"{names} {verb} no heartbeat from {followers[0]['leader']}", why)
 

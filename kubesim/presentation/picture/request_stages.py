@@ -10,8 +10,7 @@ import msgspec
 
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
 from kubesim.apiserver.request_progress import Stage
-from kubesim.history.decision_text import format_list
-from kubesim.plurals import pluralize
+from kubesim.phrases import join_names, pluralize
 
 Fields = Mapping[str, Any]
 
@@ -67,7 +66,7 @@ def _authentication(fields: Fields) -> StageView | None:
     credential = fields.get("credential", "")
     how = CREDENTIALS.get(credential, "without credentials")
     if not user.startswith(SERVICE_ACCOUNT_PREFIX):
-        groups = f", in {format_list(fields['groups'])}" if "groups" in fields else ""
+        groups = f", in {join_names(fields['groups'])}" if "groups" in fields else ""
         return StageView(text=f"{user}, {how}{groups}")
     account = f"ServiceAccount {user.removeprefix(SERVICE_ACCOUNT_PREFIX).replace(':', '/')}"
     # The built-in controllers use a certificate where real ones use a token, so their credential is not shown.

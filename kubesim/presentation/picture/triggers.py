@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.recording import Change, counters, facts
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.sim import Cause
 
 REMEMBERED = 1000  # Changes.

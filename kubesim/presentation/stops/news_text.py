@@ -8,11 +8,12 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any
 
-from kubesim.history.decision_text import format_blockers, format_list, format_seconds, short_name
+from kubesim.history.decision_text import format_blockers, short_name
 from kubesim.history.narration.events import REFUSED, Fact, Line, What, values
 from kubesim.history.narration.traffic_outages import CLIENT
 from kubesim.history.narration.words import describe_reasons, headline, plural_of, text_of
 from kubesim.history.outcomes import describe_attempt
+from kubesim.phrases import format_duration, join_names
 from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, component_of
 from kubesim.presentation.stops.news import News
 from kubesim.presentation.stops.selection import StopSpec
@@ -240,10 +241,10 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
         words = list(takewhile(COMMAND_WORD.fullmatch, LEADING_FLAGS.sub(r"\1", commands[0]).split()[:3]))
         title = " ".join(word for n, word in enumerate(words) if n < 2 or words[1] in ("rollout", "set"))
         failure = ", which fails" if len(commands) == 1 else ", and kubectl reports an error"
-        told = [f"You run {format_list([code_span(each) for each in commands])}{failure if errors else ''}."]
+        told = [f"You run {join_names([code_span(each) for each in commands])}{failure if errors else ''}."]
     elif steps:  # Of a lab's script.
         title = "Step"
-        told = [escape_markdown(f"A step of the {steps[0].actor}: {format_list([line.text for line in steps])}.")]
+        told = [escape_markdown(f"A step of the {steps[0].actor}: {join_names([line.text for line in steps])}.")]
     elif packet:
         first, *rest = [say, *packet] if say else packet
         return StopSpec("Requests", first, " ".join(rest), figure="request-path")
@@ -290,7 +291,7 @@ def _named(keys: Iterable[str]) -> str:
     """`Pod a`, `Pods a and b`, `Nodes a, b, c and 4 more`. The objects have the same kind."""
     names = [short_name(key).partition(" ") for key in dict.fromkeys(keys)]
     kind = names[0][0] if len(names) == 1 else plural_of(names[0][0])
-    return f"{kind} {format_list([name for _, _, name in names])}"
+    return f"{kind} {join_names([name for _, _, name in names])}"
 
 
 def app_of(pod: str) -> str:
@@ -310,7 +311,7 @@ def _of_decisions(news: News, now: float) -> str:
     fields: dict[str, Any] = {"kind": kind, "name": name, "namespace": namespace, "part": record.decision.part}
     fields["waits_for"] = format_blockers(record.decision.waits_for)
     if record.until_ns is not None:
-        fields["wait"] = format_seconds(max(0.0, record.until_ns / 1e9 - now))
+        fields["wait"] = format_duration(max(0.0, record.until_ns / 1e9 - now))
     fields |= record.values
     known: dict[str, Any] = fields | {"subjects": _named(news.objects), "count": len(news.objects)}
     created = [each.object for each in news.written if each.what is What.CREATED and each.kind == "Pod"]
@@ -409,9 +410,7 @@ def _nodes_of(facts: Sequence[Fact]) -> str:
     """The nodes in the order of their Pods, or `2 nodes (a and b)` if the two lists do not correspond."""
     by_pod = {each.object: each.get("node") or "" for each in facts}
     nodes = list(dict.fromkeys(by_pod.values()))
-    return (
-        format_list(nodes) if len(nodes) in (1, len(by_pod)) else f"{len(nodes)} nodes ({format_list(sorted(nodes))})"
-    )
+    return join_names(nodes) if len(nodes) in (1, len(by_pod)) else f"{len(nodes)} nodes ({join_names(sorted(nodes))})"
 
 
 def _unknown_writer(fact: Fact) -> str:
@@ -423,13 +422,13 @@ def _unknown_writer(fact: Fact) -> str:
 
 def _of_line(line: Line, news: News) -> tuple[str, str]:
     actor = describe_actor(line.actor)
-    nodes = format_list(sorted((key.partition(" ")[2] for key in news.objects), key=lambda name: (len(name), name)))
+    nodes = join_names(sorted((key.partition(" ")[2] for key in news.objects), key=lambda name: (len(name), name)))
     if line.type == What.HEARTBEAT_MISSED:
         text = f"The control plane no longer receives heartbeats from {nodes}"
     elif line.type == What.HEARTBEAT_RESUMED:
         text = f"The control plane receives heartbeats from {nodes} again"
     elif line.type == What.EVICTION_DUE:
-        wait = format_seconds(line.due - line.seconds)
+        wait = format_duration(line.due - line.seconds)
         text = f"The taint eviction controller evicts Pods from {nodes} in {wait}, unless the taint is removed"
     elif re.match(r"(has|is|gets|was|sends) ", line.text):
         text = f"{actor} {line.text}"

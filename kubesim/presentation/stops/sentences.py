@@ -11,6 +11,7 @@ from typing_extensions import override
 
 from kubesim.history.decision_text import NUMBER_FORMAT, TemplateFormatter
 from kubesim.kubectl.command import unknown
+from kubesim.phrases import join_names
 from kubesim.presentation.stops.selection import StopSpec
 
 CODE_SPAN = re.compile(r"(`[^`]*`)")
@@ -134,12 +135,7 @@ class _Formatter(TemplateFormatter):
             raise ValueError("it is neither a number nor a list")
         if not format_spec and isinstance(value, float):
             return f"{value:.3f}".rstrip("0").removesuffix(".")
-        if conjunction:
-            return self._join(value, conjunction)
+        if conjunction:  # It lists all items, because "and 4 more" would be English.
+            return join_names((self._escape(str(item)) for item in value), word=conjunction, limit=None)
         text = super().format_field(value, format_spec)
         return text if format_spec.startswith("?") else self._escape(text)  # Those words are the author's.
-
-    def _join(self, items: Sequence[Any], conjunction: str) -> str:
-        """Lists all items, because "and 4 more" would be English."""
-        *first, last = (self._escape(str(item)) for item in items)
-        return f"{', '.join(first)} {conjunction} {last}" if first else last

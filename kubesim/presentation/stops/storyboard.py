@@ -14,13 +14,13 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.flags.history import flags_at, recorded_flags
-from kubesim.history.decision_text import format_seconds
 from kubesim.history.moment_order import LINE_DELAY_SECONDS, Moment, StepStart, has_written_stops
 from kubesim.history.narration.events import REFUSED, Line, What
 from kubesim.history.narration.old_recordings import with_typed_lines
 from kubesim.history.narration.traffic_outages import CLIENT
 from kubesim.history.recording.moments import Write
 from kubesim.history.where import CheckError
+from kubesim.phrases import format_duration
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame
@@ -225,7 +225,7 @@ class Storyboard:
             stops += self._stops_of([Cue(self._last_stop, self._count - 1, self._seconds)])
             self._last_stop = None
         if self._has_lines and not self._has_stop:
-            spec = StopSpec("The end", f"The run ends after {format_seconds(self._seconds)}.")
+            spec = StopSpec("The end", f"The run ends after {format_duration(self._seconds)}.")
             stops += self._stops_of([Cue(spec, self._count - 1, self._seconds)])
         if self._questions:
             self._observe(self._moments_before(self._count))

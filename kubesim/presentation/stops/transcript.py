@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from textwrap import wrap
 
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 # The text column at 1366 x 768, measured in rows and characters of the output's font.
 COLUMN_ROWS = 28

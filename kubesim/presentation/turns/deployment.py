@@ -15,7 +15,7 @@ from kubesim.api.meta import field
 from kubesim.controllers.deployment import rules
 from kubesim.controllers.deployment.plan import Limits, SetSize, plan_new_set, plan_old_sets
 from kubesim.history.moment_order import Moment
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import View
 from kubesim.presentation.figures.rolling_update import PODS_MAX, Layer, RevisionCard, differing_images
 from kubesim.presentation.picture.entries import is_of_system, owner_of, short

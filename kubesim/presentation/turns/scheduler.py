@@ -13,6 +13,7 @@ from kubesim.api.conditions import has_terminated
 from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
+from kubesim.phrases import join_names
 from kubesim.presentation.figures.cluster_state import ClusterState, node_of
 from kubesim.presentation.figures.scheduling_rules import (
     CPU,
@@ -42,7 +43,6 @@ from kubesim.presentation.turns.scheduler_view import (
     format_taint,
 )
 from kubesim.presentation.turns.turn import Option, Role, Turn, require
-from kubesim.scheduler.explain.text import join_names
 from kubesim.sim import Record
 
 NO_NODE = "no node"  # No node's name has a space.

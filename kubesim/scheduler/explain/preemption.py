@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object
-from kubesim.plurals import pluralize
-from kubesim.scheduler.explain.text import join_names
+from kubesim.phrases import join_names, pluralize
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.preemption.candidates import Candidate, DryRun
 from kubesim.scheduler.preemption.selection import best_candidates, elimination_rounds

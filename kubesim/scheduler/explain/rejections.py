@@ -19,8 +19,7 @@ from kubesim.api.services import SELECTED_NODE
 from kubesim.api.stored import Stored
 from kubesim.api.views import NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume
 from kubesim.client.available_volumes import reaches
-from kubesim.plurals import pluralize
-from kubesim.scheduler.explain.text import join_names
+from kubesim.phrases import join_names, pluralize
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import FilterPlugin
 from kubesim.scheduler.framework.runtime import Framework

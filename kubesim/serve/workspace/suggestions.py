@@ -9,8 +9,8 @@ from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, PODS, REPLICA_SETS, 
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.etcd.balancer import Balancer
-from kubesim.history.decision_text import format_seconds
 from kubesim.lessons.scenario import Loaded
+from kubesim.phrases import format_duration
 
 INVITATION = """The {kind}'s steps and its traffic have ended, so only you change this cluster. {first}:
 
@@ -46,7 +46,7 @@ WORKLOADS = (DEPLOYMENTS, STATEFUL_SETS, REPLICA_SETS, DAEMON_SETS, PODS)  # In 
 
 def experiment_invitation(loaded: Loaded) -> str:
     """Markdown with commands to try in a running experiment."""
-    return EXPERIMENT.format(duration=format_seconds(loaded.scenario.spec.until))
+    return EXPERIMENT.format(duration=format_duration(loaded.scenario.spec.until))
 
 
 def experiment_settings(loaded: Loaded) -> str:

@@ -19,7 +19,7 @@ from typing import Any, Literal, NoReturn
 
 from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
 from kubesim.testing.custom_kind import CustomKind, custom_kinds, objects_in

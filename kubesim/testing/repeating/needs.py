@@ -22,7 +22,7 @@ from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import Fault, Scenario
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.testing.counterexamples.scenario import (
     STORAGE_ADDONS,
     InexpressibleError,

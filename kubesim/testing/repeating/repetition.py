@@ -14,7 +14,7 @@ from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import Driver
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.session import Options
-from kubesim.plurals import pluralize
+from kubesim.phrases import format_duration, pluralize
 from kubesim.private_names.hypothesis import OutOfChoicesError
 from kubesim.sim.clock import wall_seconds
 from kubesim.testing.counterexamples.naming import slug
@@ -195,15 +195,14 @@ class Repetition:
 
         while True:
             number = len(real) + 1
-            self._tell(
-                f"run {number} of at most {self._runs_max(chosen)} on {context}; it takes about {duration(seconds)}"
-            )
+            estimate = format_duration(seconds)
+            self._tell(f"run {number} of at most {self._runs_max(chosen)} on {context}; it takes about {estimate}")
             began = wall_seconds()
             run, world, *_ = self._run(chosen.example, connect, chosen.printed)
             assert isinstance(world, RealWorld)
             seconds = wall_seconds() - began
             real.append(run)
-            self._report(f"run {number} on {context} ({duration(seconds)}): {run.result}")
+            self._report(f"run {number} on {context} ({format_duration(seconds)}): {run.result}")
             below_run = len(self.lines)
             chosen = self._match_images(chosen, world.activity.missing_images)
             judgement = judge(chosen.found, chosen.runs, real, undelayed)
@@ -357,8 +356,3 @@ class Repetition:
         if rehearsed.example != Example():
             text = rehearsed.example.describe(self._item.originalname, rehearsed.printed)
             self.lines += textwrap.wrap(f"{label}: {text}", WIDTH, subsequent_indent="  ", break_on_hyphens=False)
-
-
-def duration(seconds: float) -> str:
-    """`80 s` or `7 minutes`."""
-    return f"{seconds:.0f} s" if seconds < 150 else f"{seconds / 60:.0f} minutes"

@@ -8,7 +8,7 @@ from enum import Enum
 from math import comb
 from typing import NamedTuple
 
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 CHANCE_MAX = 0.01
 REACTION_SECONDS = 2

@@ -7,7 +7,8 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import AT_ROUTE, AT_SERVICE, LOST, NO_TLS, REFUSED, RESET, UNTRUSTED, kernel_of
-from kubesim.history.decision_text import describe_decision, format_list, format_seconds
+from kubesim.history.decision_text import describe_decision
+from kubesim.phrases import format_duration, join_names
 from kubesim.proxy.endpoint import endpoints_of
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.sim import Record, subject_name
@@ -67,7 +68,7 @@ def _rejected(past: History, case: Case, service: Stored) -> Cause:
     nodes = sorted({pod.object["spec"]["nodeName"] for pod in selected_pods(past, service) if is_ready(pod.object)})
     return Cause(
         f"Service {service.name} has {policy} Local, so {failure.node}, which had none of its ready Pods, dropped the "
-        f"packets. Its Pods are on {format_list(nodes)}.",
+        f"packets. Its Pods are on {join_names(nodes)}.",
         f"With {policy} Cluster, a node also forwards to Pods on other nodes"
         + ("." if is_internal else ", but replaces the client's address."),
         persists=field(service.object, f"spec.{policy}") == "Local" and failure.node not in nodes,
@@ -100,7 +101,7 @@ def _unknown_port(past: History, case: Case, service: Stored) -> Cause:
         return _outdated_rules(
             past, failure.node, f"{failure.node} had no rule for that port of Service {service.name}."
         )
-    offered = format_list([f"{each['protocol']} port {each['port']}" for each in ports])
+    offered = join_names([f"{each['protocol']} port {each['port']}" for each in ports])
     text = f"Service {service.name} has no {failure.protocol} port {failure.port}; it has {offered}."
     if any(each["port"] == failure.port for each in ports):
         return Cause(text, f"If the program uses {failure.protocol}, set that protocol in the Service's port.")
@@ -141,7 +142,7 @@ def _at_node(past: History, case: Case, node: Stored) -> Cause:
         if failure.port in (port["port"], port.get("targetPort")) and service.key != "default/kubernetes"
     ]
     others = [f"{port['nodePort']} ({named('Service', each.key)})" for each, port in ports if "nodePort" in port]
-    details = details or [f"The nodePorts are {format_list(others)}."] * bool(others)
+    details = details or [f"The nodePorts are {join_names(others)}."] * bool(others)
     text = f"No Service has the nodePort {failure.port}, and nothing listens on that port of {node.name}."
     return Cause(" ".join([text, *details[:1]]), details=tuple(details[1:3]))
 
@@ -300,7 +301,7 @@ def _starting(past: History, case: Case, pod: Stored, service: Stored) -> Cause 
     if has_probe or not is_unavailable or not case.has_recovered or seconds > STARTING_SECONDS:
         return None
     return Cause(
-        f"It went to Pod {pod.name}, which had started {format_seconds(max(1, seconds))} before. That Pod has no "
+        f"It went to Pod {pod.name}, which had started {format_duration(max(1, seconds))} before. That Pod has no "
         f"readiness probe, so it became an endpoint of Service {service.name} as soon as its container ran.",
         READINESS_REMEDY,
     )

@@ -7,7 +7,7 @@ from kubesim.api.attempts import Attempt
 from kubesim.api.meta import field
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import NO_TLS, UNTRUSTED
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 from kubesim.sim import Effect, subject_name
 from kubesim.why.attempts.case import Cause, named
 from kubesim.why.observations import selected_pods
@@ -70,9 +70,9 @@ def controller_response(past: History, attempt: Attempt, revision: int) -> Cause
             return Cause("", blocked=ingress)
     if matching:
         paths = [each for ingress in matching for each in _paths(ingress, attempt.host)]
-        text = f"No Ingress rule matches the path {attempt.path}; that host has {format_list(paths) or 'no paths'}."
+        text = f"No Ingress rule matches the path {attempt.path}; that host has {join_names(paths) or 'no paths'}."
     else:
-        hosts = format_list(list(dict.fromkeys(host for each in ingresses for host in _hosts(each))))
+        hosts = join_names(list(dict.fromkeys(host for each in ingresses for host in _hosts(each))))
         text = f"No Ingress rule has the host {attempt.host}, which the request's Host header names"
         text += f"; there are rules for {hosts}." if hosts else "."
     return Cause(text, persists=is_unchanged)

@@ -8,7 +8,7 @@ from functools import partial
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.traffic import AT_INGRESS_POLICY, TCP
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 from kubesim.proxy.network_policy import (
     EGRESS,
     INGRESS,
@@ -67,7 +67,7 @@ def describe_denial(past: History, direction: str, connection: ConnectionAttempt
     if not denial_reason(direction, connection, policies, namespace_labels):
         return None
     own, other = _own_and_other(direction, connection)
-    names = format_list([each["metadata"]["name"] for each in policies])
+    names = join_names([each["metadata"]["name"] for each in policies])
     subject = f"NetworkPolicy {names} selects" if len(policies) == 1 else f"NetworkPolicies {names} select"
     port = f"{connection.protocol} port {connection.port}"
     traffic = (
@@ -144,7 +144,7 @@ def _mismatch(
     is_peer_allowed = not peers or any(is_peer(peer, other, own, namespace_labels) for peer in peers)
     if is_peer_allowed or not is_port_allowed(rule, connection):
         ports = [f"{each.get('protocol', TCP)} port {_port_range(each)}" for each in rule["ports"]]
-        return f"{subject} allows only {format_list(ports)}."
+        return f"{subject} allows only {join_names(ports)}."
     return " ".join(f"{subject} {_peer_mismatch(peer, own, other, namespace_labels)}." for peer in peers[:RULES_MAX])
 
 
@@ -154,7 +154,7 @@ def _port_range(port: Object) -> str:
 
 def _peer_mismatch(peer: Object, own: ConnectionEnd, other: ConnectionEnd, namespace_labels: NamespaceLabels) -> str:
     if block := peer.get("ipBlock"):
-        excepted = f" except {format_list(block['except'])}" if block.get("except") else ""
+        excepted = f" except {join_names(block['except'])}" if block.get("except") else ""
         return f"allows the ipBlock {block['cidr']}{excepted}, but the address is {other.address}"
     if other.pod is None:
         return f"allows only Pods, and {other.address} is not the address of one"

@@ -8,7 +8,7 @@ from kubesim.api.meta import field
 from kubesim.api.selectors import equality_selector, label_selector
 from kubesim.api.services import DEFAULT_INGRESS_CLASS, INGRESS_CLASS_ANNOTATION
 from kubesim.api.stored import Object, Stored
-from kubesim.history.decision_text import format_list
+from kubesim.phrases import join_names
 from kubesim.why.observations import selected_pods
 from kubesim.why.past import History
 from kubesim.why.references.names import CONTAINERS
@@ -120,6 +120,6 @@ def peer_references(past: History, policy: Stored) -> Iterator[Unresolved]:
             names = [each.name for each in past.living("Namespace") if namespaces.matches(each.metadata.labels)]
             findings = [find_unmatched(past, "Pod", name, pods) for name in ([""] if namespaces.empty else names)]
             if findings and all(findings):
-                selected = "all namespaces" if namespaces.empty else f"only {format_list(names)}"
+                selected = "all namespaces" if namespaces.empty else f"only {join_names(names)}"
                 scope = f"The namespaceSelector in the same entry selects {selected}."
                 yield Unresolved(f"{cite(findings[0], policy, path, SELECTS)} {scope}", ALWAYS)

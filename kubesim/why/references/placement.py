@@ -10,8 +10,8 @@ from kubesim.api.selectors import equality_selector, expression_selector, label_
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, PodSpec, Taint
 from kubesim.api.views.base import read
-from kubesim.history.decision_text import format_list
 from kubesim.kubelet.admission import matches_node_affinity
+from kubesim.phrases import join_names
 from kubesim.why.past import History
 from kubesim.why.references.network import SELECTS
 from kubesim.why.references.reference import POD_SPECS, Field, Unresolved, cite, pod_fields, title
@@ -106,7 +106,7 @@ def toleration_references(past: History, stored: Stored) -> Iterator[Unresolved]
     if untolerated:
         taint, name = max(untolerated, key=lambda each: max(similarity(each[0], other) for other in written))
         yield Unresolved(
-            f"{title(stored)} tolerates {format_list(written)} in {path}.tolerations, but Node {name} has the taint "
+            f"{title(stored)} tolerates {join_names(written)} in {path}.tolerations, but Node {name} has the taint "
             f"{taint}.",
             ("scheduler.taint", NO_ELIGIBLE_NODE),
         )

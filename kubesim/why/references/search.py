@@ -11,7 +11,8 @@ from difflib import SequenceMatcher
 from kubesim.api.meta import field
 from kubesim.api.selectors import Selector
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import LISTED_MAX, format_list
+from kubesim.history.decision_text import LISTED_MAX
+from kubesim.phrases import join_names
 from kubesim.why.past import History
 from kubesim.why.references.reference import POD_SPECS, title
 from kubesim.why.statement import age
@@ -48,7 +49,7 @@ def near_names(name: str, names: Iterable[str]) -> list[str]:
 
 def there_are(names: Sequence[str]) -> str:
     """`there is a`, `there are a and b`."""
-    return f"there {'is' if len(names) == 1 else 'are'} {format_list(names)}"
+    return f"there {'is' if len(names) == 1 else 'are'} {join_names(names)}"
 
 
 def instead_of(name: str, names: Sequence[str]) -> str:
@@ -67,7 +68,7 @@ def _scope(namespace: str) -> str:
 
 def _namespaces(objects: Iterable[Stored]) -> str:
     names = sorted({each.namespace for each in objects})
-    return f"namespace{'s' * (len(names) > 1)} {format_list(names)}"
+    return f"namespace{'s' * (len(names) > 1)} {join_names(names)}"
 
 
 def find_missing(past: History, kind: str, namespace: str, name: str, *, is_optional: bool = False) -> str:

@@ -6,8 +6,6 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-import pytest
-
 from kubesim.api.services import SELECTED_NODE
 from kubesim.api.stored import Stored
 from kubesim.api.views.core_affinity import TopologySpreadConstraint
@@ -215,13 +213,6 @@ def test_a_pre_filter_rejection_is_shown_for_every_node(world: Any, node: Make, 
     one = world([node("a"), node("b")])
     said = 'persistentvolumeclaim "gone" not found'
     assert words(one, pod(volumes=mounting("gone"))) == {"a": said, "b": said}
-
-
-@pytest.mark.parametrize(("count", "text"), [(1, "a"), (2, "a and b"), (4, "a, b, c and d"), (6, "a, b, c and 3 more")])
-def test_long_lists_of_names_are_shortened(count: int, text: str) -> None:
-    from kubesim.scheduler.explain.text import join_names
-
-    assert join_names("abcdef"[:count]) == text
 
 
 def configured(name: str, **arguments: Any) -> list[Registration]:

@@ -13,7 +13,7 @@ from textual.widgets import OptionList, Static
 from textual.widgets.option_list import Option
 
 from kubesim.cli.inspect.top.signs import SIGNS, joined, plain, sign
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.picture.entries import Node, Pod, clock_of, short
 from kubesim.presentation.picture.overview import Picture
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from kubesim.api.meta import merged
 from kubesim.api.stored import Object
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.picture.beats import headline_of, is_news
 from kubesim.presentation.picture.entries import Headline
 from kubesim.presentation.picture.overview import Picture

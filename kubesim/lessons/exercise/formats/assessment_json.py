@@ -19,7 +19,7 @@ from kubesim.api.consent import is_inside
 from kubesim.lessons.exercise.formats.fields import Fields, json_file, name_of, plain_name
 from kubesim.lessons.exercise.task import Check, Step, Task
 from kubesim.lessons.scenario import ScenarioError
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 
 FILE = "assessment.json"
 ANSWER_HEADING = re.compile(r"^(#+ *Question +(\w+)[^\n]*\n)", re.MULTILINE | re.IGNORECASE)

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from kubesim.api.conditions import condition, is_ready
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.chart.cards import Cards, namespace_of, sibling_of, title_of
 from kubesim.presentation.figures.chart.views import Block, Chart, Column, Plot, Refusal, Verdict
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of

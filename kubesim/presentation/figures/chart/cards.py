@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.chart.views import Card
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
 from kubesim.presentation.figures.figure import Focus

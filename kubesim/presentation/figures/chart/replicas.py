@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from kubesim.api.quantity import milli
 from kubesim.api.stored import Object
-from kubesim.history.decision_text import format_seconds
+from kubesim.phrases import format_duration
 from kubesim.presentation.figures.chart.cards import REPLICATED_KINDS, Cards, sibling_of, title_of
 from kubesim.presentation.figures.chart.history import MEBIBYTE, Steps, plot_of
 from kubesim.presentation.figures.chart.views import Band, Chart, Plot
@@ -129,7 +129,7 @@ class Replicas:
         if record.rule.id == "hpa.stabilized":
             seconds = values["window_seconds"]
             peak_of = "needed" if values["recommended"] < values["replicas"] else ""
-            label = f"stabilization window: {format_seconds(seconds)}"
+            label = f"stabilization window: {format_duration(seconds)}"
             self._windows[key] = Band(label, seconds=seconds, peak_of=peak_of)
         elif window and window.end is None:
             del self._windows[key]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of, node_of
 from kubesim.presentation.figures.dependencies.objects import ReferencedObjects
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory

@@ -12,9 +12,9 @@ from kubesim.api.services import MIRROR_POD, kubelet_uid_of
 from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED
 from kubesim.controllers.job.backoff import get_remaining_time
-from kubesim.history.decision_text import format_seconds
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
+from kubesim.phrases import format_duration
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, key_of, kind_of, node_of
 from kubesim.presentation.figures.kubelet.container_history import (
     ContainerHistory,
@@ -221,7 +221,7 @@ class ClusterHistory:
             append(job.waits, back_off(began, due, seconds))
         elif record.rule.id == "ttl-after-finished.waiting":
             close(job.waits, self.now)
-            ttl = format_seconds(record.values["ttl_seconds"])
+            ttl = format_duration(record.values["ttl_seconds"])
             append(job.waits, Span("wait", self.now, due, f"deleted after {ttl}", ttl, is_minor=True))
 
     def _follow_write(self, write: Write) -> None:
@@ -321,7 +321,7 @@ class ClusterHistory:
 
 
 def _timer(record: DecisionRecord, name: str, seconds: float) -> Span:
-    return Span("wait", due_of(record) - seconds, due_of(record), f"{name} {format_seconds(seconds)}")
+    return Span("wait", due_of(record) - seconds, due_of(record), f"{name} {format_duration(seconds)}")
 
 
 def _containers_of(pod: Object) -> dict[str, ContainerHistory]:

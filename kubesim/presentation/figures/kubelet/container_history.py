@@ -13,7 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from kubesim.api.stored import Object
-from kubesim.history.decision_text import format_seconds
+from kubesim.phrases import format_duration
 from kubesim.presentation.figures.kubelet.views import DIGITS, Action, Check, Result, Span
 from kubesim.sim import DecisionRecord
 
@@ -102,7 +102,7 @@ class ContainerHistory:
         if checks and checks[-1].result == result == "passed" and checks[-1].at >= uninterrupted_since:
             checks[-1] = replace(checks[-1], until=now)
         else:
-            append(checks, Check(result, now, f"{kind} probe, every {format_seconds(period)}", period=period))
+            append(checks, Check(result, now, f"{kind} probe, every {format_duration(period)}", period=period))
         if fields["passed"] and kind != "liveness":
             run.startup_seconds = min(run.startup_seconds, now - run.began)
         if not fields["reaches_threshold"]:

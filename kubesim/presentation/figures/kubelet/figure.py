@@ -14,7 +14,7 @@ from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, key_of, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message
 from kubesim.presentation.figures.kubelet.api_lanes import api_groups

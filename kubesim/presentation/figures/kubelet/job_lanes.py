@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from kubesim.api.cron import EverySchedule, Schedule, parse_schedule
 from kubesim.api.services import CRON_JOB_SCHEDULED_TIMESTAMP
 from kubesim.controllers.cron_job_schedule import format_rfc3339
-from kubesim.history.decision_text import format_seconds
+from kubesim.phrases import format_duration
 from kubesim.presentation.figures.job_counts import count_terminated
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, JobHistory, PodHistory
 from kubesim.presentation.figures.kubelet.container_history import due_of
@@ -149,7 +149,7 @@ def _cron_job_lanes(history: ClusterHistory, key: str) -> list[Lane]:
     started = {action.due for action in actions}
     checks = [Check("passed" if at in started else "due", at, f"{time.hour}:{time:%M}") for at, time in times.items()]
     late = [
-        Bracket("deadline", each.due, each.at, f"{format_seconds(round(each.at - each.due))} late")
+        Bracket("deadline", each.due, each.at, f"{format_duration(round(each.at - each.due))} late")
         for each in actions
         if each.due is not None and each.at - each.due > LATE_SECONDS
     ]

@@ -7,8 +7,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from kubesim.history.decision_text import format_seconds
-from kubesim.plurals import pluralize
+from kubesim.phrases import format_duration, pluralize
 from kubesim.presentation.figures.cluster_state import PodView
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.kubelet.cluster_history import ClusterHistory, PodHistory
@@ -34,7 +33,7 @@ def node_groups(history: ClusterHistory, subject: Subject, focus: Focus) -> Iter
         pods = [pod for pod in subject.pods if pod.node == key]
         lanes = [lane for pod in pods for lane in _pod_lanes(pod, subject, focus, history.now)]
         if focus.mark == "plan" and lanes and (seconds := history.nodes[key].shutdown_seconds):
-            label = f"may delay a shutdown by {format_seconds(seconds)}"
+            label = f"may delay a shutdown by {format_duration(seconds)}"
             lanes[-1] = replace(lanes[-1], brackets=[Bracket("plan", history.now, history.now + seconds, label)])
         processes = {"actor": f"kubelet/{name}", "runtime": f"runtime/{name}"}
         outages = [span for target in (name, *processes.values()) for span in history.outages.get(target, ())]
@@ -64,7 +63,7 @@ def _pod_lanes(pod: PodHistory, subject: Subject, focus: Focus, now: float) -> I
         brackets = list(_brackets(pod, container, now))
         could_replace = not pod.is_initial and pod.node not in subject.nodes
         if runs and could_replace and subject.outage is not None and pod.created >= subject.outage:
-            label = f"{format_seconds(runs[0].began - subject.outage)} until it runs"
+            label = f"{format_duration(runs[0].began - subject.outage)} until it runs"
             brackets.append(Bracket("start-time", subject.outage, runs[0].began, label))
         is_named = not pod.owners[0] and not place
         role = _role(container)
@@ -158,7 +157,7 @@ def _brackets(pod: PodHistory, container: ContainerHistory, now: float) -> Itera
     is_over = run.ended is not None
     if run.grace and run.grace[1] > GRACE_SECONDS_MIN and (pod.is_terminated or (run.failed_probe and not is_over)):
         began, seconds = run.grace
-        yield Bracket("deadline", began, began + seconds, f"grace period {format_seconds(seconds)}", is_over)
+        yield Bracket("deadline", began, began + seconds, f"grace period {format_duration(seconds)}", is_over)
         if (extra := int(run.kill_due - began - seconds + 0.01)) > 0:
             yield Bracket("deadline", began + seconds, run.kill_due, f"+{extra} s", is_over)
         return
@@ -173,7 +172,7 @@ def _brackets(pod: PodHistory, container: ContainerHistory, now: float) -> Itera
             yield Bracket("deadline", run.began, due, f"limit: {pluralize(threshold, 'failure')}")
     is_noticeable = run.number or now - run.began >= NOTICED_SECONDS
     if run.startup_seconds >= SLOW_START_SECONDS and is_noticeable and not pod.is_terminated:
-        label = f"needs {format_seconds(run.startup_seconds)} to start"
+        label = f"needs {format_duration(run.startup_seconds)} to start"
         yield Bracket("start-time", run.began, round(run.began + run.startup_seconds, DIGITS), label)
 
 

@@ -11,7 +11,7 @@ from typing_extensions import override
 from kubesim.api.dependency_records import REFERENCED_OBJECTS
 from kubesim.api.traffic import AT_EGRESS_POLICY, CLIENT_REQUEST, PROGRAM_REQUEST
 from kubesim.history.moment_order import Moment
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, View, kind_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame, Message
 from kubesim.presentation.figures.request_path.backends import Backends

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubesim.plurals import pluralize
+from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import kind_of
 from kubesim.presentation.figures.request_path.views import Entry, Flow, PathState, ServiceCard, Tag
 from kubesim.presentation.picture.entries import short

@@ -12,7 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import MODIFIED
 from kubesim.history.decision_text import short_name
 from kubesim.history.recording.moments import Write
-from kubesim.plurals import pluralize
+from kubesim.phrases import join_names, pluralize
 from kubesim.presentation.figures.cluster_state import key_of
 from kubesim.presentation.stops.counterexample.episodes import Episode
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value
@@ -137,5 +137,4 @@ def _change(path: str, old: object, new: object) -> str:
 
 
 def _listed(texts: Sequence[str], limit: int) -> str:
-    shown = ", ".join(f"`{each.replace('`', '')}`" for each in texts[:limit])
-    return f"{shown} and {len(texts) - limit} more" if texts[limit:] else shown
+    return join_names((f"`{each.replace('`', '')}`" for each in texts), limit=limit)

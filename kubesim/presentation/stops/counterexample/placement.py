@@ -13,9 +13,9 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node, Pod, PodSpec
 from kubesim.controllers.daemon_set.nodes import matches_node
-from kubesim.history.decision_text import format_list, format_seconds
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
+from kubesim.phrases import format_duration, join_names
 from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.figures.scheduling_rules import deciding_scores
 from kubesim.presentation.picture.entries import is_of_system, short
@@ -53,7 +53,7 @@ class Spread(msgspec.Struct, frozen=True):
         """`2 in zone a and 0 in zone b`."""
         key = self.constraint["topologyKey"]
         place = "on" if key == HOSTNAME else f"in {key.rpartition('/')[2]}"
-        return format_list([f"{len(pods)} {place} {domain}" for domain, pods in self.pods.items()])
+        return join_names([f"{len(pods)} {place} {domain}" for domain, pods in self.pods.items()])
 
     @property
     def keys(self) -> list[str]:
@@ -202,14 +202,14 @@ def tolerated_taints(binding: Binding) -> Iterator[str]:
         for toleration in [each for each in tolerations if tolerates(each, taint)][:1]:
             yield f"The Pod tolerates the taint {taint.key}:{taint.effect}, so {node.metadata.name} passes the filter."
             if toleration.toleration_seconds is not None:
-                limit = format_seconds(toleration.toleration_seconds)
+                limit = format_duration(toleration.toleration_seconds)
                 yield f"The scheduler ignores that the toleration lasts only {limit}."
 
 
 def pods_named(keys: Sequence[str]) -> str:
     """`Pod a`, `Pods a and b`."""
     names = list(dict.fromkeys(map(short, keys)))
-    return f"{'Pod' if len(names) == 1 else 'Pods'} {format_list(names)}"
+    return f"{'Pod' if len(names) == 1 else 'Pods'} {join_names(names)}"
 
 
 def _constraints_of(pod: Object) -> list[Object]:

@@ -7,8 +7,8 @@ from itertools import pairwise
 
 from msgspec.structs import replace
 
-from kubesim.history.decision_text import format_seconds
 from kubesim.history.narration.formats import clock
+from kubesim.phrases import format_duration
 from kubesim.presentation.figures.scheduler import SchedulerFigure
 from kubesim.presentation.stops.counterexample.edits import describe_edits
 from kubesim.presentation.stops.counterexample.episodes import Episode
@@ -53,7 +53,7 @@ def spec_of_repetitions(cycle: Sequence[Episode], main: Episode) -> StopSpec:
     times = [each.cue.seconds for each in (main, *main.repetitions)]
     periods = [later - earlier for earlier, later in pairwise(times)]
     is_regular = max(periods) <= REGULAR_RATIO_MAX * min(periods)
-    pace = f", about every {format_seconds(sum(periods) / len(periods))}" if is_regular else ""
+    pace = f", about every {format_duration(sum(periods) / len(periods))}" if is_regular else ""
     what = f'"{main.cue.spec.title}"'
     if len(cycle) > 1:
         what = f'The cycle from "{cycle[0].cue.spec.title}" to "{cycle[-1].cue.spec.title}"'
