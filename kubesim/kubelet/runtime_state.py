@@ -138,10 +138,7 @@ class RuntimeState:
     def _fail_container_gc(self) -> None:
         """Reports that container garbage collection failed because the runtime is down."""
         self._timers.append(self._sim.loop.call_later(GC_SECONDS, self._fail_container_gc))
-        self._on_collection_failed(
-            'rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing: dial unix '
-            f'{self._runtime.socket}: connect: connection refused"'
-        )
+        self._on_collection_failed(str(self._runtime.unavailable()))
 
     def _cancel_timers(self) -> None:
         for timer in self._timers:

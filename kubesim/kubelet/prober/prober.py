@@ -101,10 +101,7 @@ class Prober:
         """The error of an exec probe while the runtime is down, and otherwise empty."""
         if probe.spec.exec is None or self._runtime.is_up:
             return ""
-        return (
-            'rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing: dial unix '
-            f'{self._runtime.socket}: connect: connection refused"'
-        )
+        return str(self._runtime.unavailable())
 
     def postpone(self, probe: ContainerProbe, retry: Callable[[], None]) -> bool:
         """Whether the container's simulated process has to catch up first. If so, `retry` is called later."""

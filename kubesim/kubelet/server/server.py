@@ -188,11 +188,7 @@ class KubeletServer:
     def _running(self, call: KubeletCall, missing: str) -> tuple[PodState, Container, ContainerSpec]:
         """Finds the running container for exec or attach."""
         if not self._runtime.is_up:
-            raise KubeletError(
-                SERVER_ERROR,
-                'rpc error: code = Unavailable desc = connection error: desc = "transport: Error while '
-                f'dialing: dial unix {self._runtime.socket}: connect: connection refused"',
-            )
+            raise KubeletError(SERVER_ERROR, str(self._runtime.unavailable()))
         pod = self._pod(call, "pod does not exist")
         spec = spec_of(pod, call.container)
         container = self._runtime.pod_status(pod.uid).latest(call.container)
