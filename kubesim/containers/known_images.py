@@ -1,6 +1,6 @@
 """The table of well-known images: their contents, their default program and its behaviour.
 
-The rows are in `images/*.json`, one image per line; CONTRIBUTING.md explains the fields and how to add a row. A
+The rows are in `images/*.json`, one image per line, in alphabetical order; `KnownImage` describes the fields. A
 row's key is a suffix of the repository path, and the longest match wins: `bitnami/redis` takes precedence over
 `redis`. A key with a tag, such as `luksa/kubia:v3`, describes one tag that differs. Rows are decoded on first use,
 because a cluster runs few images.
@@ -75,7 +75,12 @@ PARTS = {
 class KnownImage(
     msgspec.Struct, frozen=True, kw_only=True, rename="camel", forbid_unknown_fields=True, cache_hash=True
 ):
-    """One row. Field names follow the OCI image configuration and ContainerBehavior."""
+    """One row. Field names follow the OCI image configuration and ContainerBehavior.
+
+    A row spells them in camel case, such as `portFrom`, unless the field has a `name`. `entrypoint`, `cmd`, `user`,
+    `workingDir`, `env` and `files` are the settings from the image's Dockerfile. `http`, `replies` and `serves` are its
+    responses; `{hostname}`, `{version}`, `{path}` and `{VARIABLE=default}` are expanded in a body.
+    """
 
     size_mb: float = msgspec.field(name="sizeMB")  # Compressed.
     # The source of the shell and tools; "" if there are none.
@@ -92,6 +97,7 @@ class KnownImage(
     serves: str = ""  # The name of a server in `web_servers.py`.
     logs_requests: bool = False  # Whether it logs a line per request.
     log: tuple[str | LogLine, ...] = ()  # Startup log; plain strings may contain strftime directives.
+    # Its startup time, and its resource usage when idle and per request.
     behaviour: Behaviour = msgspec.field(default=Behaviour(), name="behavior")
     version: str = ""  # The version of `latest`, then the latest of each other series: `1.29.3 1.28.0`.
     versions: str = ""  # The versions that exist (see `well_known_tags.py`): `1.7-45`.
@@ -99,10 +105,10 @@ class KnownImage(
     complaint: tuple[str | LogLine, ...] = ()
     heap: tuple[str, ...] = ()  # The variables that set its Java heap size, which otherwise depends on its limit.
     needs_memory: bool = False  # A limit below its memory usage kills it; other programs adapt to the limit.
-    one_shot: bool = False  # Its server is also used for one-off runs, in Jobs and init containers.
-    stores_data: bool = False  # It is a database or a message broker, so each replica has separate data.
+    one_shot: bool = False  # Its server also has a one-shot mode, so it exits in a Job or an init container.
+    stores_data: bool = False  # A database or a message broker: `test app` warns that replicas share no data.
     like: str = ""  # The row from which unset fields are inherited.
-    demands: tuple[Requirement, ...] = ()
+    demands: tuple[Requirement, ...] = ()  # The directories and capabilities that it requires.
     env: tuple[str, ...] = ()  # Variables that it sets: `NGINX_VERSION={version}`.
     files: tuple[tuple[str, str], ...] = ()  # Paths and contents; a directory ends with "/", a program is empty.
     replies: tuple[tuple[str, str], ...] = ()  # Replies to non-HTTP lines on its first port.

@@ -3,6 +3,15 @@
 A `Rule` is a constant that is declared beside the code that applies it. Calling a rule with the values that were
 compared returns a `Decision`, which a plan function returns together with its actions. Decisions are plain data:
 `history/decision_text.py` fills in the templates only when a user asks.
+
+A routine rule may belong in one of these tables, whose comments state their effects. `tests/test_rule_names.py` checks
+the spelling of their entries.
+
+- `UNINFORMATIVE` in `why/standing.py`
+- `ROUTINE_RULES` in `presentation/stops/news.py`
+- `MINOR_TYPES` in `presentation/stops/experiment.py`
+- `ROUTINE_TYPES` in `presentation/stops/listing.py`
+- `USUAL_RULES` and `BOOKKEEPING_RULES` in `presentation/stops/counterexample/cause.py`
 """
 
 from __future__ import annotations

@@ -26,6 +26,7 @@ from kubesim.why.statement import BLOCKING, WORK_QUEUE, Statement, age, statemen
 # These decisions are a consequence of another one about the same object, or they state only the general mechanism.
 SECONDARY_TOPICS = ("admission", "deletion", "preemption", "node.no-schedule", "node.pod")
 # Rules that only end a wait, or that apply to every Pod. An entry matches the end of an identifier.
+# `why` omits them from an object's current decisions, unless they wait or refuse.
 UNINFORMATIVE = (
     "workqueue.recovered", ".superseded", "inactive", ".wait-ended", "post-start.ended", ".cleared",
     ".cancelled", ".not-waiting", ".not-blocking", "node.no-schedule.none", "kubelet.pod.start",

@@ -12,7 +12,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
-      - run: make lint types layers unit slow
+      - run: make test types layers test-ci
       - run: test "v$(.venv/bin/kubesim version --short)" = "$GITHUB_REF_NAME"
       - run: .venv/bin/python -m build --no-isolation
       - uses: actions/upload-artifact@v7

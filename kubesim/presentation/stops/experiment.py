@@ -16,6 +16,7 @@ from kubesim.sim import DecisionRecord, Rule
 OUTAGE = "text warning traffic/"
 RECOVERY = "text change traffic/"
 # They repeat another stop, are steps on the way to one, or change back and forth under load.
+# They get no automatic stop in an experiment, unless the experiment selects them. An entry is a prefix of types.
 MINOR_TYPES = (
     What.POD_BOUND, What.POD_READY, What.HEARTBEAT_MISSED, What.HEARTBEAT_RESUMED, What.ETCD_WITHOUT_LEADER,
     "deployment.rolling-update-waits", "deployment.scale-up-new", "endpoints.none-ready", "endpoints.some-ready",

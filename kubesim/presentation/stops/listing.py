@@ -29,7 +29,8 @@ from kubesim.runtime.cri import CONTAINER_MEMORY, NODE_MEMORY
 from kubesim.sim import DecisionRecord, Effect
 
 AUTHORED_TYPES = (What.REMARK, What.QUESTION, What.VERDICT)  # They repeat the scenario's texts.
-# Among the routine moments: what happens all the time, and a component's bookkeeping.
+# Among the routine moments: what happens all the time, and a component's bookkeeping. An entry is a prefix of types.
+# `kubesim narrate --moments` lists them in a step only with `--tell everything` or `--see`.
 ROUTINE_TYPES = (
     "heartbeat", "workqueue.", "root-ca.", "serviceaccount.", "controller-revision.", "node.pod.", "node-ttl.",
     "replicaset.availability.", "kubelet.pod.start",

@@ -41,7 +41,8 @@ REPORTED_RULES = (
     "kubelet.restart.", "kubelet.stop.", "kubelet.termination.", "kubelet.container.missing-config",
     "kubelet.container.invalid-image", "kubelet.container.never-pull", "kubelet.container.pull-secret-missing",
 )  # fmt: skip
-# Bookkeeping, and decisions that only repeat what another decision says.
+# Bookkeeping, and decisions that only repeat what another decision says. They get no automatic stop.
+# An entry is a prefix of identifiers.
 ROUTINE_RULES = (
     "admission-policy-status.", "attach-detach.detaching", "attach-detach.attaching", "controller-revision.",
     "cronjob.next-run", "daemonset.unavailable", "deletion.awaits-kubelet",
