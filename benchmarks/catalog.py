@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 # The last release, with which each row is compared unless `--beside` names another version.
-BASELINE = "4a55d2a26"
+BASELINE = "bc4790f57"
 # Module → its benchmarks.
 MODULES = {
     "starting": ("lesson", "start", "commands"),

@@ -6,6 +6,7 @@ EOFError or zlib.error.
 
 from __future__ import annotations
 
+import codecs
 import errno
 import gzip
 from collections.abc import Iterator
@@ -48,3 +49,8 @@ def read_lines(path: Path) -> Iterator[bytes]:
 
 def _too_large(what: str, bytes_max: int) -> OSError:
     return OSError(errno.EFBIG, f"{what} larger than {bytes_max // 10**6} MB")
+
+
+def encoding_of(data: bytes) -> str:
+    """kubectl's rule for manifests: UTF-8, or UTF-16 if the byte-order mark says so."""
+    return "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -16,6 +15,8 @@ from typing import Any
 import yaml
 from yaml.parser import ParserError
 from yaml.scanner import ScannerError
+
+from kubesim.api.files import encoding_of
 
 FastParser: Any = getattr(yaml, "CBaseLoader", None)  # The browser version has no libyaml.
 
@@ -37,9 +38,8 @@ def decode(stream: str | bytes) -> str:
     """The text without its leading byte-order marks. Bytes are UTF-8, or UTF-16 if the mark says so."""
     if isinstance(stream, str):
         return stream.lstrip("\ufeff")
-    is_utf16 = stream.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
-        return stream.decode("utf-16" if is_utf16 else "utf-8-sig").lstrip("\ufeff")
+        return stream.decode(encoding_of(stream)).lstrip("\ufeff")
     except UnicodeDecodeError as error:
         raise yaml.reader.ReaderError("text", error.start, stream[error.start], error.encoding, error.reason) from None
 

@@ -16,7 +16,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.grading.attempts import LOOKS_MAX, WAIT_SECONDS
 from kubesim.lessons.course.catalog import LIBRARY, course_directory, find_course
-from kubesim.lessons.exercise.files import decode_text
+from kubesim.lessons.exercise.saved_text import decode_text
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
@@ -100,7 +100,7 @@ def decode_journal(content: bytes, name: str) -> Journal:
     """Decodes a journal. Raises OpeningError, whose message refers to the file as `name`."""
     try:
         journal = msgspec.json.decode(decode_text(content), type=Journal)
-    except msgspec.MsgspecError as error:
+    except (msgspec.MsgspecError, UnicodeError) as error:
         raise OpeningError(f'{name} is not a file saved by "Download" in the browser version ({error})') from None
     last_ns = sum(map(last_time_ns, journal.segments))
     if not journal.segments or last_ns > DAYS_MAX * 86400 * NANOSECONDS_PER_SECOND:

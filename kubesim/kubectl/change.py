@@ -12,6 +12,7 @@ from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError, UnsupportedMediaTypeError
+from kubesim.api.files import encoding_of
 from kubesim.api.go_json import syntax_error
 from kubesim.api.meta import field, merged, with_fields
 from kubesim.api.validation.metadata import label_value
@@ -19,7 +20,6 @@ from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.kubectl.builder import Info, continue_on_error, has_files
 from kubesim.kubectl.documents import from_yaml
 from kubesim.kubectl.errors import FAILURES, KubectlError, aggregate, quoted
-from kubesim.kubectl.manifests import encoding_of
 from kubesim.kubectl.patches import PATCH_TYPES, patched
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 import yaml
 
 from kubesim.api import go_yaml, json_codec
+from kubesim.api.files import encoding_of
 from kubesim.api.go_json import syntax_error
 from kubesim.api.regexp.limited import matching_names
 from kubesim.api.stored import Object
@@ -25,7 +26,6 @@ from kubesim.kubectl.errors import KubectlError, PlainError, aggregate, format_e
 from kubesim.kubectl.manifests import (
     Manifest,
     ManifestError,
-    encoding_of,
     is_list,
     json_pieces,
     read_manifests,

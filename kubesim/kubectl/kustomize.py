@@ -20,6 +20,7 @@ from pathlib import PurePath
 from typing import Any
 
 from kubesim.api import meta
+from kubesim.api.files import encoding_of
 from kubesim.api.go_yaml import KustomizeLoader, Loader
 from kubesim.api.meta import merged, with_fields
 from kubesim.api.regexp.limited import LimitedMatcher, quote_meta
@@ -33,7 +34,6 @@ from kubesim.api.yaml_writer import to_yaml
 from kubesim.kubectl.create_data import config_map_of, content_hash, entries, secret_of
 from kubesim.kubectl.documents import contents, objects_in
 from kubesim.kubectl.errors import KubectlError
-from kubesim.kubectl.manifests import encoding_of
 from kubesim.kubectl.patches import patched
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.writing import annotations_of, omit_empty

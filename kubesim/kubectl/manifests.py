@@ -8,7 +8,6 @@ Upstream: k8s.io/cli-runtime/pkg/resource/visitor.go, k8s.io/apimachinery/pkg/ut
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 import sys
@@ -19,7 +18,7 @@ from typing import Any, NamedTuple
 import yaml
 
 from kubesim.api.consent import TRUSTED, Consent
-from kubesim.api.files import read_file, read_stream
+from kubesim.api.files import encoding_of, read_file, read_stream
 from kubesim.api.go_yaml import NULL_TAG, Loader, StrictLoader
 from kubesim.api.stored import Object
 
@@ -111,11 +110,6 @@ def read_text(path: Path) -> str:
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         raise ManifestError(f"{path}, line {line}: this is not UTF-8 text; save the file as UTF-8") from None
-
-
-def encoding_of(data: bytes) -> str:
-    """The encoding of a file, by its byte-order mark."""
-    return "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
 
 
 def parse_manifests(text: str, source: str = "manifest") -> list[Manifest]:

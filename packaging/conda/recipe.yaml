@@ -19,6 +19,7 @@ requirements:
     - aiohttp >=3.14
     - click >=8.4
     - cryptography >=44
+    - ftfy >=6.3
     - markdown-it-py >=4.4
     - msgspec >=0.20
     - prometheus_client >=0.22

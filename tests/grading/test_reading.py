@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 from kubesim.grading.attempts import Solution
 from kubesim.grading.submissions.grading import Submission, read_submissions
 from kubesim.lessons.exercise import Exercise, exercises, load_exercise
+from kubesim.lessons.exercise.saved_text import NOT_TEXT
 from kubesim.lessons.exercise.schema import File, Goal
 
 Files = Mapping[str, bytes]
@@ -139,12 +140,21 @@ def test_students_with_the_same_name_stay_apart_and_accents_survive(tmp_path: Pa
         "echo ä\r".encode("utf-8-sig"),
         "echo ä\r\n".encode("utf-16"),
         codecs.BOM_UTF16_BE + "echo ä\n".encode("utf-16-be"),
-        "echo ä\n".encode("utf-16-le"),
         "echo ä\r\n".encode("cp1252"),
     ],
 )
 def test_text_is_normalized_to_utf_8_with_line_feeds(content: bytes, tmp_path: Path) -> None:
     assert work_of(read(tmp_path, {"ana/solve.sh": content})[0]) == ["echo ä\n".encode()]
+
+
+@pytest.mark.parametrize(
+    "content", ["echo".encode("utf-16-le"), "echo".encode("utf-32"), "echo".encode("utf-16")[:-1], b"\x89PNG\0"]
+)
+def test_a_script_that_is_not_text_is_reported_and_a_binary_file_is_kept(content: bytes, tmp_path: Path) -> None:
+    files = {"ana/solve.sh": b"cat logo.png", "ana/logo.png": content, "ben/solve.sh": content}
+    ana, ben = read(tmp_path, files)
+    assert ((ana.directory / "logo.png").read_bytes(), ana.ignored) == (content, [])
+    assert (ben.solutions, [each.reason for each in ben.ignored]) == ([], [f"it {NOT_TEXT}"])
 
 
 @pytest.mark.parametrize("name", ["ANSWER.TXT", "answer.txt.txt", "answer-1.txt", "answer (2).txt", "out/answer.txt"])

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import codecs
 from pathlib import Path
 
 import click
 
+from kubesim.api.files import encoding_of
 from kubesim.cli.learn.library_list import list_options, print_library
 from kubesim.cli.shared.built_in_names import directory_argument, note_ignored_directory
 from kubesim.cli.shared.completion_items import scenario_names
@@ -101,8 +101,7 @@ def show(name: str, *, answers: bool) -> None:
 
 def printable_text(path: Path) -> str:
     """The text of a file, which an editor on Windows may not have saved as UTF-8."""
-    is_utf16 = path.read_bytes().startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    return visible(path.read_text(encoding="utf-16" if is_utf16 else "utf-8-sig", errors="replace"))
+    return visible(path.read_text(encoding=encoding_of(path.read_bytes()), errors="replace"))
 
 
 @scenarios.command("save")

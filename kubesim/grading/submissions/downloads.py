@@ -14,9 +14,9 @@ from pathlib import Path
 
 import msgspec
 
+from kubesim.api.files import encoding_of
 from kubesim.api.stored import Object
 from kubesim.grading.submissions.names import DOWNLOAD_SUFFIX
-from kubesim.lessons.exercise.files import decode_text
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.errors import ServiceError
 
@@ -35,7 +35,8 @@ class Outcome(msgspec.Struct):
 
 def is_download(name: str, content: bytes) -> bool:
     """Recognises it by its content, whatever it was renamed to, and a damaged one by its name."""
-    return bool(DOWNLOAD_SUFFIX.search(name) or JOURNAL_FIELD.match(decode_text(content[:HEAD_BYTES])))
+    head = content[:HEAD_BYTES].decode(encoding_of(content), "replace")
+    return bool(DOWNLOAD_SUFFIX.search(name) or JOURNAL_FIELD.match(head))
 
 
 def replay_download(download: Path, exercise_file: Path, seconds_max: float) -> Outcome:

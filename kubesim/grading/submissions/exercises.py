@@ -76,17 +76,14 @@ def exercise_of(file: SubmittedFile, graded: ExerciseNames, known: ExerciseNames
 
 def paths_in_scripts(files: Sequence[SubmittedFile]) -> set[PurePosixPath]:
     """The paths that the scripts among the files name."""
-    return {
-        file.path.parent / name
-        for file in files
-        if suffix_of(file.path.name) in SCRIPT_SUFFIXES
-        for name in file_names_in(with_unix_text(file.content).decode(errors="replace"))
-    }
+    scripts, _ = with_unix_text(file for file in files if suffix_of(file.path.name) in SCRIPT_SUFFIXES)
+    return {file.path.parent / name for file in scripts for name in file_names_in(file.content.decode())}
 
 
 def may_be_named_by_accident(file: SubmittedFile, graded: ExerciseNames) -> bool:
     """Whether it is a manifest such as `service.yaml`, which need not be for the exercise `service`."""
-    return is_manifest(file.path.name, with_unix_text(file.content)) and not has_own_directory([file], graded)
+    decoded, _ = with_unix_text([file])
+    return any(is_manifest(file.path.name, each.content) for each in decoded) and not has_own_directory([file], graded)
 
 
 def exercise_of_directory(path: PurePosixPath, graded: ExerciseNames, known: ExerciseNames) -> str | None:

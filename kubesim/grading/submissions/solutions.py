@@ -14,13 +14,14 @@ from kubesim.grading.submissions.entries import Ignored, SubmittedFile
 from kubesim.grading.submissions.manifests import overriding_files, without_cluster_state
 from kubesim.grading.submissions.names import COPY_NUMBER, exercise_pattern
 from kubesim.lessons.exercise import Exercise, Task
-from kubesim.lessons.exercise.files import decode_text
+from kubesim.lessons.exercise.saved_text import NOT_TEXT, decode_text
 from kubesim.lessons.exercise.task import ANSWER
 
 SCRIPT = "solve.sh"
 SCRIPT_SUFFIXES = (".sh", ".bash")
 MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")
 COMMAND_LIST_SUFFIXES = ("", ".txt", ".ps1", ".bat", ".cmd")
+TEXT_SUFFIXES = (*SCRIPT_SUFFIXES, *MANIFEST_SUFFIXES, *filter(None, COMMAND_LIST_SUFFIXES))
 KUBECTL_LINE = re.compile(rb"^[ \t]*kubectl ", re.MULTILINE)
 KIND_FIELD = re.compile(rb"""\b(kind|apiVersion)["']?[ \t]*:""", re.IGNORECASE)
 NOT_FOR_THE_CLUSTER = re.compile(
@@ -45,7 +46,8 @@ class Plan(NamedTuple):
 
 def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]) -> Plan:
     """Decides what to run. The plan has no solutions if none of the submitted files can be graded."""
-    files = {str(file.path): file._replace(content=with_unix_text(file.content)) for file in submitted}
+    submitted, undecodable = with_unix_text(submitted)
+    files = {str(file.path): file for file in submitted}
     contents = {path: file.content for path, file in files.items()}
     read = {name: path for name in files_to_read(exercise) if (path := find_for(exercise, name, contents))}
     not_applied = [name for name in read if not is_applied(name, exercise)]
@@ -80,15 +82,24 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
     ignored = [Ignored(path, why_unused(path, contents[path], scripts, rivals, read, root)) for path in unused]
     for file in submitted:
         kept = files[str(file.path)]
-        if with_unix_text(file.content) != kept.content:
+        if file.content != kept.content:
             ignored.append(Ignored(str(file.path), f"submitted twice; {kept.origin} was read instead"))
-    return Plan(working, solutions, ignored, [files[path].origin for path in scripts if path])
+    return Plan(working, solutions, [*undecodable, *ignored], [files[path].origin for path in scripts if path])
 
 
-def with_unix_text(content: bytes) -> bytes:
-    """A text file as UTF-8 with line feeds; any other file as it is."""
-    text = decode_text(content)
-    return content if "\0" in text else text.encode()
+def with_unix_text(submitted: Iterable[SubmittedFile]) -> tuple[list[SubmittedFile], list[Ignored]]:
+    """Converts text to UTF-8 with line feeds, and keeps binary files. Also returns those that should have been text."""
+    files = []
+    undecodable = []
+    for file in submitted:
+        try:
+            files.append(file._replace(content=decode_text(file.content).encode()))
+        except UnicodeError:
+            if suffix_of(str(file.path)) in TEXT_SUFFIXES:
+                undecodable.append(Ignored(str(file.path), f"it {NOT_TEXT}"))
+            else:
+                files.append(file)
+    return files, undecodable
 
 
 def files_to_read(exercise: Exercise | Task) -> list[str]:

@@ -7,12 +7,13 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.files import encoding_of
 from kubesim.api.schema import Schema
 from kubesim.history.where import CheckError, Where
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import resource_named
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
-from kubesim.lessons.exercise.files import check_of, decode_text
+from kubesim.lessons.exercise.files import check_of
 from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
 from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec, Unchanged, Value
 from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
@@ -52,7 +53,7 @@ class Exercise(NamedTuple):
         """Name → text of the YAML and JSON files in its directory and in `manifests/`. Links are not followed."""
         folder = self.start.folder.resolve()
         return {
-            path.relative_to(folder).as_posix(): decode_text(path.read_bytes())
+            path.relative_to(folder).as_posix(): path.read_text(encoding_of(path.read_bytes()), "replace")
             for path in sorted((*folder.glob("*"), *folder.glob("manifests/*")))
             if path.suffix in (".yaml", ".yml", ".json") and path.is_file() and path.resolve() == path
         }

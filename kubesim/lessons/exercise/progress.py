@@ -267,7 +267,10 @@ class Progress:
 
     def _missed_fields(self, goal: File) -> str:
         """Describes what the closest object in a manifest lacks."""
-        text = self.other_files(goal.path) or read(self._files, goal.path) or ""
+        try:
+            text = self.other_files(goal.path) or read(self._files, goal.path) or ""
+        except UnicodeError:
+            return ""
         where = Where(goal.where)
         world = self._cluster.observer.latest
         closest = min(objects_in(text, where), key=lambda each: len(where.missed(each, world)), default=None)

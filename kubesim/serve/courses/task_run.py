@@ -16,6 +16,7 @@ import msgspec
 
 from kubesim.lessons.exercise import Result, read_task
 from kubesim.lessons.exercise.files import quoted, read
+from kubesim.lessons.exercise.saved_text import NOT_TEXT
 from kubesim.lessons.exercise.script import ScriptEnvironment, ScriptResult
 from kubesim.lessons.exercise.task import ANSWER, Check, Task
 from kubesim.lessons.scenario import ScenarioError
@@ -129,7 +130,10 @@ class TaskRun:
         return Result(check.say, ended.code == 0, seen=seen, points=check.points)
 
     def _judge_answer(self, check: Check) -> Result:
-        answer = read(self._files, ANSWER)
+        try:
+            answer = read(self._files, ANSWER)
+        except UnicodeError:
+            return Result(check.say, holds=False, seen=f"{ANSWER} {NOT_TEXT}", points=check.points)
         if answer is None:
             return Result(check.say, holds=False, seen=f"there is no {ANSWER} in {self._files}", points=check.points)
         holds = (re.search(check.answer, answer) is not None) == check.is_wanted
