@@ -71,7 +71,7 @@ kubesim:
   Lesson: A scenario with a text and questions, from the built-in library or written by a teacher.
   Narration: The lines that describe a run, in the terminal or beside the diagram. Each says which component did what, and after which trigger.
   Practice: A guided exercise whose text shows the commands.
-  Profile: A named cluster of `kubesim start`, as in minikube. A scheduler profile is a set of scheduler plugins, and the Python class `Profile` a set of container behaviours.
+  Profile: A named cluster of `kubesim start`, as in minikube. A scheduler profile is a set of scheduler plugins.
   Recording: A file with the changes of one run, on a simulated or a real cluster.
   Scenario: A YAML file that describes a cluster, timed steps and expectations.
   Seed: The number from which all randomness of a run is derived. The same seed gives the same run.

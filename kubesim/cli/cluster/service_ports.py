@@ -47,7 +47,7 @@ def backends_of(profile: Profile, port: ServicePort) -> dict[str, Any]:
     """Returns {"isReady", "notices"} for the Pods of a port's Service."""
     try:
         return ask(profile, "GET", f"{port.service_path}/backends")
-    except ServiceError:  # An earlier release has started the cluster, or it has just stopped.
+    except ServiceError:  # The cluster has just stopped, which ends a tunnel without an error.
         return {"isReady": True, "notices": []}
 
 

@@ -43,7 +43,7 @@ def ask_with_progress(profile: Profile, path: str, body: dict[str, object]) -> d
     try:
         while not wait([response], seconds).done:
             seconds = POLL_SECONDS
-            with suppress(ServiceError):  # The step reports the error. A cluster of an earlier release lacks the route.
+            with suppress(ServiceError):  # The step reports the error.
                 if step := ask(profile, "GET", "step"):
                     progress.show(step["done"], step["seconds"], step["obstacles"])
     finally:

@@ -11,8 +11,7 @@ from difflib import SequenceMatcher
 from kubesim.api.meta import field
 from kubesim.api.selectors import Selector
 from kubesim.api.stored import Stored
-from kubesim.history.decision_text import LISTED_MAX
-from kubesim.phrases import join_names
+from kubesim.phrases import NAMES_MAX, join_names
 from kubesim.why.past import History
 from kubesim.why.references.reference import POD_SPECS, title
 from kubesim.why.statement import age
@@ -197,5 +196,5 @@ def _other_labels(kind: str, candidates: list[Stored], selector: Selector, meant
     if scores[closest[0]][2] >= SIMILAR:
         closest = [text for text in closest if scores[text][2] >= SIMILAR]
     closest = list(dict.fromkeys([*first, *closest]))
-    partial = ", among others" if len(closest) > LISTED_MAX else ""
-    return f"there are {kind}s with {', and with '.join(closest[:LISTED_MAX])}{partial}"
+    partial = ", among others" if len(closest) > NAMES_MAX else ""
+    return f"there are {kind}s with {', and with '.join(closest[:NAMES_MAX])}{partial}"
