@@ -23,11 +23,7 @@ from kubesim.serve.profiles.profile import Profile
 from kubesim.serve.workspace.ssh_arguments import ROOT_SHELLS, parse_ssh
 from kubesim.sim.clock import wall_now
 
-COMMANDS = (
-    "why", "explain-schedule", "trace-packet", "etcd get", "node stop", "node start", "node disconnect",
-    "node reconnect", "component stop", "component start", "pause", "resume", "step", "speed", "clock",
-)  # fmt: skip
-# The options of these commands, except those that name a file, a context or a profile.
+# The options of the commands in shell_commands.py, except those that name a file, a context or a profile.
 OPTIONS = (
     "-n", "--namespace", "-o", "--output", "-v", "--verbose", "-h", "--help", "--node", "--from", "--at", "--attempt",
     "--prefix", "--keys-only", "--rev", "--limit", "--event", "--wait", "-A", "--all-namespaces",

@@ -23,7 +23,7 @@ from kubesim.client.kubeconfig import access_of, load
 from kubesim.interop.compose import Conversion
 from kubesim.interop.compose.objects.project_files import needs_server_side_apply
 from kubesim.kubectl import Kubectl
-from kubesim.serve.courses.hints import with_profile_flag
+from kubesim.serve.courses.profile_flag import with_profile_flag
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile
 from kubesim.sim import Simulation

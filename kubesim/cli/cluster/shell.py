@@ -57,7 +57,8 @@ def shell(script: str | None, folder: Path | None, profile_name: str, home: Path
 
 async def run_shell(profile: Profile, script: str | None, folder: Path | None) -> int:
     """Loads the saved home directory, runs the shell, and saves the changes."""
-    from kubesim.serve.host_shell import COMMANDS, ProfileShell
+    from kubesim.serve.host_shell import ProfileShell
+    from kubesim.serve.shell_commands import COMMANDS
 
     is_terminal = sys.stdin.isatty() and sys.stdout.isatty()
     path = profile.folder / SAVED

@@ -17,7 +17,8 @@ from kubesim.cli.shared.built_in_names import note_ignored_directory
 from kubesim.cli.shared.completion_items import exercise_names, profile_names
 from kubesim.cli.shared.service_options import Number, classroom_options, data_dir_option, output_option, print_json
 from kubesim.cli.visible import visible
-from kubesim.serve.courses.hints import PROFILE, forget_hints, give_hint, with_profile_flag
+from kubesim.serve.courses.hints import PROFILE, forget_hints, give_hint
+from kubesim.serve.courses.profile_flag import with_profile_flag
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import CourseStep, Profile, Settings
 

@@ -19,7 +19,7 @@ from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.schema import ExerciseSpec, Value
 from kubesim.lessons.exercise.script import ScriptEnvironment
 from kubesim.lessons.exercise.task import CONTEXT
-from kubesim.serve.courses.hints import with_profile_flag
+from kubesim.serve.courses.profile_flag import with_profile_flag
 from kubesim.system.processes import quote_path
 
 FENCED_BLOCK = r"^ *```[^`\n]*\n(?s:.*?)^ *``` *$"

@@ -28,11 +28,13 @@ from kubesim.lessons.exercise.progress import GoalHistory
 from kubesim.lessons.exercise.trial import play_start
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.serve.checkpoint.state import Position, SavedExercise
-from kubesim.serve.courses.hints import give_hint, hints_given, with_profile_flag
+from kubesim.serve.courses.hints import give_hint, hints_given
+from kubesim.serve.courses.profile_flag import with_profile_flag
 from kubesim.serve.courses.progress import mark_loaded_step_done
 from kubesim.serve.courses.task_run import TaskProgress
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.shell_commands import PAGE_COMMANDS
 from kubesim.web.markdown import render, render_inline, render_question
 
 CODE_BLOCK = re.compile(r"^(```.*?^```)$", re.MULTILINE | re.DOTALL)
@@ -166,7 +168,7 @@ class ServedExercise:
         return sheet | {"prose": prose, "ask": [render_question(each) for each in sheet["ask"]]}
 
     def _page_text(self, text: str) -> str:
-        return with_profile_flag(text, self._profile.name, is_on_page=True)
+        return with_profile_flag(text, self._profile.name, except_for=PAGE_COMMANDS)
 
     def _rendered(self, part: Part) -> dict[str, Any]:
         before, after = (render(self._page_text(text)) for text in (part.before, part.after))

@@ -29,8 +29,9 @@ from kubesim.interop.compose.project import Loader
 from kubesim.kubectl import Kubectl, ManifestError, compose
 from kubesim.kubectl.shell import Console, queued_commands
 from kubesim.serve.courses.exercise import ServedExercise
-from kubesim.serve.host_shell import COMMANDS, run_kubesim, without_profile
+from kubesim.serve.host_shell import run_kubesim, without_profile
 from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.shell_commands import COMMANDS
 from kubesim.serve.workspace.pod_letters import Letters, PodLetters
 from kubesim.serve.workspace.problems import problems_in
 from kubesim.serve.workspace.shell import EditorSession, new_shell, text_of

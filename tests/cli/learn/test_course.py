@@ -29,13 +29,16 @@ from kubesim.lessons.course import (
 )
 from kubesim.lessons.exercise.task import Step, Task
 from kubesim.lessons.scenario.library import experiments
-from kubesim.serve.courses.hints import give_hint, hints_given, with_profile_flag
+from kubesim.serve.courses.hints import give_hint, hints_given
+from kubesim.serve.courses.profile_flag import default_profiles, with_profile_flag
 from kubesim.serve.courses.progress import load_progress, save_position
 from kubesim.serve.courses.task_run import TaskRun
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.serve.profiles.results import Result, save_result
+from kubesim.serve.shell_commands import PAGE_COMMANDS
 from tests.cli.conftest import Call
 from tests.serve.tiny_experiment import tiny as tiny
+from tools import default_profiles as generator
 
 STORED_PROGRESS = Path(__file__).parent.parent.parent / "golden" / "stored" / "0.3.0" / "course-progress"
 
@@ -220,7 +223,7 @@ def test_printed_commands_include_the_profile_flag_where_needed() -> None:
 
 
 def test_a_page_leaves_out_the_profile_flag_for_the_commands_of_its_shell() -> None:
-    text = with_profile_flag("kubesim why web; kubesim addons list", "exercise", is_on_page=True)
+    text = with_profile_flag("kubesim why web; kubesim addons list", "exercise", except_for=PAGE_COMMANDS)
     assert text == "kubesim why web; kubesim addons list -p exercise"
 
 
@@ -230,12 +233,17 @@ def test_a_page_leaves_out_the_profile_flag_for_the_commands_of_its_shell() -> N
         "kubesim node disconnect -p b node-2",
         "Use `kubesim explain-schedule -p b web` and `kubesim service -p b web`.",
         "kubesim registry up -p b; kubesim image load -p b shop:1",
+        "Run kubesim node start-runtime -p b node-1, then kubesim status -p b.",
         "The kubesim shell is simulated, so try kubesim step-by-step.",
     ],
 )
 def test_the_profile_flag_is_added_once_to_every_command_for_a_cluster(printed: str) -> None:
     assert with_profile_flag(printed.replace(" -p b", ""), "b") == printed
     assert with_profile_flag(printed, "b") == printed
+
+
+def test_the_table_of_commands_with_a_profile_is_up_to_date() -> None:
+    assert default_profiles() == generator.default_profiles(), "run `make reference`"
 
 
 def test_every_step_has_tags() -> None:

@@ -22,7 +22,8 @@ from kubesim.serve.control.action_runner import PAUSED
 from kubesim.serve.control.actions import actions_on, requests_of
 from kubesim.serve.control.why import explain_object
 from kubesim.serve.daemon.control_api import Control
-from kubesim.serve.host_shell import ARGUMENT, COMMANDS
+from kubesim.serve.host_shell import ARGUMENT
+from kubesim.serve.shell_commands import COMMANDS
 from kubesim.sim import run
 from tests.explained import ask
 from tests.serve.browser.page import Page

@@ -19,8 +19,9 @@ from kubesim.serve import host_shell
 from kubesim.serve.agent_tools import AgentTools
 from kubesim.serve.courses.exercise import ServedExercise
 from kubesim.serve.dashboard.terminal import PageTerminal, convert_compose_file
-from kubesim.serve.host_shell import ARGUMENT, COMMANDS
+from kubesim.serve.host_shell import ARGUMENT
 from kubesim.serve.profiles.profile import Profile, Settings
+from kubesim.serve.shell_commands import COMMANDS
 
 
 async def typed(terminal: PageTerminal, line: str) -> str:
