@@ -1,6 +1,6 @@
 """Released commands, options, verdicts and rule identifiers, which scripts rely on.
 
-In tests/golden/stored, commands.json has those of the first release, and 0.5.0/commands.json the later ones.
+commands.json has the commands and options in the manual of 0.6.0, and options of minikube that kubesim ignores.
 """
 
 from __future__ import annotations
@@ -12,15 +12,13 @@ import sys
 from pathlib import Path
 
 import click
-import pytest
 
 from kubesim.cli.main import kubesim
 from kubesim.history.rule_catalog import all_rules
 from kubesim.testing.repeating.verdict import Verdict
+from tests.stored import STORED
 
-STORED = Path(__file__).parent.parent / "golden" / "stored" / "commands.json"
-RELEASED: dict[str, str] = json.loads(STORED.read_text())
-ADDED: dict[str, str] = json.loads((STORED.parent / "0.5.0/commands.json").read_text())
+RELEASED: dict[str, str] = json.loads((STORED / "0.6.0/commands.json").read_text())
 PRINT_OPTIONS = """
 def pytest_cmdline_main(config):
     names = "context runs seeds driver allow_context allow_disruption any_version".split()
@@ -43,18 +41,13 @@ def options_of(path: str) -> set[str]:
     return {name for option in command_called(path).params for name in (*option.opts, *option.secondary_opts)}
 
 
-@pytest.mark.parametrize("path", RELEASED)
-def test_a_released_command_keeps_all_of_its_options(path: str) -> None:
-    assert set(RELEASED[path].split()) - options_of(path) == set()
-
-
-def test_the_commands_and_options_of_later_releases_still_exist() -> None:
-    missing = {path: set(options.split()) - options_of(path) for path, options in ADDED.items()}
+def test_the_released_commands_keep_all_of_their_options() -> None:
+    missing = {path: set(options.split()) - options_of(path) for path, options in RELEASED.items()}
     assert {path: options for path, options in missing.items() if options} == {}
 
 
 def test_the_released_rule_identifiers_still_exist() -> None:
-    released = (STORED.parent / "0.5.0/rules.txt").read_text().split()
+    released = (STORED / "0.6.0/rules.txt").read_text().split()
     assert set(released) - {rule.id for rule in all_rules()} == set()
 
 
