@@ -1,4 +1,4 @@
-"""A teacher's course of release 0.5.0, a recording of its lesson, and a student's results. Never regenerate them."""
+"""A teacher's course and drills, a recording, and students' results of earlier releases. Never regenerate them."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ import pytest
 from kubesim.history.recording import read_recording
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.description import describe_experiment
+from kubesim.lessons.scenario.goal import Goal, goal_of
+from kubesim.lessons.scenario.library import LIBRARIES
 from kubesim.lessons.scenario.rounds import run_all_rounds
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.serve.profiles.home import progress_folder
@@ -21,6 +23,19 @@ from tests.cli.conftest import Call
 from tests.stored import STORED, unpack_state
 
 COURSE = STORED / "0.5.0/class-9"
+ANSWERS_OF_FUNCTIONS = {
+    "replicaset_controller.count_pods": "Do not count, Count, Count, Do not count, Count, Create 1",
+    "replicaset_controller.claim_pods": "Release, Adopt, Ignore, Keep, Create 1",
+    "replicaset_controller.scale_down": "Delete E",
+    "node_controller.heartbeats": "Leave Ready, Leave Ready, Mark Unknown, Mark Unknown",
+    "node_controller.outage": "Evict, Keep, Evict, Evict",
+    "kubelet.probes": "Not ready, Not ready, Ready, Restart",
+    "kubelet.pressure": "Evict D",
+    "kube_proxy.endpoints": "Leave out, Leave out, Forward, Leave out, Leave out",
+    "kube_proxy.stale_rules": "Leave out, Forward, Leave out, Leave out",
+    "api_server.conflicts": "Store, Store, 409 Conflict, 409 Conflict, Store",
+    "api_server.watches": "Nothing, ADDED, DELETED, MODIFIED",
+}
 
 
 @pytest.fixture
@@ -58,6 +73,20 @@ def test_a_stored_drill_keeps_its_levels_and_the_answer_of_each_round() -> None:
         ["node-2", "node-1", "node-2", "no node"],
         ["no node", "node-2", "node-1"],
     ]
+
+
+def test_a_stored_drill_keeps_its_shuffled_goal_and_the_answers_of_its_built_in_levels() -> None:
+    loaded = load_scenario(STORED / "0.6.0/drill/scenario.yaml")
+    (shuffled, rounds), *built_in = zip(loaded.scenario.spec.levels, run_all_rounds(loaded), strict=True)
+    refutes = [["always the last node"], ["always the first node"]]
+    assert goal_of(shuffled, rounds) == Goal(streak=2, is_shuffled=True, refutes=refutes, first=1)
+    assert [each.turns[0].chosen for each in rounds] == ["node-1", "node-2"]
+    assert {only.question for _, (only,) in built_in} == {"Decide."}
+    answers = {
+        level.function: ", ".join(option.key.partition("/")[2] for option in only.turns[0].options if option.is_right)
+        for level, (only,) in built_in
+    }
+    assert answers == ANSWERS_OF_FUNCTIONS
 
 
 def test_a_stored_lesson_keeps_its_questions_and_deletes_pods_by_name(call: Call, state: Path) -> None:
@@ -103,3 +132,15 @@ def test_a_drill_continues_after_its_stored_level(call: Call, state: Path, monke
     text = click.unstyle(call("run", "free-cpu").out)
     assert re.findall(r"Level \d of 2: .*", text) == ["Level 2 of 2: Large Pods"]
     assert "You have completed all levels." in text
+
+
+def test_completed_built_in_drills_and_their_levels_stay_completed(call: Call, tmp_path: Path) -> None:
+    home = shutil.copytree(STORED / "0.6.0/course-progress", tmp_path / "state")
+    assert json.loads(call("course", "show", "control-plane", "--data-dir", str(home), "-o", "json").out)["done"] == 5
+    levels = {
+        (f"drill/{name}", level.title, "passed")
+        for name, file in LIBRARIES["drill"]().items()
+        for level in load_scenario(file).scenario.spec.levels
+    }
+    results = set(results_in(home))
+    assert (len(results), results - levels) == (11, set())

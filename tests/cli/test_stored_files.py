@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.grading.journal_replay import OTHER_BUILD
 from kubesim.history.recording import read_recording
 from kubesim.history.recording.outages import OutageReader
 from kubesim.lessons.scenario import load_scenario
@@ -32,6 +33,12 @@ def test_a_stored_scenario_runs_unchanged(call: Call) -> None:
     assert (done.code, done.err) == (0, "")
     assert "✔ node-1 is Ready all the time" in done.out
     assert "✔ the rollout succeeds, as far as the cluster can tell" in done.out
+
+
+def test_a_stored_scenario_keeps_its_strict_images(call: Call) -> None:
+    done = call("run", str(STORED / "0.6.0/strict-images"), "--no-ask")
+    assert (done.code, done.err) == (0, "")
+    assert "✔ The image cannot be pulled" in done.out
 
 
 def test_a_stored_manifest_with_an_unquoted_question_mark_gets_one_warning(call: Call) -> None:
@@ -64,6 +71,22 @@ def test_static_pods_kustomizations_and_patches_may_also_have_syntax_that_kubect
 def test_a_stored_recording_can_be_compared(call: Call) -> None:
     told = json.loads(call("compare", RECORDING, RECORDING, "-o", "json").out)
     assert (told["apiVersion"], told["differs"]) == ("kubesim.dev/comparison/v1", False)
+
+
+def test_kept_recordings_give_their_stored_comparison(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    """They are some of the files of `--keep`. The one with `otherPods` must not count as a run of side B."""
+    monkeypatch.chdir(STORED / "0.6.0/comparison")
+    stored = json.loads(Path("comparison.json").read_bytes())
+    found = json.loads(call("compare", "real", "simulated", "-o", "json").out)
+    assert {key: found[key] for key in stored} == stored
+    assert found["placements"] == {"Deployment/even": [0], "Deployment/loose": []}
+    assert found["expectations"][0]["a"] == {"met": None}
+
+
+def test_kept_recordings_name_the_image_that_the_real_cluster_could_not_pull(call: Call) -> None:
+    done = call("compare", str(STORED / "0.6.0/comparison/real"), str(STORED / "0.6.0/comparison/simulated"))
+    assert done.code == 0
+    assert "the real cluster could not pull nginx:1.161" in " ".join(done.out.split())
 
 
 def test_a_stored_recording_explains_the_scheduler(call: Call) -> None:
@@ -163,14 +186,15 @@ def test_a_stored_recording_keeps_its_outages(call: Call) -> None:
     assert "A network partition between node-2 and control-plane began 30 s ago." in text
 
 
-def test_the_kubelet_rules_of_a_stored_recording_find_their_moved_source() -> None:
-    modules = rule_modules(read_recording(STORED / "0.4.0/outages.jsonl.gz"))
+@pytest.mark.parametrize(("name", "count"), [("0.2.0/decisions.jsonl.gz", 37), ("0.4.0/outages.jsonl.gz", 39)])
+def test_all_rules_of_a_stored_recording_find_their_source_although_modules_have_moved(name: str, count: int) -> None:
+    modules = rule_modules(read_recording(STORED / name))
+    sources = rule_sources(modules)["rules"]
+    assert (len(sources), list(sources)) == (count, list(modules))
     of_kubelet = {rule: module for rule, module in modules.items() if module.startswith("kubesim.kubelet.")}
-    sources = rule_sources(of_kubelet)["rules"]
-    assert (len(sources), list(sources)) == (4, list(of_kubelet))
-    assert all(source["applied_by"] for source in sources.values())
+    assert all(sources[rule]["applied_by"] for rule in of_kubelet)
     files = {f"{module.replace('.', '/')}.py" for module in of_kubelet.values()}
-    assert {source["path"] for source in sources.values()} - files, "at least one of the modules has moved"
+    assert {sources[rule]["path"] for rule in of_kubelet} - files, "at least one of the modules has moved"
 
 
 def test_a_stored_counterexample_recording_ends_with_its_property() -> None:
@@ -202,6 +226,15 @@ def test_a_stored_download_solves_the_exercise_of_its_course(call: Call) -> None
     assert (done.code, done.err) == (0, "")
     assert "✔ Four web Pods are available" in done.out
     assert "Solved; hints used: 0." in done.out
+
+
+def test_a_stored_download_of_a_built_in_exercise_keeps_its_points(call: Call, tmp_path: Path) -> None:
+    (tmp_path / "ana").mkdir()
+    shutil.copy(STORED / "0.6.0/image-that-is-not-there.tab.json", tmp_path / "ana")
+    result = json.loads(call("grade", "image-that-is-not-there", "--students", str(tmp_path), "-o", "json").out)
+    assert (result["solved"], result["points"], result["possible"]) == (True, 2, 2)
+    assert (result["problem"], result["ignored"]) == ("", [])
+    assert result["notes"] in ([], [OTHER_BUILD])
 
 
 def test_a_stored_sweep_of_an_experiment_is_resumed_without_a_run(call: Call, tmp_path: Path) -> None:

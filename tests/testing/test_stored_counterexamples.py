@@ -1,6 +1,8 @@
-"""Counterexamples that release 0.5.0 has saved. Never regenerate them."""
+"""Counterexamples that earlier releases have saved. Never regenerate them."""
 
 from __future__ import annotations
+
+import pytest
 
 from kubesim.history.recording import read_recording
 from kubesim.lessons.scenario import load_scenario
@@ -13,11 +15,22 @@ from tests.stored import STORED
 SCENARIO = STORED / "0.5.0/counterexample/scenario.yaml"
 
 
-def test_a_stored_counterexample_is_not_marked_as_edited_and_still_breaks_its_property() -> None:
+@pytest.mark.parametrize(
+    ("directory", "broken"),
+    [
+        ("0.5.0/counterexample", "Every pod has a node"),
+        # Its state needs the defaults of 0.6.0: a PVC stays Pending, nginx:1.161 runs, and 100 Pods appear at once.
+        ("0.6.0/counterexample", "Every pod has a node"),
+        ("0.6.0/strict-counterexample", "Every pod is running"),
+    ],
+)
+def test_a_stored_counterexample_is_not_marked_as_edited_and_still_breaks_its_property(
+    directory: str, broken: str
+) -> None:
     """Its fingerprint covers the parsed steps, so renaming a field or a flag inside kubesim fails this test."""
-    loaded = load_scenario(SCENARIO)
+    loaded = load_scenario(STORED / directory / "scenario.yaml")
     result = run(lambda: run_scenario(loaded, lambda _: None))
-    assert (result.ok, result.judged[0].text, result.advice) == (False, "Every pod has a node", "")
+    assert (result.ok, result.judged[0].text, result.advice) == (False, broken, "")
 
 
 def test_a_stored_counterexample_keeps_its_test_and_what_the_test_read() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
 
 import pytest
 
@@ -12,6 +13,36 @@ from kubesim.serve.courses.progress import current_catalog, load_progress, loade
 from kubesim.serve.profiles.profile import Profile
 from tests.serve.daemon.service import serve
 from tests.stored import STORED, unpack_state
+
+
+def test_a_profile_of_the_minikube_environment_keeps_its_node_its_pod_and_its_node_port(home):
+    profile = Profile(home / "state", "minikube")
+    unpack_state("0.6.0/minikube-state.tar.gz", profile.home, home)
+
+    async def check(running):
+        await running.cluster.run_for(60)
+        assert await running.type("kubectl get node minikube -o jsonpath={.status.capacity.cpu}") == "4"
+        pods = await running.type("kubectl get pods -n default --no-headers")
+        assert pods.split()[:3] == ["web-7887448d46-5lks9", "1/1", "Running"]
+        [port] = (await running.ask("GET node-ports"))["ports"]
+        assert port["nodePort"] == 32547
+
+    serve(profile, check)
+
+
+def test_an_open_terminal_of_the_minikube_environment_keeps_working(home):
+    """terminal.sh is the output of `kubesim minikube-env`. Its PATH has only the stored scripts."""
+    unpack_state("0.6.0/minikube-state.tar.gz", home / "state", home)
+    script = """. state/terminal.sh
+        kubectl config view --minify -o 'jsonpath={..namespace}{"\\n"}'
+        minikube status > /dev/null; echo "$?"
+        minikube delete > /dev/null; kubectl config get-contexts -o name
+        eval "$(kubesim minikube-env --unset --shell sh)"; echo "$KUBECONFIG $PATH"
+    """
+    command = ["/bin/sh", "-c", script]
+    done = subprocess.run(command, cwd=home, env={"HOME": str(home)}, capture_output=True, text=True, check=False)
+    assert done.stdout.splitlines() == ["kube-system", "7", f"{home}/.kube/config {home}/bin"], done.stderr
+    assert not (home / "state/minikube").exists()
 
 
 def test_a_profile_keeps_the_pods_of_kube_proxy_and_the_complete_manifests_of_its_control_plane(profile, home):

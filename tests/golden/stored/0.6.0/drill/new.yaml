@@ -1,0 +1,5 @@
+apiVersion: v1
+kind: Pod
+metadata: {name: new}
+spec:
+  containers: [{name: app, image: nginx, resources: {requests: {cpu: "${request}"}}}]
