@@ -27,6 +27,7 @@ OTHER_WRITERS = ("controller-manager", "scheduler", "kubelet", "proxy")
 
 CLIENTS = 5
 FIELDS = ("replicas", "a label", "the strategy")
+CONFLICT_QUOTE = "the object has been modified"
 READ_AT, WRITE_AT, AXIS_END = 0.3, 0.9, 5.4  # The first two are positions within a slot.
 
 
@@ -49,7 +50,6 @@ class Outcome(NamedTuple):
     sent: str  # Empty for a patch.
     stored: str
     created: str = ""  # Empty for a conflict.
-    message: str = ""
 
 
 async def conflicts(rng: Random, seed: int) -> Turn:
@@ -92,9 +92,9 @@ async def send_writes(client: Client, writes: Sequence[Write]) -> list[Outcome]:
                 result = await client.update(DEPLOYMENTS, _merged(reads[write.read_slot], _change(write)))
             outcomes.append(Outcome(sent, stored, _version(result.object)))
         except ApiError as error:
-            if error.code != HTTPStatus.CONFLICT:
+            if error.code != HTTPStatus.CONFLICT or CONFLICT_QUOTE not in error.message:
                 raise
-            outcomes.append(Outcome(sent, stored, message=error.message.partition(": ")[2].partition(";")[0]))
+            outcomes.append(Outcome(sent, stored))
     return outcomes
 
 
@@ -116,7 +116,7 @@ def _merged(obj: Object, change: Object) -> Object:
 
 
 def _write_row(write: Write, outcome: Outcome, lines: Sequence[Mark]) -> AskedRow:
-    sent, stored, created, message = outcome
+    sent, stored, created = outcome
     marks = [*(Mark("grid", 0, slot + WRITE_AT) for slot in range(CLIENTS)), *lines]
     if write.read_slot is None:
         says = "sends a patch"
@@ -135,7 +135,9 @@ def _write_row(write: Write, outcome: Outcome, lines: Sequence[Mark]) -> AskedRo
         reason = f"This patch has no resourceVersion, so it is applied to the latest one, {stored}. "
         reason += f"That creates version {created}."
     row = Row(write.client, write.client, [Lane(1, marks)], [f"changes {write.field}"], says=says)
-    reply = Reply("The write is stored." if created else "The write is rejected.", reason, message)
+    reply = (
+        Reply("The write is stored.", reason) if created else Reply("The write is rejected.", reason, CONFLICT_QUOTE)
+    )
     return ask(row, ["Store", "409 Conflict"], "Store" if created else "409 Conflict", reply)
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import NamedTuple
@@ -22,13 +21,13 @@ from kubesim.lessons.drills.situation import (
     pod_name,
     pod_row,
     pod_subject,
-    recorded_reason,
     words,
 )
+from kubesim.phrases import pluralize
 from kubesim.presentation.turns.row_turn import ONE, Reply, ask, row_turn, select_one
 from kubesim.presentation.turns.rows import Axis, Lane, Mark, Row
 from kubesim.presentation.turns.turn import Turn, require
-from kubesim.sim import Rule
+from kubesim.sim import DecisionRecord, Rule
 
 
 def _pod(cluster: Situation, letter: str) -> Object:
@@ -153,18 +152,42 @@ def _probe_answer(cluster: Situation, letter: str, results: Sequence[ProbeResult
         heading = f"Pod {letter} is not ready."
         rules = [probe_rules.NOT_READY, probe_rules.STARTUP_FAILING]
     record = next(each for each in reversed(records) if each.rule in rules)
-    undrawn = r" \(initialDelay[^)]*\)|: the command exited with an error| The last failure was.*"
-    reason = re.sub(undrawn, "", recorded_reason(record)).replace("killed container app", "killed the container")
-    reason = re.sub("[Cc]ontainer app of ", "", reason).replace(f"Pod {letter} is ", "It is ")
-    reason = re.sub(r"(killed the container) of Pod .", r"\1 to restart it", reason).replace("kills", "restarts")
-    reason = reason.replace("probe fails", f"probe reached its threshold of {THRESHOLD} failures in a row")
-    if right == "Ready":  # The figure also shows the failures that no longer count.
-        reason = re.sub(
-            r"(?:has )?(failed \d times?)(?: in a row)?\.", r"has \1 since it last passed.", reason, count=1
-        )
-    if record.rule is probe_rules.PROBE_PASSED:
-        reason += " One success is enough, whatever the earlier results were."
-    return right, Reply(heading, reason)
+    return right, Reply(heading, _probe_reason(letter, record))
+
+
+def _probe_reason(letter: str, record: DecisionRecord) -> str:
+    values = record.values
+    match record.rule:
+        case probe_rules.PROBE_KILL:
+            return (
+                f"The kubelet killed the container to restart it, because its {values['probe']} probe failed "
+                f"{values['threshold']} times in a row."
+            )
+        case probe_rules.STARTUP_FAILING:
+            return (
+                f"It is not ready, because its startup probe has failed {values['failures']} times. The kubelet probes "
+                f"every {values['period']} s and restarts the container after {values['threshold']} failures."
+            )
+        case probe_rules.NOT_READY:
+            return (
+                f"It is running but not ready, because its readiness probe reached its threshold of {THRESHOLD} "
+                f"failures in a row. The kubelet probes every {values['period']} s, and never restarts a container "
+                "because of this probe."
+            )
+        case probe_rules.STILL_READY:
+            return (
+                f"The readiness probe of Pod {letter} has failed {pluralize(values['failures'], 'time')} since it last "
+                f"passed. The container stays ready until the probe has failed {values['threshold']} times in a row."
+            )
+        case probe_rules.LIVENESS_FAILED:
+            return (
+                f"The liveness probe of Pod {letter} has failed {pluralize(values['failures'], 'time')} since it last "
+                f"passed. The kubelet restarts a container only after {values['threshold']} failures in a row."
+            )
+        case probe_rules.LIVENESS_RECOVERED:
+            return f"Pod {letter} passed its liveness probe again, so the kubelet reset the failure count."
+    assert record.rule is probe_rules.PROBE_PASSED, record.rule
+    return f"Pod {letter} passed its {values['probe']} probe. One success is enough, whatever the earlier results were."
 
 
 # -- Memory pressure -----------------------------------------------------------------------------------

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from math import inf
@@ -21,13 +20,12 @@ from kubesim.lessons.drills.situation import (
     pod_name,
     pod_row,
     pod_subject,
-    recorded_reason,
 )
 from kubesim.lessons.drills.timeline import GRACE_SECONDS, Action, Span, actions_during, run_timeline, spans_of
 from kubesim.presentation.turns.row_turn import AskedRow, Reply, ask, row_turn
 from kubesim.presentation.turns.rows import Axis, Lane, Mark, Row
 from kubesim.presentation.turns.turn import Turn, require
-from kubesim.sim import NANOSECONDS_PER_SECOND, parse_timestamp
+from kubesim.sim import NANOSECONDS_PER_SECOND, DecisionRecord, parse_timestamp
 
 STOP_HEARTBEATS = {
     "off": "The node is powered off",
@@ -149,7 +147,10 @@ def _node_row(cluster: Situation, node: str, fault: Fault, beats: list[float], u
         *(Mark("beat", 2, round(at, 1), after=node) for at in dots),
     ]
     if marked:
-        reason = recorded_reason(marked[0])
+        reason = (
+            f"The node controller marked {node} Ready=Unknown, because it had received no heartbeat for the grace "
+            f"period of {marked[0].values['grace_seconds']:g} s."
+        )
         if beats[-1] > unknown[0][0]:
             reason += " It is Ready again only when its kubelet also reports the node's status."
         reply = Reply(f"{node} is marked Unknown.", reason)
@@ -250,21 +251,38 @@ def _tolerant_row(cluster: Situation, pod: TolerantPod, taints: Sequence[Span], 
                 marks.append(Mark("text", 0, timer[1] + 25, text=_length(timer), after=letter))
     if evicted:
         marks.append(Mark("cross", 0, ends, after=letter))
-        reason = re.sub(r"\d+ min", f"{limit} s", recorded_reason(evicted, 2 if has_pdb else 1))  # As in the figure.
-        reply = Reply(f"Pod {letter} is evicted.", reason)
+        reply = Reply(f"Pod {letter} is evicted.", _reason_for_eviction(pod, evicted))
     else:
         kept = next(each for each in records if each.rule.id.endswith("taint-removed" if limit else "node-failure"))
-        reason = recorded_reason(kept, 1).replace("tolerates unreachable", "tolerates the unreachable taint")
-        reason = re.sub(r"no eviction of (Pod .) is scheduled", r"the timer of \1 is canceled", reason)
-        if limit:
-            longest = max(taints, key=lambda span: span[1] - span[0])
-            reason += f" The timer reached only {_length(longest)} of {limit} s."
-            reason += " It started from 0 with each taint." if len(taints) > 1 else ""
-        reply = Reply(f"Pod {letter} stays.", reason)
+        reply = Reply(f"Pod {letter} stays.", _reason_for_staying(pod, kept, taints))
     toleration = f"toleration: **{limit} s**" if limit else "toleration: **no limit**"
     note = "has a PDB" if has_pdb else "the default" if limit == DEFAULT_TOLERATION_SECONDS else ""
     row = pod_row(letter, "ready", [Lane(1, marks)], toleration, note)
     return ask(row, ["Keep", "Evict"], "Evict" if evicted else "Keep", reply)
+
+
+def _reason_for_eviction(pod: TolerantPod, record: DecisionRecord) -> str:
+    """The toleration is in seconds, as in the figure."""
+    reason = (
+        f"The taint eviction controller deleted Pod {pod.letter}, because {record.values['node']} had the taint "
+        f"unreachable:NoExecute and the Pod's toleration of {record.values['seconds']} s had expired."
+    )
+    return f"{reason} PodDisruptionBudgets do not apply to this deletion." if pod.has_pdb else reason
+
+
+def _reason_for_staying(pod: TolerantPod, record: DecisionRecord, taints: Sequence[Span]) -> str:
+    node = record.values["node"]
+    if pod.seconds is None:
+        return (
+            f"The taint eviction controller does not evict Pod {pod.letter} from {node}, because the Pod tolerates the "
+            "unreachable taint without a time limit."
+        )
+    longest = max(taints, key=lambda span: span[1] - span[0])
+    reason = (
+        f"{node} no longer has a NoExecute taint, so the timer of Pod {pod.letter} is canceled. "
+        f"The timer reached only {_length(longest)} of {pod.seconds} s."
+    )
+    return f"{reason} It started from 0 with each taint." if len(taints) > 1 else reason
 
 
 LEVELS: Mapping[str, LevelFunction] = {"heartbeats": heartbeats, "outage": outage}

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from kubesim.api.resources import PODS, REPLICA_SETS
 from kubesim.api.stored import Object, Stored
-from kubesim.controllers.pod_ranking import get_pods_to_delete
+from kubesim.controllers import pod_ranking
 from kubesim.controllers.replica_set import REPLICAS_COUNTED
 from kubesim.lessons.drills.situation import (
     CRASHING_NOTE,
@@ -16,7 +16,6 @@ from kubesim.lessons.drills.situation import (
     SELECTOR,
     LevelFunction,
     Situation,
-    duration,
     label_chips,
     missing_labels,
     pod_in_state,
@@ -24,14 +23,14 @@ from kubesim.lessons.drills.situation import (
     pod_name,
     pod_row,
     pod_subject,
-    recorded_reason,
     some_labels,
     words,
 )
+from kubesim.phrases import format_duration, pluralize
 from kubesim.presentation.turns.row_turn import AskedRow, Reply, ask, row_turn, select_one
 from kubesim.presentation.turns.rows import Axis, Chips, Lane, Mark, PodState, Row, Words
 from kubesim.presentation.turns.turn import Turn, require
-from kubesim.sim.decision_log import DecisionRecord
+from kubesim.sim import DecisionRecord, Rule
 
 WEB = {"app": "web"}
 PLACES = Axis(7)
@@ -44,6 +43,26 @@ NOTES = {
     "crashing": CRASHING_NOTE,
 }
 CANARY = {"track": "canary"}
+
+
+class Criterion(NamedTuple):
+    """The words for a rule that ranks one Pod before another."""
+
+    for_deleted: str  # A template for the decision's values. `kept` is a letter.
+    for_kept: str
+
+
+NEWER = Criterion("it was newer than Pod {kept}", "that Pod is newer")
+CRITERIA = {
+    pod_ranking.UNSCHEDULED: Criterion("it was not scheduled yet, unlike Pod {kept}", "that Pod is not scheduled yet"),
+    pod_ranking.NOT_READY: Criterion("it was not ready, unlike Pod {kept}", "that Pod is not ready"),
+    pod_ranking.CROWDED_NODE: Criterion(
+        "its node had {on_node} Pods of this workload, and the node of Pod {kept} had {kept_on_node}",
+        "that Pod's node has more replicas",
+    ),
+    pod_ranking.READY_FOR_LESS_TIME: NEWER,  # Each Pod was ready soon after its creation.
+    pod_ranking.NEWER: NEWER,
+}
 
 
 class Sync(NamedTuple):
@@ -117,8 +136,7 @@ async def claim_pods(rng: Random, seed: int) -> Turn:
 
 def _claim_row(cluster: Situation, letter: str, owner: str, labels: Mapping[str, str], sync: Sync) -> AskedRow:
     if claims := cluster.decided(pod_subject(letter), "ownership."):
-        right = "Adopt" if claims[0].rule.id == "ownership.adopted" else "Release"
-        reason = recorded_reason(claims[0])
+        right, reason = _claim_answer(letter, claims[0])
     elif letter in sync.counted:
         right, reason = "Keep", "ReplicaSet web owns it, and it has every label of the selector."
     elif owner:
@@ -129,6 +147,20 @@ def _claim_row(cluster: Situation, letter: str, owner: str, labels: Mapping[str,
     row = pod_row(letter, sync.statuses[letter][1], [label_chips(labels)], note)
     reply = Reply(f"The controller {right.lower()}s Pod {letter}.", reason)
     return ask(row, ["Keep", "Adopt", "Release", "Ignore"], right, reply)
+
+
+def _claim_answer(letter: str, record: DecisionRecord) -> tuple[str, str]:
+    """The right button for an adoption or a release, and the reason."""
+    owner = record.values["owner"]
+    if record.rule.id == "ownership.adopted":
+        return "Adopt", (
+            f"{owner} adopted Pod {letter}, because the Pod had no controller and its labels matched the selector. "
+            f"An adopted Pod counts like one that {owner} created."
+        )
+    return "Release", (
+        f"{owner} released Pod {letter}, because its labels no longer matched the selector. "
+        f"A released Pod is not deleted, but no longer counts for {owner}."
+    )
 
 
 async def scale_down(rng: Random, seed: int) -> Turn:
@@ -153,10 +185,8 @@ async def scale_down(rng: Random, seed: int) -> Turn:
         await cluster.run_for(1)
     record = next(each for each in cluster.log if each.rule.id.startswith("pod-ranking."))
     victim = next(letter for letter in LETTERS if pod_subject(letter) == record.subject)
-    reason = recorded_reason(record).split(". ", 1)[1].replace("Its controller", "The controller")
-    reason = reason.replace("had been ready for a shorter time", "was newer")  # Each was ready soon after its creation.
     replies = {letter: _reply_for_survivor(pods, victim, letter, now) for letter in LETTERS if letter != victim}
-    replies[victim] = Reply(f"Pod {victim} is deleted.", reason.replace(" for deletion", ""))
+    replies[victim] = _reply_for_victim(victim, record)
     rows = [
         _ranked_row(letter, pods[letter], *statuses[letter], age) for letter, age in zip(LETTERS, ages, strict=True)
     ]
@@ -167,17 +197,26 @@ async def scale_down(rng: Random, seed: int) -> Turn:
 def _ranked_row(letter: str, pod: Stored, status: str, symbol: PodState, age: int) -> Row:
     node = pod.object["spec"].get("nodeName")
     place = Chips([node], tone=f"pod-{int(node[-1]) + 1}") if node else Words(["no node yet"], is_quiet=True)
-    return pod_row(letter, symbol, [place, words(f"**{status}**"), words(f"{duration(age)} old")])
+    return pod_row(letter, symbol, [place, words(f"**{status}**"), words(f"{format_duration(age)} old")])
+
+
+def _reply_for_victim(victim: str, record: DecisionRecord) -> Reply:
+    kept = next(letter for letter in LETTERS if pod_name(letter) == record.values["kept"])
+    cause = _criterion(record.rule).for_deleted.format_map({**record.values, "kept": kept})
+    return Reply(f"Pod {victim} is deleted.", f"The controller selected Pod {victim} because {cause}.")
 
 
 def _reply_for_survivor(pods: Mapping[str, Stored], victim: str, letter: str, now: float) -> Reply:
     """Asks the controller's ranking about two Pods, because its decision compares the victim only with the next."""
-    (first,) = get_pods_to_delete([pods[victim], pods[letter]], 1, pods.values(), now, owner="", desired=4)
-    require(first.pod is pods[victim] and first.decision.rule.id != "pod-ranking.tie", "two Pods rank as equal")
-    reason = first.decision.rule.brief.replace("a Pod was chosen", "Another Pod is deleted first,")
-    reason = reason.replace(" it ", " that Pod ").replace(" its ", " that Pod's ")
-    reason = reason.replace("became ready later", "is newer")
-    return Reply(f"Pod {letter} stays.", f"{reason}.")
+    (first,) = pod_ranking.get_pods_to_delete([pods[victim], pods[letter]], 1, pods.values(), now, owner="", desired=4)
+    require(first.pod is pods[victim] and first.decision.rule is not pod_ranking.TIE, "two Pods rank as equal")
+    cause = _criterion(first.decision.rule).for_kept
+    return Reply(f"Pod {letter} stays.", f"Another Pod is deleted first, because {cause}.")
+
+
+def _criterion(rule: Rule) -> Criterion:
+    require(rule in CRITERIA, f"the figure does not show what {rule.id} compares")
+    return CRITERIA[rule]
 
 
 def _near(rng: Random, count: int) -> int:
@@ -230,11 +269,19 @@ def _action_row(sync: Sync) -> AskedRow:
         for place, letter in enumerate(sync.counted)
     ]
     row = Row("action", f"replicas: {desired}", [Lane(1, places)], is_summary=True)
-    pods = "1 Pod" if abs(difference) == 1 else f"{abs(difference)} Pods"
-    action = f"{'creates' if difference > 0 else 'deletes'} {pods}" if difference else "keeps the number of Pods"
-    reason = recorded_reason(sync.decision, 1).replace(", so there is nothing to reconcile", "")  # It may have adopted.
-    reply = Reply(f"The controller {action}.", reason)
-    return ask(row, list(ACTIONS.values()), ACTIONS[difference], reply)
+    return ask(row, list(ACTIONS.values()), ACTIONS[difference], _action_reply(desired, difference))
+
+
+def _action_reply(desired: int, difference: int) -> Reply:
+    replicas = pluralize(desired, "Pod")
+    if not difference:
+        return Reply("The controller keeps the number of Pods.", f"ReplicaSet web has the desired {replicas}.")
+    count = abs(difference)
+    pods = pluralize(count, "Pod")
+    counted = f"ReplicaSet web needed {replicas} and had {desired - difference}"
+    if difference > 0:
+        return Reply(f"The controller creates {pods}.", f"{counted}, so its controller requested {count} more.")
+    return Reply(f"The controller deletes {pods}.", f"{counted}, so its controller selected {count} for deletion.")
 
 
 LEVELS: Mapping[str, LevelFunction] = {"count_pods": count_pods, "claim_pods": claim_pods, "scale_down": scale_down}

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from random import Random
 from typing import Any, Self
@@ -12,7 +11,7 @@ from kubesim.api.resources import PODS, Resource
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.cluster.reader import is_ready
-from kubesim.history.decision_text import describe_decision
+from kubesim.phrases import join_names
 from kubesim.presentation.turns.rows import Cell, Chips, PodState, PodSymbol, Row, Words
 from kubesim.presentation.turns.turn import Turn
 from kubesim.sim.decision_log import DecisionRecord
@@ -125,14 +124,7 @@ def some_labels(rng: Random, *, matches: bool) -> dict[str, str]:
 
 def missing_labels(labels: Mapping[str, str]) -> str:
     """The labels of `SELECTOR` that a Pod lacks, for a sentence."""
-    return " and ".join(f"{key}={value}" for key, value in SELECTOR.items() if labels.get(key) != value)
-
-
-def recorded_reason(record: DecisionRecord, sentences: int | None = None) -> str:
-    """The first sentences of a decision, with a Pod's letter for its name."""
-    text = " ".join(re.split(r"(?<=\.) (?=[A-Z])", describe_decision(record).text)[:sentences])
-    text = re.sub(r"(?:Pod )?(?:default/)?pod-([a-z])\b", lambda found: f"Pod {found[1].upper()}", text)
-    return text.replace("node.kubernetes.io/", "").replace("Node node-", "node-").replace("default/", "")
+    return join_names(f"{key}={value}" for key, value in SELECTOR.items() if labels.get(key) != value)
 
 
 def pod_row(letter: str, state: PodState, cells: Sequence[Cell], *notes: str, says: str = "") -> Row:
@@ -148,11 +140,3 @@ def words(*lines: str) -> Words:
 def label_chips(labels: Mapping[str, str], caption: str = "") -> Chips:
     """A cell with labels or a selector."""
     return Chips([f"{key}={value}" for key, value in labels.items()], caption)
-
-
-def duration(seconds: float) -> str:
-    """A duration for a figure, such as `90 s` or `2 min 10 s`."""
-    minutes, rest = divmod(round(seconds), 60)
-    if minutes >= 60:
-        return f"{minutes // 60} h"
-    return f"{round(seconds)} s" if seconds < 120 else f"{minutes} min" + (f" {rest} s" if rest else "")

@@ -6,6 +6,7 @@ import pytest
 from kubesim.lessons.drills.functions import level_functions, run_function
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.library import drills
+from kubesim.sim import Rule
 from tests.lessons.drills.second_rule import answers_of, drawn, refuted_by, rule_of
 
 LEVELS = [level for path in drills().values() for level in load_scenario(path).scenario.spec.levels if level.function]
@@ -47,3 +48,12 @@ def test_a_level_names_each_function():
 )
 def test_a_reply_explains_what_its_row_shows(function, seed, key, ending):
     assert next(each for each in run_function(function, seed).options if each.key == key).reason.endswith(ending)
+
+
+@pytest.mark.parametrize("level", LEVELS, ids=lambda level: level.function)
+def test_a_round_does_not_depend_on_the_wording_of_a_rule(level, monkeypatch):
+    seed = next(values["seed"] for _, values in level.runs())
+    before = run_function(level.function, seed)
+    monkeypatch.setattr(Rule, "text", "Another sentence.")
+    monkeypatch.setattr(Rule, "brief", "another phrase")
+    assert run_function(level.function, seed) == before
