@@ -1,22 +1,17 @@
-"""The timeline of an answer: an object's own changes, the outages of a node, and the disruptions of a workload's Pods.
-
-The tab "History" selects the lines about Pods by the same rules (`web/page/panel/pod_disruptions.js`).
-"""
+"""The timeline of an answer: an object's own changes, a node's outages, and the disruptions of a workload's Pods."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from heapq import nlargest
-from itertools import islice
+from itertools import count, islice
 
-from kubesim.api.meta import controller_of
 from kubesim.api.ownership import controllers_of
 from kubesim.api.stored import Stored
 from kubesim.history.imported import Source
-from kubesim.history.narration.causes import POD_LOSSES
-from kubesim.history.narration.events import Fact, Line, What
-from kubesim.history.narration.meaning import STARTING
+from kubesim.history.narration.events import Line
 from kubesim.history.narration.narrator import fault_line
+from kubesim.history.narration.pod_disruptions import START_STEPS, PodDisruptions
 from kubesim.history.recording.moments import Write
 from kubesim.why.blockers import DEPENDENT_KINDS
 from kubesim.why.changes import Chain, own_changes
@@ -24,9 +19,6 @@ from kubesim.why.inputs import PODS_READ_MAX, Input, facts_about
 from kubesim.why.node_history import evictions, power_cycle, readiness_changes
 from kubesim.why.past import History
 
-FAILURES = (What.POD_UNREADY, What.POD_RESTARTED, What.POD_WAITS)
-START_STEPS = (What.POD_BOUND, What.PHASE_CHANGED, What.POD_READY)
-CHANGES_PER_POD_MAX = 4  # Besides its first one. A crash loop repeats them indefinitely.
 RELATED_LINES_MAX = 30
 NAMESAKES_MAX = 5  # A StatefulSet reuses the names of its Pods.
 
@@ -46,7 +38,7 @@ def timeline_of(past: History, name: str) -> list[Line]:
         related = [*readiness_changes(past, stored), *evictions(past, stored)]
         faults = list(map(fault_line, power_cycle(past, stored)))
     elif stored is not None and kind in DEPENDENT_KINDS:
-        related = _without_repetitions(_disruptions(_pod_changes(past, stored)))
+        related = _disruptions(_pod_changes(past, stored))
     for written, fact in related:
         chain.follow(written, fact)
     lines = chain.lines()
@@ -87,46 +79,11 @@ def _is_owned(past: History, pod: Write, workload: Stored) -> bool:
     return any(each.uid == workload.uid for each in controllers_of(pod.change.object, past.last_state))
 
 
-def _disruptions(changes: list[Input]) -> Iterator[Input]:
-    """Selects failures, losses and the recovery from them. The steps of a start, a rollout or scaling are routine."""
-    unreplaced = 0
-    ended: set[str] = set()  # UIDs. Both sets are only used for membership tests.
-    affected: set[str] = set()
+def _disruptions(changes: list[Input]) -> list[Input]:
+    disruptions = PodDisruptions(count(1))
+    found: dict[int, Input] = {}
     for written, fact in changes:
-        uid = written.change.new.uid
-        if uid in ended:
-            continue
-        if fact.what in POD_LOSSES:
-            ended.add(uid)
-            if fact.get("phase") == "Succeeded" or _is_by_owner(written):
-                continue
-            unreplaced += 1
-        elif fact.what is What.CREATED:
-            if not unreplaced:
-                continue
-            unreplaced -= 1
-        elif not (_is_failure(fact) or (uid in affected and _is_recovery(fact))):
-            continue
-        affected.add(uid)
-        yield written, fact
-
-
-def _is_recovery(fact: Fact) -> bool:
-    return fact.what is What.POD_READY or bool(fact.get("is_ready"))
-
-
-def _is_failure(fact: Fact) -> bool:
-    return fact.what in FAILURES and fact.get("reason") not in STARTING
-
-
-def _is_by_owner(written: Write) -> bool:
-    """Whether the writer is named after the kind of the Pod's owner, such as `replicaset-controller`."""
-    owner = controller_of(written.change.object)
-    return owner is not None and written.origin.by.replace("-", "").startswith(owner["kind"].lower())
-
-
-def _without_repetitions(changes: Iterator[Input]) -> list[Input]:
-    by_pod: dict[str, list[Input]] = {}
-    for each in changes:
-        by_pod.setdefault(each[0].change.new.uid, []).append(each)
-    return [each for first, *later in by_pod.values() for each in (first, *later[-CHANGES_PER_POD_MAX:])]
+        if selected := disruptions.select(written, fact):
+            found[selected.number] = written, fact
+            found.pop(selected.replaces, None)
+    return list(found.values())

@@ -41,6 +41,13 @@ def test_no_tab_of_a_recording_shows_what_happens_later(browser: Browser, report
     assert browser.complaints == []
 
 
+def test_the_history_of_a_workload_has_the_failure_of_its_pods(browser: Browser, report: Path) -> None:
+    for seconds, has_failed in ((70, False), (200, True)):
+        open_picture(browser, report, f"t={seconds}&show=Deployment default/web")
+        assert ("are not ready" in read_tab(browser, "history")) == has_failed
+    assert browser.complaints == []
+
+
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_a_pod_can_be_found_and_read_with_the_keyboard(browser: Browser, report: Path, theme: str) -> None:
     browser.resize(1366, 768)
@@ -102,4 +109,15 @@ def test_a_live_pod_is_explained_now_and_at_an_earlier_moment(served: Served, br
     assert "no-such-tag" not in read_tab(browser, "why") + read_tab(browser, "yaml")
     assert "Started" not in read_tab(browser, "events")
     assert "not part of the history" in read_tab(browser, "logs")
+    assert browser.complaints == []
+
+
+def test_the_history_of_a_live_workload_has_its_deleted_pod(served: Served, browser: Browser) -> None:
+    served.kubectl("create", "deployment", "web", "--image=nginx")
+    served.kubectl("rollout", "status", "deployment/web")
+    browser.open(served.kubesim("dashboard", "--url").strip())
+    browser.open(browser.run("location.origin") + "/dashboard.html#show=Deployment default/web&tab=history")
+    browser.reads(BODY, "NewReplicaSetAvailable")
+    served.kubectl("delete", "pod", "-l", "app=web")
+    browser.reads(BODY, "is deleted")
     assert browser.complaints == []

@@ -292,38 +292,37 @@ test("a cause that stands for several faults counts the others", async () => {
   assert.match(await textOf(new HistoryTab(), context), /crash b, and 1 more/);
 });
 
-test("a workload's history has the failures and replacements of its Pods, but no routine steps", async () => {
-  const key = "Deployment default/web";
-  const owned = (uid = "", kind = "", owner = "") => ({
-    metadata: { uid, ownerReferences: [{ kind, uid: owner, controller: true }] },
+const WEB = "Deployment default/web";
+
+/** The history of `WEB`, from one line and its marked change for each second. @param {any[]} events */
+async function markedHistory(events) {
+  const changes = events.map(({ mark }, place) => {
+    const disruptions = mark && [{ workload: WEB, type: "pod_unready", number: place + 1, replaces: 0, ...mark }];
+    return { ...created(POD, {}, place + 1), disruptions };
   });
-  const events = [
-    ["a", "created"],
-    ["a", "pod_ready"],
-    ["a", "pod_unready", "shown"],
-    ["other", "pod_unready"],
-    ["a", "deleted", "shown"],
-    ["b", "created", "shown"],
-    ["b", "pod_ready", "shown"],
-    ["a", "gone"],
-    ["c", "created"],
-    ["b", "deleted", "", "replicaset-controller"],
-    ["c", "pod_restarted", "shown"],
-    ["c", "pod_waits"],
-    ...Array(4).fill(["c", "pod_restarted", "shown"]),
-  ];
-  const changes = [
-    created(key, { metadata: { uid: "d" } }),
-    created("ReplicaSet default/web-1", owned("r", "Deployment", "d"), 2),
-  ];
-  const lines = events.map(([name, type, text = "", by = ""], place) => {
-    const turn = place + 3;
-    const pod = `Pod default/${name}`;
-    changes.push({ ...created(pod, owned(name, "ReplicaSet", name === "other" ? "x" : "r"), turn), ...{ by } });
-    return { type, text: `[${text}]`, turn, seconds: turn, objects: [pod], revisions: [turn] };
+  const lines = events.map(({ type = "pod_unready", second }, place) => {
+    const turn = place + 1;
+    changes[place].t = second ?? turn;
+    return { type, text: `[${turn}]`, turn, seconds: second ?? turn, objects: [POD], revisions: [turn] };
   });
-  const text = await textOf(new HistoryTab(), contextOf(key, { changes, lines }));
-  assert.deepEqual(text.match(/\[\w*\]/g), Array(9).fill("[shown]"));
+  const text = await textOf(new HistoryTab(), contextOf(WEB, { changes, lines }));
+  return [...text.matchAll(/\[(\d+)\]/g)].map((found) => Number(found[1]));
+}
+
+test("a workload's history has the lines that are marked for it", async () => {
+  const other = { mark: { workload: "Deployment default/other" } };
+  const events = [{}, { mark: {} }, other, { mark: {}, type: "condition_changed" }, { mark: {}, type: "" }];
+  assert.deepEqual(await markedHistory(events), [2, 5]);
+});
+
+test("a marked line is shown until a later one replaces it", async () => {
+  const events = [{ mark: {} }, { mark: {} }, { mark: { replaces: 1 } }, { mark: { replaces: 2 }, second: 60 }];
+  assert.deepEqual(await markedHistory(events), [2, 3]);
+});
+
+test("a long history omits the starts of Pods first", async () => {
+  const shown = await markedHistory([{ mark: {} }, ...Array(31).fill({ mark: { isStart: true } })]);
+  assert.deepEqual([shown.length, ...shown.slice(0, 2)], [30, 1, 4]);
 });
 
 test("a write without a listed field says so", async () => {

@@ -20,6 +20,7 @@ from kubesim.presentation.picture.actors import component_of, request_of
 from kubesim.presentation.picture.apiserver import ApiServerBuilder
 from kubesim.presentation.picture.component import ComponentBuilder
 from kubesim.presentation.picture.controller_manager import ControllerManagerBuilder
+from kubesim.presentation.picture.disruption_marks import DisruptionMarker
 from kubesim.presentation.picture.etcd import EtcdBuilder
 from kubesim.presentation.picture.layout import LayoutBuilder
 from kubesim.presentation.picture.nodes import NodesBuilder
@@ -47,6 +48,7 @@ class ViewModel:
     def __init__(self, flags: ExtraConfig = DEFAULTS, *, keeps_cards: bool = False) -> None:
         self._overview = PictureBuilder(flags, keeps_cards=keeps_cards)
         self._builders = [NodesBuilder(flags) if builder is NodesBuilder else builder() for builder in BUILDERS]
+        self._disruptions = DisruptionMarker()
         self._turn = 0
         self._revisions: dict[tuple[str, str], int] = {}  # The latest revision of each object.
 
@@ -55,6 +57,8 @@ class ViewModel:
         for builder in self._builders:
             builder.on_write(write)
         row = self._overview.change(write.change) | self._updates()
+        if marks := self._disruptions.marks(write):
+            row["disruptions"] = marks
         if self._is_new_revision(write.change) and not write.change.initial:
             origin = write.origin
             fields = {

@@ -24,9 +24,20 @@
  * @property {string} [component] The component in which the writer runs.
  * @property {string} [request] `POST pods`
  * @property {number} [decided] The number of the decision that it carries out.
+ * @property {DisruptionMark[]} [disruptions]
  * @property {any} [object] The object after the change.
  * @property {any} [old]
  * @typedef {Row & ChangeFields} Change
+ */
+
+/**
+ * Says that the line about a change to a Pod belongs to the history of a workload.
+ * @typedef {object} DisruptionMark
+ * @property {string} workload `Deployment default/web`
+ * @property {string} type The type of the line. A change can have several lines.
+ * @property {number} number
+ * @property {number} replaces The number of an earlier mark that no longer applies, or 0.
+ * @property {boolean} isStart A history that is too long omits these lines first.
  */
 
 /**

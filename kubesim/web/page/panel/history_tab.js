@@ -36,11 +36,10 @@ function ownPods({ objects }, pods) {
 
 /** An object's latest narration lines with their causes; "" if it has none. @param {Context} context @param {number} count */
 export function threadOf(context, count) {
-  const { key, run, moment } = context;
+  const { key, run, moment, picture } = context;
   const isPast = (/** @type {any} */ line) => line.beat <= moment.beat.number && hasHappened(line, context);
-  const changes = podChanges(run, key);
-  const pods = new Map([...changes].map((change) => [change.key, change.name]));
-  const lines = [...run.lifeOf(key).filter(isPast), ...podDisruptions(run, changes, isPast)];
+  const pods = new Map([...podChanges(run, key)].map((change) => [change.key, change.name]));
+  const lines = [...run.lifeOf(key).filter(isPast), ...podDisruptions(run, key, picture.turn, isPast)];
   lines.sort((a, b) => a.number - b.number);
   const own = new Set(lines.slice(-count));
   const found = new Set([...own].flatMap((line) => [...causesOf(line, context), run.beats[line.beat]]));

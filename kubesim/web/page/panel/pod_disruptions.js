@@ -1,13 +1,9 @@
 // @ts-check
-// Selects the narration lines about a workload's Pods for its history, by the rules of kubesim/why/timeline.py.
+// Finds a workload's Pods, and the lines about them that kubesim/presentation/picture/disruption_marks.py has marked.
 
 /** @import { Run } from "../details/run.js" */
-/** @import { Change } from "../details/types.js" */
+/** @import { Change, DisruptionMark } from "../details/types.js" */
 
-const FAILURES = ["pod_unready", "pod_restarted", "pod_waits"];
-const LOSSES = ["deleted", "gone", "pod_ended"];
-const RECOVERIES = ["pod_ready", "phase_changed"];
-const LINES_PER_POD_MAX = 4; // Besides its first one. A crash loop repeats them indefinitely.
 const LINES_MAX = 30;
 
 /** @param {Change} change */
@@ -27,41 +23,25 @@ export function podChanges(run, key) {
   return new Set([...children, ...owned(children)].filter((change) => change.kind === "Pod"));
 }
 
-/** Whether a Pod has completed, or its own controller has deleted it. @param {Change} change */
-function isRoutineEnd(change) {
-  const isByOwner = change.by?.replaceAll("-", "").startsWith(controllerOf(change).kind.toLowerCase());
-  return isByOwner || objectOf(change).status?.phase === "Succeeded";
+/** A workload's marks for a line. Old recordings have lines without a type. @param {Run} run @param {string} key @param {any} line @returns {DisruptionMark[]} */
+function marksOf(run, key, line) {
+  const marks = [...line.revisions].flatMap((revision) => run.writeOf(revision, line.t)?.disruptions ?? []);
+  return marks.filter(({ workload, type }) => workload === key && (!line.type || type === line.type));
 }
 
 /**
  * The lines about failures and losses of a workload's Pods, and about the recovery from them.
- * @param {Run} run @param {Set<Change>} changes From `podChanges`. @param {(line: any) => boolean} hasHappened
+ * @param {Run} run @param {string} key @param {number} turn @param {(line: any) => boolean} hasHappened
  */
-export function podDisruptions(run, changes, hasHappened) {
-  if (!changes.size) return [];
-  /** @type {Map<string, any[]>} */ const linesByPod = new Map();
-  const ended = new Set();
-  let unreplaced = 0;
+export function podDisruptions(run, key, turn, hasHappened) {
+  const marks = run.changes.filter((change) => change.turn <= turn).flatMap((change) => change.disruptions ?? []);
+  const replaced = new Set(marks.map((mark) => mark.replaces));
+  const starts = [];
+  const others = [];
   for (const line of run.lines.filter(hasHappened)) {
-    for (const revision of line.revisions) {
-      const change = run.writeOf(revision, line.t);
-      if (!change || !changes.has(change)) continue;
-      const { uid } = objectOf(change).metadata;
-      if (ended.has(uid)) continue;
-      if (LOSSES.includes(line.type)) {
-        ended.add(uid);
-        if (isRoutineEnd(change)) continue;
-        unreplaced += 1;
-      } else if (line.type === "created") {
-        if (!unreplaced) continue;
-        unreplaced -= 1;
-      } else {
-        const isRecovery = RECOVERIES.includes(line.type) && linesByPod.has(uid);
-        if (!isRecovery && !FAILURES.includes(line.type)) continue;
-      }
-      linesByPod.set(uid, [...(linesByPod.get(uid) ?? []), line]);
-    }
+    const mark = marksOf(run, key, line).find(({ number }) => !replaced.has(number));
+    if (mark?.isStart) starts.push(line);
+    else if (mark) others.push(line);
   }
-  const lines = [...linesByPod.values()].flatMap(([first, ...later]) => [first, ...later.slice(-LINES_PER_POD_MAX)]);
-  return [...new Set(lines)].sort((a, b) => a.number - b.number).slice(-LINES_MAX);
+  return [...starts, ...others].slice(-LINES_MAX);
 }
