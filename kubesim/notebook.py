@@ -64,7 +64,7 @@ class Cluster:
         nodes: The number of nodes, or a `NodeConfig` for each.
         addons: The addons to enable, named as in `kubesim addons list`.
         plugins: Custom scheduler plugin classes, each with its weight.
-        **options: Other arguments of `SimCluster`. Here `writes_policy` defaults to True.
+        **options: Other arguments of `SimCluster`.
 
     Attributes:
         simulated: The underlying `SimCluster`. Call its async methods through `run`.
@@ -85,7 +85,6 @@ class Cluster:
                 "profiles": [{"plugins": {"multiPoint": {"enabled": enabled}}}],
             }
             options["scheduler"] = parse_configuration(file, classes=list(plugins))
-        options.setdefault("writes_policy", True)
         self._loop_thread = LoopThread()
         self._close = weakref.finalize(self, self._loop_thread.close)  # A cell that runs again leaves no thread behind.
         try:

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import asyncio
 
-from kubesim.addons.program import Program
 from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import NODES, SERVICES
@@ -23,6 +22,7 @@ from kubesim.api.tokens import Trust
 from kubesim.api.traffic import INTERNET_ADDRESS, SITES_ADDRESS
 from kubesim.client.client import Client
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
+from kubesim.controllers.program import Program
 from kubesim.proxy.routes import OUTSIDE_ADDRESS
 from kubesim.sim import Simulation
 

@@ -30,7 +30,6 @@ from kubesim.addons.ingress_routes import (
     matches_host,
     routes_of,
 )
-from kubesim.addons.program import Program
 from kubesim.api.attempts import NO_SERVICE_PORT
 from kubesim.api.certificates import curl_name_problem, loaded, make_certificate
 from kubesim.api.conditions import is_ready
@@ -61,6 +60,7 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informer
 from kubesim.containers.http_message import NOTICE_HEADER
 from kubesim.controllers.controller import Controller, ControllerContext
+from kubesim.controllers.program import Program
 from kubesim.sim import Decision, Simulation
 from kubesim.sim.clock import date_of
 from kubesim.sim.loop import IS_IN_BROWSER

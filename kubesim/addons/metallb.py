@@ -12,7 +12,6 @@ import re
 from collections.abc import Iterator, Mapping
 from ipaddress import IPv4Address, IPv4Network
 
-from kubesim.addons.program import Program
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import CONFIG_MAPS, SERVICES
 from kubesim.api.services import balancer_addresses
@@ -20,6 +19,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import Trust
 from kubesim.client.client import Client
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
+from kubesim.controllers.program import Program
 from kubesim.sim import Simulation
 
 NAME = "metallb"

@@ -14,9 +14,6 @@ from __future__ import annotations
 
 import asyncio
 
-from kubesim.addons import host_path
-from kubesim.addons.program import Program
-from kubesim.addons.provisioner import Provisioner, VolumeType
 from kubesim.api.errors import AlreadyExistsError, NotFoundError
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.resources import (
@@ -31,8 +28,11 @@ from kubesim.api.tokens import Trust
 from kubesim.api.volume_match import annotations_of, size
 from kubesim.client.client import Client
 from kubesim.controllers.controller import Controller, ControllerContext
+from kubesim.controllers.program import Program
+from kubesim.controllers.volume import host_path
 from kubesim.controllers.volume.expand_controller import RESIZER, is_growing
 from kubesim.controllers.volume.in_tree_plugins import provisioning_error
+from kubesim.controllers.volume.provisioner import Provisioner, VolumeType
 from kubesim.sim import Simulation
 
 DRIVER = "disk.csi.kubesim.dev"

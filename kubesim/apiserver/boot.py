@@ -1,8 +1,8 @@
 """Creates the objects that every new cluster has, when the API server starts.
 
-These are the system namespaces, the `kubernetes` Service and the system PriorityClasses. A served cluster also stores
-the RBAC bootstrap policy, the built-in APIServices, the flow control configuration, the ServiceCIDR, and the ConfigMap
-with the CAs that extension servers trust. A virtual run does not need those (docs/adr/0007).
+These are the system namespaces, the `kubernetes` Service and the system PriorityClasses. With `writes_policy`, it also
+stores the RBAC bootstrap policy, the built-in APIServices, the flow control configuration, the ServiceCIDR, and the
+ConfigMap with the CAs that extension servers trust (docs/adr/0007).
 
 Upstream: pkg/controlplane/{apiserver,controller}, pkg/registry/{scheduling,rbac}/rest, k8s.io/kube-aggregator.
 Left out: APIServices of custom resources, an IPAddress for every Service, the server's identity Lease.
@@ -78,9 +78,9 @@ PROXY_HEADERS = {
 }
 
 
-async def store_boot_objects(server: ServerInterface, address: str, *, is_served: bool) -> None:
+async def store_boot_objects(server: ServerInterface, address: str, *, writes_policy: bool) -> None:
     """Creates the bootstrap objects that do not exist yet. `address` is the server's advertise address."""
-    if is_served:
+    if writes_policy:
         for resource, obj in bootstrap_objects():
             stored = await write_missing(server, resource, obj) or await _reconcile_policy(server, resource, obj)
             if stored is not None:
@@ -130,7 +130,7 @@ async def write_missing(server: ServerInterface, resource: Resource, obj: Object
     sim = server.sim
     if registry is None or registry.storage.find(metadata["name"], namespace) is not None:
         return None
-    metadata = {**metadata, "uid": sim.chance.uid(), "creationTimestamp": sim.clock.timestamp()}
+    metadata = {**metadata, "uid": sim.chance.bootstrap_uid(), "creationTimestamp": sim.clock.timestamp()}
     with_type = {"kind": resource.kind, "apiVersion": resource.api_version, **obj, "metadata": metadata}
     request = Request("create", resource, namespace, user_agent=server.name)
     try:

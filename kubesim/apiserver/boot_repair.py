@@ -43,11 +43,11 @@ POLL_SECONDS = {
 Store = Callable[[ServerInterface, Resource, Object], Awaitable[object]]
 
 
-def keep_boot_objects(server: ServerInterface, tasks: Tasks, address: str, *, is_served: bool) -> None:
+def keep_boot_objects(server: ServerInterface, tasks: Tasks, address: str, *, writes_policy: bool) -> None:
     """Starts watching for the deletion of the objects that `store_boot_objects` has created."""
     for resource, obj in boot_objects(address):
         _keep(server, tasks, resource, obj, create_missing)
-    if is_served:
+    if writes_policy:
         for resource, obj in system_objects(server.sim.clock.timestamp(), server.authority):
             _keep(server, tasks, resource, obj, write_missing)
 

@@ -188,8 +188,8 @@ class ApiServer:
         self._tasks.spawn(self._run_periodic_tasks(), "each-minute")
         self._sync_pools()
         FlowSchemaStatusController(self, self._tasks, stores_defaults=self._writes_policy).start()
-        await store_boot_objects(self, self._address, is_served=self._writes_policy)
-        keep_boot_objects(self, self._tasks, self._address, is_served=self._writes_policy)
+        await store_boot_objects(self, self._address, writes_policy=self._writes_policy)
+        keep_boot_objects(self, self._tasks, self._address, writes_policy=self._writes_policy)
 
     async def _wait_for_etcd(self) -> None:
         while True:

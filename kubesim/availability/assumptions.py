@@ -34,7 +34,9 @@ from kubesim.availability.secret_names import misspelt_secrets
 from kubesim.availability.selection import listing, select_objects
 from kubesim.availability.untested import untested_workloads
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.cluster.default_storage import is_waiting_for_a_claim
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, HEALTHY_STARTUP_SECONDS
+from kubesim.defaults import STORAGE_ADDONS
 from kubesim.interop.importing.world import key_of, pod_specs
 from kubesim.kubectl.errors import FAILURES
 from kubesim.kubectl.manifests import ManifestError
@@ -88,6 +90,9 @@ async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installatio
     Raises:
         ManifestError: An object is malformed or exceeds a limit. It is a `RejectedError` if the API server rejected it.
     """
+    if is_waiting_for_a_claim(cluster):  # Shared volumes would hide the mistakes that a disk reveals.
+        for addon in STORAGE_ADDONS:
+            await Addons(cluster).disable(addon)
     existing = [
         {**item.object, "kind": resource.kind}
         for resource in SUPPLIED_RESOURCES

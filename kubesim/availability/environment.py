@@ -23,7 +23,7 @@ from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object
 from kubesim.availability.application import ApplicationError
 from kubesim.availability.assumptions import BEHAVIOR, Installation, install, plan_installation
-from kubesim.availability.findings import SAVED_MARK, Finding, FindingKind, Replay, describe_sequence
+from kubesim.availability.findings import Finding, FindingKind, Replay, describe_sequence
 from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.prerequisites import PLACEHOLDER
 from kubesim.availability.webhooks import called_services
@@ -32,6 +32,7 @@ from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.lessons.scenario.defaults import FINDING_ABOUT
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
@@ -88,7 +89,7 @@ class Environment:
             self._spec = _spec_of_scenario(cluster)
         else:
             nodes, about_nodes = fit_nodes(cluster, list(_installed(releases or [objects])))
-            self._spec = {"cluster": {"behavior": BEHAVIOR, "nodes": nodes}}
+            self._spec = {"cluster": {"behavior": BEHAVIOR, "defaultStorage": False, "nodes": nodes}}
         if seed is not None:
             self._spec["seed"] = seed
         self.installation = Installation((), ())
@@ -117,7 +118,7 @@ class Environment:
         if finding.kind is FindingKind.UPGRADE_REJECTED and finding.replay.shows_finding:
             scope = REJECTED
         paragraphs = (
-            f"{SAVED_MARK} The sequence is: {describe_sequence(finding.sequence)}. {scope}",
+            f"{FINDING_ABOUT} The sequence is: {describe_sequence(finding.sequence)}. {scope}",
             f"Change {fix.field} of {fix.object}. {fix.advice}",
         )
         self._write(directory, {"title": finding.summary, "about": "\n\n".join(paragraphs)}, finding.replay)
@@ -187,7 +188,7 @@ def _installed(releases: Sequence[Sequence[Object]]) -> Iterator[Sequence[Object
 
 def _spec_of_scenario(source: Loaded) -> Object:
     spec = source.document.object["spec"]
-    cluster = {**(spec.get("cluster") or {}), "behavior": BEHAVIOR}
+    cluster = {"defaultStorage": False, **(spec.get("cluster") or {}), "behavior": BEHAVIOR}
     return {"seed": source.scenario.spec.seed, "cluster": cluster, "steps": spec["steps"]}
 
 

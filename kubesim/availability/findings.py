@@ -11,8 +11,6 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.phrases import join_names
 
-SAVED_MARK = "Found by `kubesim test app`."  # The description of a saved finding begins with it.
-
 
 class DisruptionKind(StrEnum):
     """What happens to the application. Each disruption is repaired before the next one begins."""

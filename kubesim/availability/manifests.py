@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kubesim.api.stored import Object
-from kubesim.availability.findings import SAVED_MARK
 from kubesim.kubectl.manifests import ManifestError, parse_manifests, read_text
+from kubesim.lessons.scenario.defaults import FINDING_ABOUT
 from kubesim.system.processes import quote_path
 
 SUFFIXES = (".yaml", ".yml", ".json")
@@ -66,7 +66,7 @@ def _manifest_files(path: Path) -> list[Path]:
 
 
 def _is_saved_finding(file: Path) -> bool:
-    return file.name == "scenario.yaml" and SAVED_MARK in read_text(file)
+    return file.name == "scenario.yaml" and FINDING_ABOUT in read_text(file)
 
 
 def _is_baseline(file: Path, baseline: Path | None) -> bool:

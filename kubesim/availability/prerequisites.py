@@ -11,13 +11,13 @@ from difflib import ndiff
 from typing import NamedTuple
 
 from kubesim.addons.network_disk import DRIVER, is_foreign
-from kubesim.addons.provisioner import ZONAL
 from kubesim.api.meta import field, with_fields
 from kubesim.api.pod_references import pod_references
 from kubesim.api.stored import Object
 from kubesim.api.volume_match import annotations_of
 from kubesim.availability.secret_names import misspelt_secrets
 from kubesim.availability.selection import listing
+from kubesim.controllers.volume.provisioner import ZONAL
 from kubesim.interop.importing.world import Key, key_of, missing_namespaces, pod_specs, secrets_of
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"

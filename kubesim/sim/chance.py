@@ -20,6 +20,7 @@ class Chance:
 
     def __init__(self, seed: int) -> None:
         self.seed = seed
+        self.bootstrap_uid_stream = "bootstrap-uid"
         self._streams: dict[str, Random] = {}
 
     def stream(self, name: str) -> Random:
@@ -32,7 +33,14 @@ class Chance:
 
     def uid(self, _of: str = "", /) -> str:
         """Generates a version 4 UUID for a new object, such as "Pod/default/web"."""
-        bits = self.stream("uid").getrandbits(128)
+        return self._uuid("uid")
+
+    def bootstrap_uid(self) -> str:
+        """Generates the UID of a built-in object. Their number does not change the UIDs of other objects."""
+        return self._uuid(self.bootstrap_uid_stream)
+
+    def _uuid(self, stream: str) -> str:
+        bits = self.stream(stream).getrandbits(128)
         bits = (bits & ~(0xF << 76) & ~(0x3 << 62)) | (0x4 << 76) | (0x2 << 62)
         text = f"{bits:032x}"
         return f"{text[:8]}-{text[8:12]}-{text[12:16]}-{text[16:20]}-{text[20:]}"

@@ -16,7 +16,6 @@ from typing import Any, TypeVar
 
 from kubesim.cluster import SimCluster
 from kubesim.lessons.boot_addons import boot_addons
-from kubesim.runtime.assumed_images import IN_MARKER, assumed_images_notice
 from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import SimLoop, run
 from kubesim.sim.clock import wall_now
@@ -41,7 +40,7 @@ class Server:
         self.cluster: SimCluster  # To be used on its loop only: see `run`.
         self._folder = folder
         self._speed = speed
-        self._options = {"writes_policy": True, "epoch": wall_now().replace(microsecond=0), **options}
+        self._options = {"epoch": wall_now().replace(microsecond=0), **options}
         self._failure: BaseException | None = None
         self._ready: Future[asyncio.Event] = Future()
         self._thread = threading.Thread(target=self._live, name="kubesim-server", daemon=True)
@@ -54,10 +53,6 @@ class Server:
     def run(self, work: Coroutine[Any, Any, Result]) -> Result:
         """Runs a coroutine on the cluster's loop: `server.run(server.cluster.run_for(60))`."""
         return asyncio.run_coroutine_threadsafe(work, self.cluster.sim.loop).result()
-
-    def image_notice(self) -> str:
-        """The notice on pulled images that `strict_images` would have refused; "" if there are none."""
-        return assumed_images_notice(self.cluster.registries.assumed_images, IN_MARKER)
 
     def stop(self) -> None:
         """Stops the cluster. Raises the error of any component that has failed."""

@@ -7,8 +7,8 @@ from itertools import islice
 
 from kubesim.api.meta import controller_of, field
 from kubesim.api.pod_references import claim_name, claim_names
-from kubesim.api.services import SHARED_STORAGE
 from kubesim.api.stored import Object, Stored
+from kubesim.defaults import SHARED_STORAGE
 from kubesim.phrases import join_names
 from kubesim.why.crashes import printable
 from kubesim.why.past import History

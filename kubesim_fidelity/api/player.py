@@ -16,7 +16,7 @@ from kubesim.apiserver import ApiServer
 from kubesim.apiserver.http.api import ResourceHandler, call_for, with_body
 from kubesim.apiserver.http.paths import parse_path
 from kubesim.apiserver.http.warning_headers import warning_headers
-from kubesim.cluster.sim_cluster import ADMIN, SimCluster
+from kubesim.cluster import ADMIN, SimCluster
 from kubesim.sim import run
 from kubesim_fidelity.api.normalization import normalize
 from kubesim_fidelity.api.recording import REMOVE, Case, Outcome, RecordedRequest, Recording, RecordingError
@@ -46,7 +46,7 @@ def play(recording: Recording) -> list[Outcome]:
 
 
 async def _play(recording: Recording) -> list[Outcome]:
-    async with SimCluster(0, seed=1, without=ONLY_API_SERVER, writes_policy=True) as cluster:
+    async with SimCluster(0, seed=1, without=ONLY_API_SERVER, default_storage=False) as cluster:
         server = cluster.apiservers[0]
         for request in recording.fixtures:
             response = await send(server, request)

@@ -28,7 +28,7 @@ def play_case(case: Case) -> list[Answer]:
 
 
 async def _play(case: Case) -> list[Answer]:
-    async with SimCluster(len(NODES), seed=1, behavior="hollow", writes_policy=True) as cluster:
+    async with SimCluster(len(NODES), seed=1, behavior="hollow", default_storage=False) as cluster:
         kubectl = cluster.kubectl
         if not case.no_namespace:
             await kubectl(f"create namespace {case.home_namespace}")

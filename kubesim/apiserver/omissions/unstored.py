@@ -41,5 +41,5 @@ def empty_list_warnings(context: RequestContext, *, writes_policy: bool) -> tupl
     if resource in NEVER_CREATED:
         return (f"{subject} are not simulated: {NEVER_CREATED[resource]}",)
     if resource in BOOTSTRAP_RESOURCES and not writes_policy:
-        return (f"{subject} are not stored in this cluster; a cluster from `kubesim start` lists them",)
+        return (f"{subject} are not stored in a cluster with `writes_policy=False`",)
     return ()

@@ -1,6 +1,7 @@
 """The storage controllers: they bind, attach, expand and protect PersistentVolumes (PVs) and their claims (PVCs).
 
 Start with `persistent_volume_controller.py`, and then read `attach_detach_controller.py`.
+`provisioner.py` and `host_path.py` create volumes; they are not part of kube-controller-manager.
 Upstream: pkg/controller/volume.
 """
 

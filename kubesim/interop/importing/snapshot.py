@@ -104,7 +104,7 @@ def _timestamps(objects: Sequence[Object]) -> Iterator[str]:
 
 async def _decide(objects: list[tuple[Resource, Object]], newest_ns: int, about: Object) -> list[dict[str, Any]]:
     epoch = UNIX_EPOCH + timedelta(microseconds=newest_ns // 1000) if newest_ns else VIRTUAL_EPOCH
-    cluster = SimCluster(0, epoch=epoch, without=("leader-election", "proxy"))
+    cluster = SimCluster(0, epoch=epoch, without=("leader-election", "proxy"), rate_limits=False, default_storage=False)
     cluster.between.update(dict.fromkeys(PROCESSES, DryRunTransport))
     records: list[DecisionRecord] = []
     cluster.sim.decisions.subscribe(records.append)

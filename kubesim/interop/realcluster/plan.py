@@ -36,7 +36,7 @@ from kubesim.interop.realcluster.requirements import (
     requirements_of,
 )
 from kubesim.interop.realcluster.static_pods import StaticPod, static_pods_of, why_impossible
-from kubesim.interop.realcluster.storage import STORAGE_ADDONS
+from kubesim.interop.realcluster.storage import REPLACED_ADDONS
 from kubesim.kubectl import parse_command
 from kubesim.kubectl.command import Command
 from kubesim.lessons.scenario import Loaded
@@ -387,7 +387,7 @@ def reboot_warnings(steps: list[PlannedStep]) -> list[str]:
 def missing_addons(loaded: Loaded) -> list[str]:
     """The scenario's addons that a real cluster does not replace."""
     spec = loaded.scenario.spec
-    provided = STORAGE_ADDONS if spec.replay.host_path_storage else ()
+    provided = REPLACED_ADDONS if spec.replay.host_path_storage else ()
     return [name for name in spec.cluster.addons if name not in provided]
 
 

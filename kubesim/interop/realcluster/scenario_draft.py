@@ -76,8 +76,6 @@ def draft(name: str, lines: list[Object]) -> Draft:
         "until": until,
         "steps": [step for _, step in steps],
     }
-    if any(line.get("kind") == "PersistentVolumeClaim" for line in lines):
-        spec["cluster"]["addons"] = ["default-storageclass", "storage-provisioner"]
     ready = [each for (kind, _), each in reader.roots.items() if (each.object.get("status") or {}).get(READY.get(kind))]
     if ready:
         spec["expect"] = [writer.expectation(each) | {"from": writer.at(steps[-1][0]), "by": until} for each in ready]

@@ -9,10 +9,11 @@ from kubesim.api.meta import field
 from kubesim.api.resources import PERSISTENT_VOLUMES, STORAGE_CLASSES
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
+from kubesim.defaults import STORAGE_CLASS, STORAGE_PROVISIONER
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.progress import DELETING
 
-STORAGE_ADDONS = ("default-storageclass", "storage-provisioner", "network-disk")
+REPLACED_ADDONS = (STORAGE_CLASS, STORAGE_PROVISIONER, "network-disk")
 STANDARD = "standard"
 HOST_PATH = "k8s.io/minikube-hostpath"
 # By the field and the value that they replace.

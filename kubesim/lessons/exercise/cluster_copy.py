@@ -80,7 +80,8 @@ class ClusterSnapshot:
             without=(*cluster.without, "leader-election"),
             scheduler=msgspec.structs.replace(cluster.scheduler_configuration, leader_elect=False),
             epoch=UNIX_EPOCH + timedelta(seconds=(clock.unix_ns() - self.time_ns) // NANOSECONDS_PER_SECOND),
-            writes_policy=True,
+            rate_limits=cluster.rate_limits,
+            default_storage=False,  # The copied addons provide it.
             trust=cluster.trust,
             extra_config=cluster.extra_config,
             etcd_members=len(cluster.etcd.cluster.names) if isinstance(cluster.etcd, Balancer) else 1,

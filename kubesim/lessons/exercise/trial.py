@@ -138,10 +138,9 @@ async def attempt_at(
     nodes = nodes_of(start.scenario, start.folder)
     pods = ControlPlanePods(nodes[0]) if exercise.spec.control_plane_pods and nodes else None
     cluster = cluster_of(
-        start.scenario, exercise.spec.seed if seed is None else seed, start.folder, writes_policy=True,
+        start.scenario, exercise.spec.seed if seed is None else seed, start.folder,
         nodes=nodes if pods is None else (pods.node, *nodes[1:]),
     )  # fmt: skip
-    cluster.registries.use_strict_images()
     if pods is not None:
         pods.follow(cluster)
     async with cluster:

@@ -10,11 +10,14 @@ import msgspec
 
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.cluster import SimCluster
+from kubesim.cluster.earlier_rules import use_earlier_rules
 from kubesim.containers.profile import PROFILES
+from kubesim.defaults import DEFAULTS, Defaults
 from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.imported import IMPORTED_ABOUT
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario.containers import behaviour
+from kubesim.lessons.scenario.defaults import has_earlier_defaults, settings_of
 from kubesim.lessons.scenario.kubelets import configuration
 from kubesim.lessons.scenario.registries import act
 from kubesim.lessons.scenario.schema import ClusterSpec, NodeSpec, Scenario
@@ -48,7 +51,7 @@ def with_own_addresses(nodes: Sequence[NodeConfig]) -> tuple[NodeConfig, ...]:
     )
 
 
-def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimCluster:
+def cluster_of(scenario: Scenario, seed: int, folder: Path, defaults: Defaults = DEFAULTS, **more: Any) -> SimCluster:
     """Builds the scenario's cluster without booting it. `more` is passed to SimCluster."""
     spec = scenario.spec.cluster
     behaviours = {image: behaviour(found) for image, found in spec.images.items()}
@@ -60,12 +63,14 @@ def cluster_of(scenario: Scenario, seed: int, folder: Path, **more: Any) -> SimC
         "folder": folder,
         "etcd_members": spec.etcd_members,
         "apiservers": spec.apiservers,
-        "rate_limits": spec.rate_limits,
-        "strict_images": spec.strict_images,
         "extra_config": ExtraConfig(spec.extra_config),
+        "writes_policy": not has_earlier_defaults(scenario.spec),
+        **settings_of(scenario.spec, defaults)._asdict(),
     }
     nodes = more.pop("nodes") if "nodes" in more else nodes_of(scenario, folder)
     cluster = SimCluster(nodes, seed=seed, **{**described, **more})
+    if has_earlier_defaults(scenario.spec):
+        use_earlier_rules(cluster)
     for action in spec.registries:
         act(cluster.registries, action)
     return cluster

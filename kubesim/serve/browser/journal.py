@@ -62,6 +62,7 @@ class Segment(msgspec.Struct):
     skips: list[Skip] = []  # The idle time that steps have skipped.
     files: str = ""  # The `files_id` of a course's step, unless it is built in.
     has_kube_proxy: bool = False  # Whether a sandbox is created with that DaemonSet. Older journals replay without it.
+    has_earlier_defaults: bool = True  # Older journals lack this field, and replay with `EARLIER_DEFAULTS`.
 
 
 class Journal(msgspec.Struct, frozen=True):

@@ -58,7 +58,7 @@ class Tab:
     def __init__(self, command_line: CommandLine | None, start: Start, folder: Path, kept: bytes = b"") -> None:
         self._folder = folder
         self._messages: list[Object] = []
-        self._journal = Journal(1, start, [Segment(has_kube_proxy=True)])
+        self._journal = Journal(1, start, [Segment(has_kube_proxy=True, has_earlier_defaults=False)])
         self.notice = ""  # The page shows it once the cluster is open.
         self.running = self._resume(kept) if kept else self._boot(None)
         if start.course:
@@ -144,7 +144,7 @@ class Tab:
         if again := self._replay(kept):
             return again
         self._messages[:] = [{"out": f"{RESTARTED}\r\n"}]
-        self._journal.segments.append(Segment())
+        self._journal.segments.append(Segment(has_earlier_defaults=False))
         return self._boot(kept.last)
 
     def _replay_on(self, files: str, kept: StoredState) -> TabCluster | None:

@@ -23,6 +23,8 @@ from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.cluster.earlier_rules import use_earlier_rules
+from kubesim.defaults import EARLIER_DEFAULTS, STORAGE_ADDONS, STORAGE_CLASS, STORAGE_PROVISIONER
 from kubesim.etcd.balancer import current_state, load_state
 from kubesim.lessons.course import LIBRARY
 from kubesim.lessons.scenario import Loaded, ScenarioError
@@ -43,7 +45,7 @@ from kubesim.serve.daemon.history_limit import enforce_history_limit
 from kubesim.serve.daemon.log import Log
 from kubesim.serve.daemon.supervisor import Supervisor
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.profile import NEW_ADDONS, Profile, Settings
+from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.sim import NANOSECONDS_PER_SECOND, Mode, Tasks
 from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH
 from kubesim.sim.idle import Skip
@@ -51,8 +53,7 @@ from kubesim.sim.turns import TurnLoop
 
 STUDENT = User("student", groups=(MASTERS,))
 HISTORY_BYTES_MAX = 24 * 10**6  # WebAssembly's memory never shrinks.
-EARLIER_PLAIN = Settings(addons=NEW_ADDONS, strict_images=True, lifelike_images=True, control_plane_pods=True)
-PLAIN = msgspec.structs.replace(EARLIER_PLAIN, complete_manifests=True, kube_proxy_pods=True)
+PLAIN = Settings(addons=STORAGE_ADDONS, control_plane_pods=True, complete_manifests=True, kube_proxy_pods=True)
 
 
 class TabCluster:
@@ -168,8 +169,9 @@ class TabCluster:
 
     async def _live(self, start: Start, file: Path | None) -> None:
         home = self._profile.home
-        plain = PLAIN if self.segment.has_kube_proxy else EARLIER_PLAIN
-        self._settings = settings_for(file or file_for(start, home), start.settings, home, self.first, plain)
+        self._settings = settings_for(file or file_for(start, home), start.settings, home, self.first)
+        if self.first is None and self.segment.has_earlier_defaults:
+            self._settings = earlier_settings(self._settings, self.segment)
         self._profile.save(self._settings)
         self.described = described = Description(self._settings, self._profile)
         self.cluster = cluster = self._make_cluster()
@@ -198,7 +200,12 @@ class TabCluster:
         if first is not None:
             seed = first.unix_ns // NANOSECONDS_PER_SECOND + 1  # A new seed, so that names and UIDs do not repeat.
             epoch = UNIX_EPOCH + timedelta(seconds=seed)
-        return self.described.cluster(seed, epoch=epoch, writes_policy=not self._settings.scenario)
+        make = partial(self.described.cluster, seed, is_new=first is None, epoch=epoch)
+        if not self.segment.has_earlier_defaults:
+            return make()
+        cluster = make(default_storage=EARLIER_DEFAULTS.default_storage, writes_policy=not self._settings.scenario)
+        use_earlier_rules(cluster)
+        return cluster
 
     async def _boot(self) -> None:
         cluster = self.cluster
@@ -262,11 +269,9 @@ def file_for(start: Start, folder: Path) -> Path | None:
     return LIBRARY.file_of(start.step) if start.step else None
 
 
-def settings_for(
-    file: Path | None, chosen: tuple[str, ...], folder: Path, first: Snapshot | None, plain: Settings
-) -> Settings:
-    """The settings for a link's cluster, or `plain` without a file. After a restart, it keeps its nodes and addons."""
-    settings = plain
+def settings_for(file: Path | None, chosen: tuple[str, ...], folder: Path, first: Snapshot | None) -> Settings:
+    """The settings for a link's cluster, or `PLAIN` without a file. After a restart, it keeps its nodes and addons."""
+    settings = PLAIN
     if file is not None and file.name == "scenario.yaml":
         settings = scenario_settings(file, chosen)
     elif file is not None:
@@ -274,6 +279,19 @@ def settings_for(
     if first is None:
         return settings
     return msgspec.structs.replace(first.settings, scenario=settings.scenario, exercise=settings.exercise)
+
+
+def earlier_settings(settings: Settings, segment: Segment) -> Settings:
+    """The settings with which a journal of `EARLIER_DEFAULTS` began. Only its lessons had no strict images."""
+    if settings == PLAIN:
+        is_complete = segment.has_kube_proxy
+        addons = (STORAGE_CLASS, STORAGE_PROVISIONER)
+        settings = msgspec.structs.replace(
+            settings, addons=addons, complete_manifests=is_complete, kube_proxy_pods=is_complete
+        )
+    return msgspec.structs.replace(
+        settings, rate_limits=EARLIER_DEFAULTS.rate_limits, strict_images=not settings.scenario
+    )
 
 
 def scenario_settings(file: Path, chosen: tuple[str, ...]) -> Settings:

@@ -8,6 +8,7 @@ from contextlib import suppress
 from kubesim.addons import Addons
 from kubesim.api.errors import ApiError
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.defaults import STORAGE_ADDONS
 from kubesim.flags.delays import extra_delays
 from kubesim.flags.extra_config import DEFAULTS
 from kubesim.serve.checkpoint.faults import active_faults, inject_again, may_prevent_boot, stops_its_target, targets_of
@@ -121,13 +122,11 @@ class Restart:
         return [*nodes, *(component for component in pods.edited() if component != "apiserver")]
 
     def _enabled_addons(self) -> tuple[str, ...]:
-        """The addons of the settings, and those that a scenario has enabled, which only the checkpoint lists."""
-        names = self._described.settings.addons
+        """The addons of the settings, and the default storage and a scenario's, which only the checkpoint lists."""
         scenario = self._described.scenario
-        if scenario is None:
-            return names
-        of_scenario = (name for name in scenario.scenario.spec.cluster.addons if name in self._saved.addons)
-        return tuple(dict.fromkeys((*names, *of_scenario)))
+        implied = (*STORAGE_ADDONS, *(scenario.scenario.spec.cluster.addons if scenario else ()))
+        kept = (name for name in implied if name in self._saved.addons)
+        return tuple(dict.fromkeys((*self._described.settings.addons, *kept)))
 
     def _new_addons(self) -> list[str]:
         """The addons that `kubesim start --addons` has added, or all if an earlier release stored the cluster."""

@@ -27,6 +27,7 @@ from kubesim.apiserver.storage import etcd_prefix
 from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster, kube_proxy_manifests
 from kubesim.controllers import ALLOCATING_CONTROLLERS
+from kubesim.defaults import STORAGE_ADDONS
 from kubesim.etcd import RangeRequest
 from kubesim.history.recording.moments import FAULT, Write
 from kubesim.history.scenario_writer import (
@@ -77,8 +78,12 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
         each.fields["change"] for each in past.records if each.event == REGISTRY and each.time_ns < cluster.booted_ns
     ]
     changes += [{"delete": image} for image in images_to_delete(cluster.registries)]
-    if cluster.registries.is_lifelike:
-        made_of = made_of | {"strictImages": True}
+    settings = {
+        "strictImages": cluster.registries.is_lifelike,
+        "rateLimits": cluster.rate_limits,
+        "defaultStorage": set(STORAGE_ADDONS) <= set(cluster.enabled_addons),
+    }
+    made_of = without(made_of, tuple(settings)) | {name: False for name, is_on in settings.items() if not is_on}
     if cluster.extra_config.flags:
         made_of = made_of | {"extraConfig": cluster.extra_config.flags}
     images = cluster.registries.local_images | {
@@ -233,8 +238,6 @@ def is_managed_by_a_user(stored: Stored) -> bool:
 def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files]:
     """The cluster section of a saved scenario, except the nodes, and the files that it refers to."""
     section: Object = {"addons": sorted(settings.addons)} if settings.addons else {}
-    if settings.rate_limits:
-        section["rateLimits"] = True
     if loaded is not None:
         spec = loaded.scenario.spec.cluster
         kubelets = (

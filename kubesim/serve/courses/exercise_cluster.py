@@ -6,14 +6,15 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from kubesim.defaults import STORAGE_ADDONS
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.scenario.nodes import nodes_of
 from kubesim.serve.courses.task_run import TaskRun, task_run
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import daemon
-from kubesim.serve.profiles.profile import NEW_ADDONS, Profile, Settings
+from kubesim.serve.profiles.profile import Profile, Settings
 
-TASK_ADDONS = (*NEW_ADDONS, "dns", "metrics-server")  # Tasks in other formats expect the addons of their own clusters.
+TASK_ADDONS = (*STORAGE_ADDONS, "dns", "metrics-server")  # Tasks in other formats expect them.
 
 
 def settings_of(exercise: Exercise | Task, files: Path, seed: int = 0) -> Settings:
@@ -31,8 +32,6 @@ def settings_of(exercise: Exercise | Task, files: Path, seed: int = 0) -> Settin
     return Settings(
         nodes=nodes,
         addons=addons,
-        strict_images=True,
-        lifelike_images=True,
         exercise=str(path.absolute()),
         exercise_files=str(files),
         exercise_scripts=isinstance(exercise, Task),

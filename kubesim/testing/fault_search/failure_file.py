@@ -41,6 +41,7 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
     reason: str
     kubesim: str = msgspec.field(default_factory=lambda: version("kubesim"))
     format: int = 3  # Before format 3, a difference has no namespaces. Format 1 also has the wording of kubesim 0.1.
+    has_earlier_defaults: bool = True  # Older files lack this field, and replay with `EARLIER_DEFAULTS`.
 
     def has_reason(self, reason: str) -> bool:
         """Whether `reason`, from a replay, describes the recorded failure."""

@@ -23,7 +23,9 @@ from kubesim.api.wire import ClientCertificate
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.cluster import ADMIN, NotReachedError, SimCluster
+from kubesim.cluster.earlier_rules import use_earlier_rules
 from kubesim.cluster.reader import UnknownKindError
+from kubesim.defaults import EARLIER_DEFAULTS
 from kubesim.kubectl import KubectlError
 from kubesim.lessons.boot_addons import boot_addons
 from kubesim.runtime import HOLLOW
@@ -94,6 +96,7 @@ class OperatorTest(NamedTuple):
     webhooks: OperatorWebhooks | None = None  # Those that the operator serves itself.
     is_slow: bool = False  # It was seen to finish its work minutes after the cluster was quiet.
     only_applies_files: bool = False  # Then an object that is rejected without faults is a mistake in its file.
+    has_earlier_defaults: bool = False  # For the replay of an older failure file.
 
     @property
     def executable(self) -> Executable | None:
@@ -140,6 +143,7 @@ class Run(NamedTuple):
     cleaned_up: Sequence[str] = ()  # The objects of `ending` that were gone after the test's objects were deleted.
     uses_kopf: bool = False
     is_always_a_bug: bool = False  # The failure is a hot loop, a forbidden request or a crash, for example.
+    has_earlier_defaults: bool = False
 
 
 class Baseline(NamedTuple):
@@ -227,6 +231,7 @@ class Runner:
             cleaned_up=self._cleaned_up,
             uses_kopf=self._uses_kopf,
             is_always_a_bug=self._failure is not None or isinstance(failure, ThreadCrashError | CrashLoopError),
+            has_earlier_defaults=self._subject.has_earlier_defaults,
         )
 
     async def _run_cluster(self, order: DelayedOrder | PriorityOrder) -> None:
@@ -236,7 +241,11 @@ class Runner:
             options["behavior"] = msgspec.structs.replace(HOLLOW, completes_init_containers=True)
         addons = options.pop("addons", ())
         check_options(addons, options)
-        cluster = RecoveringCluster(**options)
+        if self._subject.has_earlier_defaults:
+            cluster = RecoveringCluster(**{**EARLIER_DEFAULTS._asdict(), "writes_policy": False, **options})
+            use_earlier_rules(cluster)
+        else:
+            cluster = RecoveringCluster(**options)
         PRESENT.set(cluster)
         story = Story(cluster)
         async with cluster:

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from kubesim.runtime.assumed_images import IN_TEST, assumed_images_notice
 from kubesim.system.processes import quote_path
 from kubesim.testing.fault_search.failure_file import DIFFERENCE, FailureFile
 from kubesim.testing.fault_search.findings import Failure
@@ -33,8 +32,6 @@ def report(name: str, failure: Failure, runs: int, file_suffix: str = "") -> str
     lines += [f"  {key} = {value!r}" for key, value in failure.arguments.items() if key != LIFE]
     lines += ["steps:", *(f"  {number}. {step}" for number, (_, step) in enumerate(failure.run.steps, 1))]
     lines += ["last events:", *map(as_text, last_lines(failure.run.story.lines()))]
-    if notice := assumed_images_notice(failure.run.story.assumed_images, IN_TEST):
-        lines.append(notice)
     return "\n".join(lines + replay_advice(name, failure, file_suffix))
 
 
@@ -76,7 +73,13 @@ def findings_as_data(name: str, findings: Sequence[Failure]) -> list[dict[str, A
 def write_failure_file(name: str, failure: Failure, file_suffix: str) -> Path | None:
     """Returns the file's path, or None if it cannot be written."""
     reason = describe(failure.reason)
-    recorded = FailureFile(test=name, faults=failure.faults, arguments=dict(failure.arguments), reason=reason)
+    recorded = FailureFile(
+        test=name,
+        faults=failure.faults,
+        arguments=dict(failure.arguments),
+        reason=reason,
+        has_earlier_defaults=failure.run.has_earlier_defaults,
+    )
     return recorded.write(file_suffix)
 
 

@@ -123,10 +123,10 @@ class Search:
         """Whether the operator keeps the real clock."""
         return self._subject.is_paced
 
-    def with_new_budget(self) -> Search:
+    def with_new_budget(self, *, has_earlier_defaults: bool = False) -> Search:
         """The same search, with none of its time or runs used."""
         return Search(
-            self._subject,
+            self._subject._replace(has_earlier_defaults=has_earlier_defaults),
             self._exploration,
             self._seconds,
             self._runs_max,

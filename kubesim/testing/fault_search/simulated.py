@@ -202,6 +202,7 @@ def replay(
     """
     __tracebackhide__ = True
     generated = generate_examples(strategies, examples)
+    search = search.with_new_budget(has_earlier_defaults=recorded.has_earlier_defaults)
     replayed = search.play(recorded.faults, recorded.arguments_among(generated))
     show("\n".join(as_text(line) for line in replayed.run.story.lines() if line.seconds <= until))
     outcome = replayed.run.failure or replayed.run.difference

@@ -24,10 +24,10 @@ from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import Fault, Scenario
 from kubesim.phrases import pluralize
 from kubesim.testing.counterexamples.scenario import (
-    STORAGE_ADDONS,
     InexpressibleError,
     NoScenarioError,
     cluster_section,
+    uses_host_path_storage,
 )
 from kubesim.testing.repeating.rehearsal import Rehearsal
 
@@ -54,6 +54,7 @@ class Needs:
         self._cluster: Object = {}
         self._milli_cpu_per_node = 0  # Only if the Pods fill the nodes.
         self._writes_cluster_wide = False
+        self._uses_storage = False
 
     def add(self, rehearsal: Rehearsal) -> None:
         """Adds a finished run, or raises RealClusterError. The first run must have the test's own nodes."""
@@ -71,6 +72,7 @@ class Needs:
         self.pulled_images |= activity.images.keys() - activity.missing_images
         self.assumed_images.update(rehearsal.simulated.registries.assumed_images)
         self._images |= activity.images
+        self._uses_storage |= uses_host_path_storage(rehearsal.simulated)
         self._writes_cluster_wide |= rehearsal.writes_cluster_wide
         if reason := self._why_impossible():
             raise RealClusterError(reason)
@@ -86,7 +88,7 @@ class Needs:
         replay: Object = {"minNodes": max(len(self.nodes), 1)}
         if self._milli_cpu_per_node:
             replay["freeCpu"] = f"{self._milli_cpu_per_node * len(self.nodes)}m"
-        if set(self._cluster.get("addons", ())) == STORAGE_ADDONS:
+        if self._uses_storage:
             replay["hostPathStorage"] = True
         if self.has_cron_jobs:
             replay["clockPeriod"] = CRON_PERIOD

@@ -10,14 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from kubesim.addons.program import Program
-from kubesim.addons.provisioner import Provisioner, VolumeType
 from kubesim.api.meta import field
-from kubesim.api.services import SHARED_STORAGE
 from kubesim.api.stored import Object, Stored
 from kubesim.api.tokens import Trust
 from kubesim.client.client import Client
 from kubesim.containers.environment import Folder
+from kubesim.controllers.program import Program
+from kubesim.controllers.volume.provisioner import Provisioner, VolumeType
+from kubesim.defaults import SHARED_STORAGE, STORAGE_PROVISIONER
 from kubesim.runtime.cri import WORLD_WRITABLE
 from kubesim.runtime.disks import make_directory, remove_directory
 from kubesim.sim import Simulation
@@ -25,11 +25,10 @@ from kubesim.sim import Simulation
 PROVISIONER = "k8s.io/minikube-hostpath"
 FOLDER = "/tmp/hostpath-provisioner"
 SECONDS = 0.02
-NAME = "storage-provisioner"
 NAMESPACE = "kube-system"
 LABELS = {"addonmanager.kubernetes.io/mode": "EnsureExists"}
 RECONCILED = {"addonmanager.kubernetes.io/mode": "Reconcile"}
-ACCOUNT = {"kind": "ServiceAccount", "name": NAME, "namespace": NAMESPACE}
+ACCOUNT = {"kind": "ServiceAccount", "name": STORAGE_PROVISIONER, "namespace": NAMESPACE}
 RBAC = "rbac.authorization.k8s.io"
 
 CLASS_OBJECTS: tuple[Object, ...] = (
@@ -42,6 +41,8 @@ CLASS_OBJECTS: tuple[Object, ...] = (
             "labels": LABELS,
         },
         "provisioner": PROVISIONER,
+        "reclaimPolicy": "Delete",
+        "volumeBindingMode": "Immediate",
     },
 )
 
@@ -57,33 +58,37 @@ SHARED_OBJECTS: tuple[Object, ...] = (
     },
 )
 
-PROVISIONER_OBJECTS: tuple[Object, ...] = (
+PROVISIONER_PERMISSIONS: tuple[Object, ...] = (
     {
         "apiVersion": "v1",
         "kind": "ServiceAccount",
-        "metadata": {"name": NAME, "namespace": NAMESPACE, "labels": RECONCILED},
+        "metadata": {"name": STORAGE_PROVISIONER, "namespace": NAMESPACE, "labels": RECONCILED},
     },
     {
         "apiVersion": f"{RBAC}/v1",
         "kind": "ClusterRoleBinding",
-        "metadata": {"name": NAME, "labels": LABELS},
+        "metadata": {"name": STORAGE_PROVISIONER, "labels": LABELS},
         "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": "system:persistent-volume-provisioner"},
         "subjects": [ACCOUNT],
     },
+)
+
+PROVISIONER_OBJECTS: tuple[Object, ...] = (
+    *PROVISIONER_PERMISSIONS,
     {
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
-            "name": NAME,
+            "name": STORAGE_PROVISIONER,
             "namespace": NAMESPACE,
-            "labels": {"integration-test": NAME, **RECONCILED},
+            "labels": {"integration-test": STORAGE_PROVISIONER, **RECONCILED},
         },
         "spec": {
-            "serviceAccountName": NAME,
+            "serviceAccountName": STORAGE_PROVISIONER,
             "hostNetwork": True,
             "containers": [
                 {
-                    "name": NAME,
+                    "name": STORAGE_PROVISIONER,
                     "image": "gcr.io/k8s-minikube/storage-provisioner:v5",
                     "command": ["/storage-provisioner"],
                     "imagePullPolicy": "IfNotPresent",

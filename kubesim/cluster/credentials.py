@@ -1,0 +1,17 @@
+"""The credentials of the cluster's administrator and of its controllers."""
+
+from __future__ import annotations
+
+from kubesim.api.wire import ClientCertificate
+
+ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))
+# Controllers that use another controller's ServiceAccount, as upstream.
+SHARED_ACCOUNTS = {"taint-eviction-controller": "node-controller"}
+WITHOUT_SERVICE_ACCOUNT = ("tokens-controller",)  # Uses the controller manager's credentials.
+
+
+def controller_credential(name: str) -> ClientCertificate:
+    """That of a controller's ServiceAccount, or with no name that of the controller manager itself."""
+    if not name or name in WITHOUT_SERVICE_ACCOUNT:
+        return ClientCertificate("system:kube-controller-manager")
+    return ClientCertificate(f"system:serviceaccount:kube-system:{SHARED_ACCOUNTS.get(name, name)}")
