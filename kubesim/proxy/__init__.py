@@ -25,7 +25,7 @@ Skip at first:
     feed.py, table.py, rules.py           sharing and caching between nodes
     outside.py, tunnel.py                 clients outside the cluster
     apiserver_port.py, health.py          HTTP endpoints that Pods and load balancers can reach
-    names_fallback.py                     name resolution without CoreDNS
+    dns_query.py, names_fallback.py       DNS queries, and name resolution without CoreDNS
 
 Upstream: pkg/proxy, cmd/kube-proxy.
 """

@@ -258,12 +258,12 @@ class Kernel:
         hops = self._rules_hop(connection, verdict) if connection.trace else ()
         if verdict.action in (REJECT, DROP):
             outcome = REFUSED if verdict.action == REJECT else LOST
-            return self._failed(connection, outcome, AT_SERVICE, self._failure_reason(verdict), hops)
+            return self.failed(connection, outcome, AT_SERVICE, self._failure_reason(verdict), hops)
         if not connection.arrived:
             to = (verdict.address, verdict.port, connection.protocol)
             if why := self._shared.policies.denial_reason(EGRESS, connection.source, *to):
                 denied = msgspec.structs.replace(connection, destination=verdict.address, port=verdict.port)
-                return self._failed(denied, LOST, AT_EGRESS_POLICY, why, hops)
+                return self.failed(denied, LOST, AT_EGRESS_POLICY, why, hops)
         forwarded = msgspec.structs.replace(
             connection,
             destination=verdict.address,
@@ -302,18 +302,18 @@ class Kernel:
             return with_hops(site_reply(connection), hops)
         node = self.name if connection.destination.startswith("127.") else self.routes.node_of(connection.destination)
         if not node:
-            return self._failed(connection, LOST, AT_ROUTE, f"no route leads to {connection.destination}", hops)
+            return self.failed(connection, LOST, AT_ROUTE, f"no route leads to {connection.destination}", hops)
         if node == self.name:
             if connection.destination == self.address:
                 connection = self.map_host_port(connection)
             if why := self._ingress_denial(connection, client):
                 denied = msgspec.structs.replace(connection, source=client)
-                return self._failed(denied, LOST, AT_INGRESS_POLICY, why, hops)
+                return self.failed(denied, LOST, AT_INGRESS_POLICY, why, hops)
             if (response := self._health_check_reply(connection)) is not None:
                 return with_hops(response, hops)
             handler = self._sim.network.handler(containers_on(node))
             if handler is None:
-                return self._failed(connection, REFUSED, AT_POD, NO_LISTENER, hops)
+                return self.failed(connection, REFUSED, AT_POD, NO_LISTENER, hops)
             reply: Reply = await handler(connection)
             return with_hops(reply, hops)
         return with_hops(await self._forward(msgspec.structs.replace(connection, arrived=True), node), hops)
@@ -361,13 +361,13 @@ class Kernel:
         here = kernel_of(self.name)
         there = kernel_of(node)
         if not await cross(network, here, there, connection):
-            return self._failed(connection, LOST, AT_NETWORK, f"{node} is unreachable from {self.name}", ())
+            return self.failed(connection, LOST, AT_NETWORK, f"{node} is unreachable from {self.name}", ())
         handler = network.handler(there)
         if handler is None:
-            return self._failed(connection, UNREACHABLE, AT_NETWORK, f"{node} is not a node of this cluster", ())
+            return self.failed(connection, UNREACHABLE, AT_NETWORK, f"{node} is not a node of this cluster", ())
         reply: Reply = await handler(connection)
         if not await cross(network, there, here, connection):
-            return self._failed(
+            return self.failed(
                 connection, LOST, AT_NETWORK, f"the reply from {node} cannot reach {self.name}", reply.hops
             )
         return reply
@@ -377,10 +377,10 @@ class Kernel:
         here = kernel_of(self.name)
         apiserver = self._shared.apiserver
         if apiserver is None or network.refuses(here, APISERVER):
-            return self._failed(connection, REFUSED, AT_API_SERVER, "the API server is not listening", ())
+            return self.failed(connection, REFUSED, AT_API_SERVER, "the API server is not listening", ())
         for way in ((here, APISERVER), (APISERVER, here)):
             if not await cross(network, *way, connection):
-                return self._failed(connection, LOST, AT_API_SERVER, f"{way[1]} is unreachable from {way[0]}", ())
+                return self.failed(connection, LOST, AT_API_SERVER, f"{way[1]} is unreachable from {way[0]}", ())
         hops = (Hop("node", APISERVER, "the API server"),) if connection.trace else ()
         reply = Reply(
             CONNECTED,
@@ -407,7 +407,8 @@ class Kernel:
 
     # -- packet traces ----------------------------------------------------------------------------------
 
-    def _failed(self, connection: Connection, outcome: str, hop: str, reason: str, hops: tuple[Hop, ...]) -> Reply:
+    def failed(self, connection: Connection, outcome: str, hop: str, reason: str, hops: tuple[Hop, ...]) -> Reply:
+        """The reply for a connection that ends on this node."""
         if connection.trace:
             hops = (*hops, Hop("lost" if outcome != REFUSED else "refused", self.name, reason))
         return Reply(

@@ -39,8 +39,9 @@ class PodNetwork:
         self.feed = ServiceFeed(sim, client, self.config)
         self.policies = PolicyAgent(sim, agent)
         self.kernels: dict[str, Kernel] = {}
-        self.table_resolver = TableResolver(client, self.feed)
+        self.table_resolver = TableResolver(self.feed, self.policies)
         self.resolver: Resolver = self.table_resolver
+        self.dns_outlives_control_plane = True
         self._sim = sim
         self._client = client
         self.apiserver = client.make_connection  # For programs in Pods, which send their own tokens.
@@ -52,6 +53,15 @@ class PodNetwork:
         self.traffic_reporter = TrafficReporter(sim)
         sim.trace.snapshots["kube-proxy"] = self._report_rules
         self._watching: list[asyncio.Task[None]] = []
+
+    def use_earlier_dns(self) -> None:
+        """Resolves names as in the stored runs that `use_earlier_rules` replays."""
+        from kubesim.proxy.earlier_resolver import EarlierResolver
+
+        self.table_resolver = EarlierResolver(self.feed, self.policies)
+        self.resolver = self.table_resolver
+        self.feed.watches_headless_slices = False
+        self.dns_outlives_control_plane = False
 
     def start(self) -> None:
         """Starts watching Services and NetworkPolicies."""

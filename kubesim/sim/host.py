@@ -155,6 +155,11 @@ class Host:
         """Whether the host is powered on."""
         return not self.network.is_down(self.name)
 
+    @property
+    def run_state(self) -> RunState:
+        """Its state in the log of outages. Unlike `is_on`, it changes when a shutdown begins."""
+        return self._run_state
+
     def start(self) -> None:
         """Boots the host and starts its processes in order."""
         self.network.bring_up(self.name)

@@ -8,14 +8,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from kubesim.addons.dns.manifests import ADDRESS as DNS_ADDRESS
 from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import TCP, UDP
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.kubelet.container.pod_names import resolver_of
+from kubesim.proxy.dns_query import DNS_ADDRESS, DNS_PORT
 from kubesim.proxy.endpoint import Endpoint, endpoints_of
+from kubesim.proxy.names_fallback import BUILT_IN_SERVER
 from kubesim.proxy.network_policy import (
     EGRESS,
     INGRESS,
@@ -27,7 +28,7 @@ from kubesim.proxy.network_policy import (
 )
 from kubesim.sim import subject_name
 from kubesim.why.attempts.lookups import DNS_SERVICE, missing_dns_service, other_resolver
-from kubesim.why.attempts.policies import DNS_PORT, denial_root, describe_denial, labels_of_namespace
+from kubesim.why.attempts.policies import denial_root, describe_denial, labels_of_namespace
 from kubesim.why.findings import Finding, Inspection
 from kubesim.why.observations import ROOT_CAUSE, pending_load_balancer, selected_pods
 from kubesim.why.past import History
@@ -95,6 +96,7 @@ class Connectivity:
                 cause = other_resolver(pod)
                 yield Finding(cause.text, (pod,), cause.remedy, may_be_intended=True)
         if not self._inspection.has_dns:
+            yield from self._check_queries(clients, BUILT_IN_SERVER)
             return
         service = self._past.get("Service", DNS_SERVICE)
         if service is None:
@@ -108,7 +110,7 @@ class Connectivity:
             yield Finding(f"Pods cannot resolve names, because {text}.", (service,))
         else:
             for server in list(filter(_has_address, selected_pods(self._past, service)))[:1]:
-                yield from self._check_queries(clients, server)
+                yield from self._check_queries(clients, _end(server))
 
     def _forwards_queries(self, service: Stored) -> bool:
         spec = service.object["spec"]
@@ -116,10 +118,10 @@ class Connectivity:
         targets = [endpoint.port for port in ports for endpoint in self._endpoints(service, port)]
         return spec.get("clusterIP") == DNS_ADDRESS and DNS_PORT in targets
 
-    def _check_queries(self, clients: list[Stored], server: Stored) -> Iterator[Finding]:
+    def _check_queries(self, clients: list[Stored], server: ConnectionEnd) -> Iterator[Finding]:
         """A Pod without any egress rule may be meant to open no connections, if other Pods can query the DNS."""
         for direction in (EGRESS, INGRESS):
-            denials = [self._denial(direction, _connection(pod, server, DNS_PORT, UDP)) for pod in clients]
+            denials = [self._denial(direction, ConnectionAttempt(_end(pod), server, DNS_PORT, UDP)) for pod in clients]
             for pod, denial in zip(clients, denials, strict=True):
                 if denial is not None:
                     has_rules = any(field(each.object, f"spec.{direction.lower()}") for each in denial.objects)

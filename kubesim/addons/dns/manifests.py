@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from kubesim.api.stored import Object
+from kubesim.proxy.dns_query import DNS_ADDRESS
 
 NAMESPACE = "kube-system"
 NAME = "coredns"
 SERVICE = "kube-dns"
-ADDRESS = "10.96.0.10"
 IMAGE = "registry.k8s.io/coredns/coredns:v1.14.2"
 LABELS = {"k8s-app": SERVICE}
 RBAC = "rbac.authorization.k8s.io"
@@ -68,7 +68,7 @@ SERVICE_MANIFEST: Object = {
     },
     "spec": {
         "selector": LABELS,
-        "clusterIP": ADDRESS,
+        "clusterIP": DNS_ADDRESS,
         "ports": [
             {"name": "dns", "port": 53, "protocol": "UDP", "targetPort": 53},
             {"name": "dns-tcp", "port": 53, "protocol": "TCP", "targetPort": 53},

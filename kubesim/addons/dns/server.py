@@ -1,11 +1,14 @@
-"""CoreDNS, which resolves names according to its Corefile, and the resolver in each container that queries it.
+"""CoreDNS, which resolves names according to its Corefile.
 
 Its Pods are simulated like any others, and a query must reach one of them through the Service kube-dns. The answers are
 computed here, once for all Pods. The Corefile is reloaded 30 seconds after a change (the plugin `reload`); an invalid
 one is ignored, with an error in the Pods' logs. The client has admin permissions, because the real CoreDNS reads its
 Corefile from a mounted file and needs no permission for that.
 
-Upstream: github.com/coredns/coredns; resolv.conf(5). Left out: the state of single Pods, caches, metrics, IPv6.
+This component runs on the control plane's host, but stands for Pods on other nodes. So while that host is down, and
+until a restarted component has synced, the answers come from the last known state.
+
+Upstream: github.com/coredns/coredns. Left out: the state of single Pods, caches, metrics, IPv6.
 """
 
 from __future__ import annotations
@@ -17,33 +20,21 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubesim.addons.dns.manifests import ADDRESS, NAME, NAMESPACE, SERVICE
+from kubesim.addons.dns.manifests import NAME, NAMESPACE, SERVICE
 from kubesim.api.meta import field
 from kubesim.api.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, PODS, SERVICES
 from kubesim.api.services import service_of_slice
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import (
-    ANSWERED,
-    CONNECTED,
     INTERNET_ADDRESS,
-    LOST,
     SITES,
     SITES_ADDRESS,
-    UDP,
-    Addresses,
-    Connection,
-    Hop,
-    Name,
     Record,
-    Reply,
 )
 from kubesim.api.views import Endpoint, EndpointSlice, Service
 from kubesim.client.client import Client
 from kubesim.client.informer import Informers
 from kubesim.containers.corefile import Corefile, CorefileError, Hosts, is_address, is_in_zone, parse, rewritten
-from kubesim.proxy.kernel import Kernel
-from kubesim.proxy.names_fallback import candidates
-from kubesim.proxy.packet import in_cidr
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, Simulation
 
 # -- zone ----------------------------------------------------------------------------------------------
@@ -260,21 +251,20 @@ RELOAD_SECONDS = 30.0
 CHAIN_MAX = 7  # The maximum length of a CNAME chain.
 OUTSIDE_DOMAINS = ("ai", "cn", "com", "de", "dev", "edu", "example", "gov", "io", "local.test", "net", "org", "uk")
 DOMAIN = "cluster.local"
-# The resolver's timeout and attempts for each query.
-TIMEOUT_SECONDS = 5.0
-ATTEMPTS = 2
-PORT = 53
 
 
 class CoreDns:
     """The component of the addon `dns`."""
 
-    def __init__(self, sim: Simulation, client: Client, print_: Callable[[str], None] = lambda _: None) -> None:
+    def __init__(
+        self, sim: Simulation, client: Client, print_: Callable[[str], None], previous: CoreDns | None
+    ) -> None:
         self._print = print_  # Writes a line to the logs of the CoreDNS Pods.
         self.informers = Informers(sim, client)
-        self._zone = Zone(self.informers, sim.clock)
+        self._own_zone = Zone(self.informers, sim.clock)
+        self._zone: Zone = self._own_zone if previous is None else previous._zone
         self._loop = sim.loop
-        self._corefile = Corefile()
+        self._corefile: Corefile = Corefile() if previous is None else previous._corefile
         self._maps = self.informers.of(CONFIG_MAPS, namespace=NAMESPACE)
         self._maps.add_handler(on_add=self._first, on_update=lambda _, new: self._later(new))
         self.informers.of(PODS, namespace=NAMESPACE).add_handler(on_update=self._pod_updated)
@@ -283,6 +273,8 @@ class CoreDns:
         """Runs until it is cancelled."""
         watching = asyncio.get_running_loop().create_task(self.informers.run(), name="coredns/informers")
         try:
+            await self.informers.wait_synced()
+            self._zone = self._own_zone
             await self._loop.create_future()
         finally:
             watching.cancel()
@@ -374,79 +366,3 @@ def outside(name: str, type_: str) -> Answer:
     if address == INTERNET_ADDRESS and not name.endswith(tuple(f".{domain}" for domain in OUTSIDE_DOMAINS)):
         return Answer(NXDOMAIN, is_authoritative=False)
     return Answer(NOERROR, (Record(name, A, address),) if type_ == A else (), is_authoritative=False)
-
-
-class ClusterResolver:
-    """A container's getaddrinfo, following its /etc/resolv.conf. `running` returns the current DNS server.
-
-        search NAMESPACE.svc.cluster.local svc.cluster.local cluster.local
-        nameserver 10.96.0.10
-        options ndots:5
-
-    A name with fewer than five dots is first tried with every search domain. So the short name of a Service works, and
-    an external name costs three failed queries. If the server does not respond within 5 seconds, the query is sent
-    once more.
-    """
-
-    def __init__(self, running: Callable[[], CoreDns | None]) -> None:
-        self._running = running
-
-    async def resolve(self, question: Name, kernel: Kernel, unanswered: list[Reply], /) -> Addresses:
-        """The addresses of a name, and the server's responses."""
-        if is_address(question.name):
-            return Addresses((question.name,), question.name)
-        if question.name == "localhost":
-            return Addresses(("127.0.0.1",), question.name)
-        hops: tuple[Hop, ...] = ()
-        reason = NXDOMAIN
-        exists = Answer(NXDOMAIN)
-        for full in candidates(question):
-            failure, answer, told = await self._ask(full, question, kernel, unanswered)
-            hops = (*hops, *told)
-            if failure:
-                return Addresses(reason=failure, hops=hops, unanswered=unanswered[-1])
-            if answer.code == NOERROR and any(record.type == question.type for record in answer.records):
-                addresses = tuple(record.data for record in answer.records if record.type == A)
-                return Addresses(addresses, full, "", *answer[1:], hops)
-            if answer.code == NOERROR or exists.code != NOERROR:
-                exists = answer
-            reason = SERVFAIL if answer.code == SERVFAIL else reason
-        reason = "" if exists.code == NOERROR else reason
-        return Addresses((), "", reason, *exists[1:], hops)
-
-    async def _ask(
-        self, full: str, question: Name, kernel: Kernel, unanswered: list[Reply]
-    ) -> tuple[str, Answer, tuple[Hop, ...]]:
-        """Sends one query; returns a failure reason ("" on success), the answer, and the traced hops."""
-        server = question.server or (ADDRESS if question.asks_cluster else "")
-        if not server or not is_in_cluster(server, kernel):
-            return "", outside(full, question.type), ()  # The node's DNS server, or a public one.
-        packet = Connection(
-            question.source, server, PORT, UDP, full.encode(), trace=question.trace, probing=question.trace
-        )
-        hops: tuple[Hop, ...] = ()
-        for _ in range(ATTEMPTS):
-            reply = await kernel.connect(packet)
-            hops = (*hops, *reply.hops)
-            running = self._running()
-            if reply.outcome in (ANSWERED, CONNECTED) and reply.container == NAME and running is not None:
-                answer = running.ask(full, question.type)
-                said = ", ".join(record.data for record in answer.records) or answer.code
-                where = f"{reply.namespace}/{reply.pod}"
-                told = Hop(
-                    "dns", kernel.name, f"{where}: {full} is {said}", facts={"server": where, "code": answer.code}
-                )
-                return "", answer, (told,) if question.trace else ()
-            unanswered.append(reply)
-            if not question.trace and reply.outcome == LOST:
-                await asyncio.sleep(TIMEOUT_SECONDS)
-        reason = f"no DNS server answers at {server} ({reply.reason})" if reply.reason else "timeout"
-        lost = Hop("dns", kernel.name, reason)
-        return "timeout", Answer(NXDOMAIN), (*hops, lost) if question.trace else ()
-
-
-def is_in_cluster(address: str, kernel: Kernel) -> bool:
-    """Whether an address is in one of the cluster's networks, even if no Service or Pod has it."""
-    if in_cidr(address, kernel.config.service_cidr):
-        return True
-    return kernel.table.has_address(address) or bool(kernel.routes.node_of(address))

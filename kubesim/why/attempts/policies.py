@@ -9,6 +9,8 @@ from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.traffic import AT_INGRESS_POLICY, TCP
 from kubesim.phrases import join_names
+from kubesim.proxy.dns_query import DNS_PORT
+from kubesim.proxy.names_fallback import BUILT_IN_SERVER
 from kubesim.proxy.network_policy import (
     EGRESS,
     INGRESS,
@@ -24,7 +26,6 @@ from kubesim.why.past import History
 from kubesim.why.root_cause import RootCause
 from kubesim.why.state import labels_of
 
-DNS_PORT = 53
 RULES_MAX = 3
 
 NamespaceLabels = Callable[[str], Mapping[str, str]]
@@ -35,9 +36,12 @@ def connection_of(past: History, case: Case) -> tuple[str, ConnectionAttempt]:
     failure = case.attempt.failure
     pods = (pod_at(past, failure.source, case.revision), target_pod(past, case))
     source, target = (None if pod is None else (past.get("Pod", pod.key) or pod).object for pod in pods)
-    ends = ConnectionEnd(failure.source, source), ConnectionEnd(failure.address, target)
+    is_built_in_dns = not case.attempt.port and failure.address == BUILT_IN_SERVER.address
+    destination = BUILT_IN_SERVER if is_built_in_dns else ConnectionEnd(failure.address, target)
     direction = INGRESS if failure.hop == AT_INGRESS_POLICY else EGRESS
-    return direction, ConnectionAttempt(*ends, failure.port, failure.protocol)
+    return direction, ConnectionAttempt(
+        ConnectionEnd(failure.source, source), destination, failure.port, failure.protocol
+    )
 
 
 def isolating_policies(past: History, direction: str, connection: ConnectionAttempt) -> list[Object]:
@@ -132,6 +136,8 @@ def labels_of_namespace(past: History, name: str) -> Mapping[str, str]:
 
 
 def _describe_end(end: ConnectionEnd) -> str:
+    if end is BUILT_IN_SERVER:
+        return "the cluster's DNS server"
     return end.address if end.pod is None else named("Pod", f"{end.namespace}/{end.pod['metadata']['name']}")
 
 

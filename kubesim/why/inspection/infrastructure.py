@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubesim.addons.dns.resolver import ClusterResolver
 from kubesim.addons.dns.server import DOMAIN, A, CoreDns
 from kubesim.api.meta import field
 from kubesim.api.resources import CONFIG_MAPS, SERVICES
@@ -18,8 +19,9 @@ from kubesim.why.root_cause import RootCause
 
 def dns_answers(cluster: SimCluster, namespace: str) -> Iterator[Finding]:
     """Computes CoreDNS's answer for a Service with a cluster IP, and for each ExternalName Service of a namespace."""
-    server = cluster.running("dns")
-    if not isinstance(server, CoreDns):
+    resolver = cluster.pod_network.resolver
+    server = resolver.server if isinstance(resolver, ClusterResolver) else None
+    if server is None:
         yield Finding("Pods cannot resolve names, because CoreDNS is not running.", root=RootCause("dns", "crash"))
         return
     name = f"kube-dns.kube-system.svc.{DOMAIN}"
