@@ -3,8 +3,14 @@
 from __future__ import annotations
 
 from kubesim.cluster.sim_cluster import SimCluster
+from kubesim.kubectl.earlier_rules import ALL_EARLIER_RULES
+from kubesim.runtime.earlier_image_guesses import EarlierImageGuesses
 
 
 def use_earlier_rules(cluster: SimCluster) -> None:
     """Call it before the cluster starts."""
     cluster.sim.chance.bootstrap_uid_stream = "uid"
+    if (guesses := cluster.registries.guesses) is not None:
+        cluster.registries.guesses = EarlierImageGuesses(guesses.profile)
+    cluster.kubectl.earlier_rules = ALL_EARLIER_RULES
+    cluster.pod_network.use_earlier_dns()

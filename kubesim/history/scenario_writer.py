@@ -93,13 +93,13 @@ class ScenarioWriter:
         if self._initial:
             initial = [obj for kind in PREREQUISITES for obj in self._initial if obj["kind"] == kind]
             initial += [obj for obj in self._initial if obj["kind"] not in PREREQUISITES]
-            yield 0.0, {"at": "0s", "kubectl": self._apply(first, initial)}
+            yield 0.0, {"at": "0s", "kubectl": one_or_list(self._apply(first, initial))}
         for number, group in enumerate(together(self.deeds, together_seconds), 1):
             commands = []
             for command, alike in groupby(group, key=lambda deed: deed.kubectl):
                 objects = [deed.applied for deed in alike if deed.applied is not None]
-                commands.append(self._apply(named(number, objects[0]), objects) if objects else command)
-            step = group[0].other or {"kubectl": commands if len(commands) > 1 else commands[0]}
+                commands += self._apply(named(number, objects[0]), objects) if objects else [command]
+            step = group[0].other or {"kubectl": one_or_list(commands)}
             yield group[0].seconds, {"at": self.at(group[0].seconds), **step}
 
     def expectation(self, stored: Stored) -> Object:
@@ -111,7 +111,12 @@ class ScenarioWriter:
         check |= {"namespace": namespace} if namespace else {}
         return {"eventually": check, "say": f"{kind} {stored.name} has {pluralize(ready, 'ready Pod')}"}
 
-    def _apply(self, name: str, objects: list[Object]) -> str:
+    def _apply(self, name: str, objects: list[Object]) -> list[str]:
+        """Definitions get separate files, because kubectl looks up all kinds of a file before it writes."""
+        parts = groupby(objects, key=lambda obj: obj["kind"] == "CustomResourceDefinition")
+        return [self._apply_file(name, list(part)) for _, part in parts]
+
+    def _apply_file(self, name: str, objects: list[Object]) -> str:
         name = UNSAFE_IN_PATH.sub("-", name)[:PATH_LENGTH_MAX]
         path = f"{name}.yaml"
         numbers = count(2)
@@ -132,6 +137,11 @@ class ScenarioWriter:
         if self._namespace(stored):
             made["metadata"] = {"name": stored.name, "namespace": stored.namespace, **made["metadata"]}
         return made
+
+
+def one_or_list(commands: list[str]) -> str | list[str]:
+    """The value of a step's `kubectl`."""
+    return commands if len(commands) > 1 else commands[0]
 
 
 def scenario_named(name: str, spec: Object) -> Object:
@@ -200,7 +210,8 @@ def commands_for(change: Change, namespace: str) -> list[str] | None:
         return [f"set image {target} {images}"]
     if change.kind == "Pod" and resources_of(before) != resources_of(after):
         return [f"patch {target} --subresource=resize {spec_patch(resources_of(after))}"]
-    return [f"rollout restart {target}"] if only_restarted(before, after) else None
+    is_restart = only_restarted(before, after) and not field(now, "spec.paused")  # kubectl refuses a paused one.
+    return [f"rollout restart {target}"] if is_restart else None
 
 
 def spec_patch(spec: Object) -> str:

@@ -6,7 +6,7 @@ verbs.txt is the table of verbs and flags. `command` parses a command line with 
 """
 
 from kubesim.kubectl.command import Command, parse_command
-from kubesim.kubectl.errors import KubectlError, KubectlWarning, RefusedError
+from kubesim.kubectl.errors import KubectlError, RefusedError
 from kubesim.kubectl.kubectl import Kubectl, Output, apply_object
 from kubesim.kubectl.manifests import Manifest, ManifestError, compose, parse_manifests, read_manifests
 
@@ -14,7 +14,6 @@ __all__ = [
     "Command",
     "Kubectl",
     "KubectlError",
-    "KubectlWarning",
     "Manifest",
     "ManifestError",
     "Output",

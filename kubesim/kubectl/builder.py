@@ -24,6 +24,7 @@ from kubesim.api.wire import Options
 from kubesim.kubectl.command import matching as matching
 from kubesim.kubectl.command import resource_named
 from kubesim.kubectl.documents import Document, documents
+from kubesim.kubectl.earlier_rules import EarlierRule
 from kubesim.kubectl.errors import FAILURES, KubectlError, RefusedError, namespace_mismatch, quoted, with_source
 from kubesim.kubectl.manifests import Manifest
 from kubesim.kubectl.session import Session
@@ -124,7 +125,7 @@ async def named(session: Session, words: Sequence[str], *, all_by_default: bool 
         resources = await resources_for(session, kind)
         if name and len(resources) > 1:  # A category, such as `all`.
             unknown = f"the server doesn't have a resource type {quoted(kind)}"
-            session.reject(KubectlError(unknown if "/" in words[0] else "you must specify only one resource"))
+            raise KubectlError(unknown if "/" in words[0] else "you must specify only one resource")
         for resource in resources:
             everywhere = command.switch("all-namespaces")
             if name and everywhere and resource.namespaced:
@@ -270,25 +271,26 @@ def parsed_selector(text: str) -> Selector:
 
 
 async def info_of(session: Session, document: Document, earlier: Sequence[Info] = ()) -> Info:
-    """A document with its resource and namespace. In a step, an `earlier` document may define its kind."""
+    """A document with its resource and namespace. `earlier` are the documents before it in the same command."""
     obj, source, place, manifest = document
     name = obj["metadata"].get("name") or ""
     namespace = obj["metadata"].get("namespace") or ""
     resource = await resource_of(session, obj)
+    if resource is None and session.follows(EarlierRule.DEFINITION_IN_SAME_FILE):
+        resource = _about_to_be_defined(obj, earlier)
     if resource is None:
         words = f'no matches for kind "{obj["kind"]}" in version "{obj.get("apiVersion", "")}"'
-        which = f'name: "{name}" namespace: "{namespace}" from "{source}"'
-        session.reject(
-            KubectlError(f"resource mapping not found for {which}: {words}\nensure CRDs are installed first")
-        )
-        resource = _about_to_be_defined(obj, earlier)
-        if resource is None:
+        if session.is_step and _about_to_be_defined(obj, earlier):
+            raise KubectlError(f"{words}; ensure CRDs are installed first, with a separate file and command")
+        if session.is_step:
             raise KubectlError(f"{words}; check apiVersion and kind")
+        which = f'name: "{name}" namespace: "{namespace}" from "{source}"'
+        raise KubectlError(f"resource mapping not found for {which}: {words}\nensure CRDs are installed first")
     given = session.command.flag("namespace")
     if not resource.namespaced:
         namespace = ""
     elif namespace and given and namespace != given:
-        session.reject(namespace_mismatch(namespace, given))
+        raise namespace_mismatch(namespace, given)
     elif not session.command.switch("local"):
         namespace = namespace or session.namespace
     obj = with_fields(obj, {"namespace": namespace or None}, "metadata")

@@ -19,7 +19,8 @@ from kubesim.api.validation.metadata import label_value
 from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
 from kubesim.kubectl.builder import Info, continue_on_error, has_files
 from kubesim.kubectl.documents import from_yaml
-from kubesim.kubectl.errors import FAILURES, KubectlError, aggregate, quoted
+from kubesim.kubectl.earlier_rules import EarlierRule
+from kubesim.kubectl.errors import KubectlError, aggregate, quoted
 from kubesim.kubectl.patches import PATCH_TYPES, patched
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
@@ -54,8 +55,7 @@ async def patch(session: Session) -> None:
     if command.switch("local") and command.arguments:
         raise KubectlError("cannot specify --local and server resources")
     infos = await objects_to_change(session, command.arguments, needs_objects=False, latest=False)
-    if not infos and not session.failures:
-        session.reject(KubectlError("no objects passed to patch"))
+    _check_has_objects(session, infos)
     for info in infos:
         with continue_on_error(session, info):
             try:
@@ -69,6 +69,11 @@ async def patch(session: Session) -> None:
                 kind = f"{info.resource.api_version}, Kind={info.resource.kind}"
                 raise KubectlError(f"{patch_type} is not supported by {kind}: {error}") from None
             printer.print(obj, "patched (no change)" if obj == info.object else "patched")
+
+
+def _check_has_objects(session: Session, infos: list[Info]) -> None:
+    if not (infos or session.failures or session.follows(EarlierRule.CHANGES_NO_OBJECTS)):
+        raise KubectlError(f"no objects passed to {session.command.verb.name}")
 
 
 def _patch_of(session: Session, patch_type: str) -> Any:
@@ -87,7 +92,7 @@ def _patch_of(session: Session, patch_type: str) -> Any:
         if text.lstrip().startswith("{"):  # The real kubectl treats it as JSON and sends it.
             words = syntax_error(text) or str(error)
             prefix = "" if patch_type == STRATEGIC_MERGE_PATCH else "error decoding patch: "
-            session.reject(BadRequestError(prefix + words))
+            raise BadRequestError(prefix + words) from None
     try:
         return from_yaml(text)
     except ValueError as error:
@@ -199,12 +204,9 @@ async def scale(session: Session) -> None:
     printer = Printer(session)
     replicas = int(command.flag("replicas"))
     if replicas < 0:
-        session.reject(
-            KubectlError("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
-        )
+        raise KubectlError("The --replicas=COUNT flag is required, and COUNT must be greater than or equal to 0")
     infos = await objects_to_change(session, command.arguments, needs_objects=False, latest=False)
-    if not infos and not session.failures:
-        session.reject(KubectlError("no objects passed to scale"))
+    _check_has_objects(session, infos)
     if command.flag("resource-version") and len(infos) > 1:
         raise KubectlError("cannot use --resource-version with multiple resources")
     for info in infos:
@@ -219,12 +221,9 @@ async def scale(session: Session) -> None:
 
 async def _wait_for_replicas(session: Session, info: Info, replicas: int) -> None:
     end = deadline(session.command.seconds("timeout"))
-    try:
-        async with in_time(end, f'timed out waiting for "{info.name}" to be synced'):
-            while field(await session.send("get", *info[:3], subresource="scale"), "status.replicas") != replicas:  # noqa: ASYNC110
-                await asyncio.sleep(POLL_SECONDS)
-    except FAILURES as error:
-        session.reject(error)
+    async with in_time(end, f'timed out waiting for "{info.name}" to be synced'):
+        while field(await session.send("get", *info[:3], subresource="scale"), "status.replicas") != replicas:  # noqa: ASYNC110
+            await asyncio.sleep(POLL_SECONDS)
 
 
 async def _set_replicas(session: Session, info: Info, replicas: int) -> None:

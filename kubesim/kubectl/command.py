@@ -28,7 +28,6 @@ MEANT = {"list": "get", "ps": "get", "rm": "delete"}  # Suggestions for verbs fr
 NOT_BUILT = ("alpha", "kuberc", "plugin", "proxy")
 # A backslash at the end of a line. Quoted text is matched first, so that it can be kept.
 LINE_CONTINUATION = re.compile(r"""(?P<quoted>'[^']*'|"(?:\\.|[^"\\])*"|\\[^\n])|\\\n""", re.DOTALL)
-SPACED_VALUES = ("background", "foreground", "orphan", "strict", "warn", "ignore")
 TYPOS_MAX = 2
 
 
@@ -40,7 +39,6 @@ class Command(msgspec.Struct, frozen=True):
     rest: tuple[str, ...] = ()
     verb: Verb = msgspec.field(default_factory=root)
     has_dashes: bool = False
-    mistakes: tuple[str, ...] = ()  # The syntax errors that a step tolerates.
 
     @property
     def arguments(self) -> tuple[str, ...]:
@@ -83,12 +81,6 @@ def parse_command(line: str) -> Command:
     words = split(line)
     if not words:
         raise KubectlError("the command is empty; for example: kubectl scale deployment/web --replicas=3")
-    mistakes = []
-    # Unlike in the real kubectl, `--cascade orphan` is one flag.
-    for at in reversed(range([*words, "--"].index("--") - 1)):
-        if words[at] in ("--cascade", "--validate", "--wait") and words[at + 1] in (*BOOLEANS, *SPACED_VALUES):
-            words[at : at + 2] = ["=".join(words[at : at + 2])]
-            mistakes.append(f"the value of this flag needs an equals sign: {words[at]}")
     verb, _, stranger = find_verb(words)
     if stranger and not verb.function:
         what = f'{verb.name} action "{stranger}"' if verb.path else f'kubectl verb "{stranger}"'
@@ -96,11 +88,9 @@ def parse_command(line: str) -> Command:
             f"{unknown(what, stranger, list(verb.children))} (available: {', '.join(sorted(verb.children))})"
         )
     try:
-        command = parse_words(words, verb.groups["steps"].local_flags)
+        return parse_words(words)
     except KubectlError as error:
         raise KubectlError(in_one_sentence(error, verb)) from None
-    mistakes += [f"unknown flag: --{name}" for name in command.flags if name not in verb.flags]
-    return msgspec.structs.replace(command, mistakes=tuple(mistakes))
 
 
 def in_one_sentence(error: KubectlError, verb: Verb) -> str:
@@ -122,8 +112,8 @@ def split(line: str) -> list[str]:
     return words[1:] if words[:1] == ["kubectl"] else words
 
 
-def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) -> Command:
-    """Parses the words after `kubectl`. `tolerated` flags are accepted even if the verb does not have them."""
+def parse_words(parts: Sequence[str]) -> Command:
+    """Parses the words after `kubectl`."""
     # Python represents an invalid UTF-8 byte as a lone surrogate. It is kept only in a --from-literal value.
     parts = [
         part if "--from-literal" in (before, part.partition("=")[0]) else re.sub("[\ud800-\udfff]", "\ufffd", part)
@@ -138,7 +128,6 @@ def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) 
     queue = iter(others)
     has_dashes = False
     flags: dict[str, tuple[str, ...]] = {}
-    known = (tolerated or {}) | verb.flags
     for part in queue:
         if has_dashes := part == "--":
             break
@@ -146,7 +135,7 @@ def parse_words(parts: Sequence[str], tolerated: dict[str, Flag] | None = None) 
             words.append(part)
             continue
         try:
-            for flag, value in _long(verb, known, part, queue) if part.startswith("--") else _short(known, part, queue):
+            for flag, value in _long(verb, part, queue) if part.startswith("--") else _short(verb.flags, part, queue):
                 flags[flag.name] = (*flags.get(flag.name, ()), _checked(flag, value))
         except ValueError as error:
             code = 2 if verb.name == "diff" else 1  # For diff, 1 means that there are differences.
@@ -183,9 +172,9 @@ def find_verb(parts: Sequence[str]) -> tuple[Verb, list[str], str]:
     return verb, others, ""
 
 
-def _long(verb: Verb, known: dict[str, Flag], part: str, queue: Iterator[str]) -> Iterator[tuple[Flag, str]]:
+def _long(verb: Verb, part: str, queue: Iterator[str]) -> Iterator[tuple[Flag, str]]:
     name, equals, given = part[2:].partition("=")
-    flag = known.get(name.replace("_", "-"))
+    flag = verb.flags.get(name.replace("_", "-"))
     if not name or name.startswith("-"):
         raise ValueError(f"bad flag syntax: {part}")
     if flag is None:

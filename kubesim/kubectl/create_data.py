@@ -140,11 +140,10 @@ def entries(
 def _of_env_file(session: Session, path: str, environment: Mapping[str, str]) -> Iterator[tuple[str, bytes]]:
     for number, data in enumerate(_read(session, path).removeprefix(BOM_UTF8).split(b"\n"), start=1):
         try:
-            data.decode()
+            line = data.decode().removesuffix("\r").lstrip()
         except UnicodeDecodeError:
             words = f"env file {path} contains invalid utf8 bytes at line {number}: [{' '.join(map(str, data))}]"
-            session.reject(KubectlError(words))
-        line = data.decode(errors="replace").removesuffix("\r").lstrip()
+            raise KubectlError(words) from None
         key, equals, value = line.partition("=")
         if line and not key.startswith("#"):
             yield check_variable(key), (value if equals else environment.get(key, "")).encode()

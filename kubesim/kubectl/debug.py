@@ -113,7 +113,7 @@ async def _in_copy(session: Session, info: Info) -> tuple[str, str]:
     for container, image in images.items():
         if not REFERENCE.fullmatch(image):
             words = f"invalid image name {quoted(image)} for container {quoted(container)}: invalid reference format"
-            session.reject(KubectlError(words))
+            raise KubectlError(words)
     name = session.command.flag("container")
     spec = with_fields(info.object["spec"], {"ephemeralContainers": None})
     spec = spec if command.switch("same-node") else with_fields(spec, {"nodeName": None})

@@ -23,10 +23,6 @@ IMMEDIATE = (
     "Immediate deletion does not wait for confirmation that the running resource has been terminated. "
     "The resource may continue to run on the cluster indefinitely."
 )
-NOT_FORCED = (
-    "without --force, --grace-period=0 means 1 second, and the Pod stays Terminating if its node is down; "
-    "add --force, or use --now instead"
-)
 
 
 async def delete(session: Session) -> None:
@@ -51,9 +47,6 @@ async def delete(session: Session) -> None:
     for info in infos:
         with continue_on_error(session, info, "deleting"), suppress(*ignored):
             deleted.append(await delete_one(session, info, options))
-    is_graceful = any(field(each.object, "metadata.deletionGracePeriodSeconds") for each in deleted)
-    if is_graceful and int(command.flag("grace-period")) == 0:
-        session.mistakes.append(NOT_FORCED)
     if command.switch("wait") and not (session.is_step or session.dry_run or session.failures):
         await wait_for_deletion(session, deleted, command.seconds("timeout"))
 
@@ -65,9 +58,9 @@ def _grace(session: Session) -> int:
     is_forced = command.switch("force")
     is_now = command.switch("now")
     if is_now and grace != -1:
-        session.reject(KubectlError("--now and --grace-period cannot be specified together"))
+        raise KubectlError("--now and --grace-period cannot be specified together")
     if is_forced and (is_now or grace > 0):
-        session.reject(KubectlError("--force and --grace-period greater than 0 cannot be specified together"))
+        raise KubectlError("--force and --grace-period greater than 0 cannot be specified together")
     if is_forced and grace <= 0:
         session.warn(IMMEDIATE)
         return 0

@@ -33,10 +33,6 @@ class RefusedError(KubectlError):
     """The API server rejected an object of a manifest; the message names the file and line."""
 
 
-class KubectlWarning(UserWarning):
-    """A step succeeded, but its command has a mistake. Usually, the real kubectl rejects it."""
-
-
 FAILURES = (KubectlError, ApiError, TransportError)
 
 

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import itertools
 import os
-import warnings
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
@@ -23,7 +22,8 @@ from kubesim.api.session import STDERR, STDOUT
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
 from kubesim.kubectl.command import Command, in_one_sentence, parse_command, parse_words, split
-from kubesim.kubectl.errors import FAILURES, KubectlError, KubectlWarning, format_errors
+from kubesim.kubectl.earlier_rules import EarlierRule
+from kubesim.kubectl.errors import FAILURES, KubectlError, format_errors
 from kubesim.kubectl.login import entry_of, own_config
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.terminal import StepTerminal, Terminal
@@ -85,6 +85,7 @@ class Kubectl:
         self.client = client
         self.folder = folder or Path()
         self.config = own_config(namespace)
+        self.earlier_rules = EarlierRule.NONE
         self.make_connection: ConnectionFactory | None = client.make_connection
         if self.make_connection is None and hasattr(client.transport, "access"):
             self.make_connection = partial(_remote_connection, client)
@@ -145,24 +146,15 @@ class Kubectl:
             terminal.write(STDERR, text.encode(errors="surrogateescape"))
         return code or int(bool(errors))
 
-    async def run(
-        self, line: str, tell: Callable[[str], object] | None = None, *, warn: Callable[[str], object] | None = None
-    ) -> list[str]:
+    async def run(self, line: str, tell: Callable[[str], object] | None = None) -> list[str]:
         """Runs one command line as a step, and returns the printed lines; `tell` is called with each of them.
 
-        The scenario controls time, so `delete` does not wait, and `rollout status` waits only with --watch or
-        --timeout. The first error is raised: an ApiError, or a KubectlError with the file and line. For a
-        mistake that only steps tolerate, it calls `warn`, or by default issues a KubectlWarning.
+        The scenario controls time, so `delete` does not wait. The first error is raised: an ApiError, or a
+        KubectlError with the file and line.
         """
-        return await self.execute(parse_command(line), tell, warn=warn)
+        return await self.execute(parse_command(line), tell)
 
-    async def execute(
-        self,
-        command: Command,
-        tell: Callable[[str], object] | None = None,
-        *,
-        warn: Callable[[str], object] | None = None,
-    ) -> list[str]:
+    async def execute(self, command: Command, tell: Callable[[str], object] | None = None) -> list[str]:
         """Carries out a parsed step."""
         self.check(command)
         # Print the lines of a write command together, or they would be interleaved with the controllers' activity.
@@ -179,12 +171,6 @@ class Kubectl:
         if is_write and tell is not None:
             for line in terminal.lines:
                 tell(line)
-        for mistake in dict.fromkeys(session.mistakes):
-            message = f'the step "kubectl {" ".join(command.words)}" should be corrected: {mistake}'
-            if warn is None:
-                warnings.warn(message, KubectlWarning, stacklevel=3)  # The line that awaits `run`.
-            else:
-                warn(message)
         return terminal.lines
 
     @classmethod

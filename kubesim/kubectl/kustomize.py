@@ -182,7 +182,7 @@ def _gather(
         raise KubectlError(f"the built-in kustomize loads at most {KUSTOMIZATIONS_MAX} kustomizations in one build")
     path, plan = _read_plan(session, folder)
     try:
-        _check_entries(session, path, plan)
+        _check_entries(path, plan)
         for name in [*plan.get("resources", ()), *plan.get("bases", ())]:
             inner = posixpath.normpath(posixpath.join(folder, name))
             if session.terminal.list_folder(inner) is None:
@@ -264,14 +264,14 @@ def _below(folder: str, name: str) -> str:
     return name
 
 
-def _check_entries(session: Session, path: str, plan: Object) -> None:
+def _check_entries(path: str, plan: Object) -> None:
     listed = plan | {
         "target": [entry.get("target") or {} for entry in plan.get("patches", ())],
         "generatorOptions": [plan.get("generatorOptions", {})],
     }
     for key, known in ENTRY_FIELDS.items():
         for name in (name for entry in listed.get(key, ()) for name, _ in entry.items() if name not in known):
-            session.reject(KubectlError(f'{path}: the built-in kustomize does not support the field "{key}.{name}"'))
+            raise KubectlError(f'{path}: the built-in kustomize does not support the field "{key}.{name}"')
 
 
 def _duplicate_error(items: list[Item]) -> KubectlError | None:
@@ -306,8 +306,7 @@ def _generate(session: Session, folder: str, kind: str, entry: Object, items: li
     if base is not None and is_new:
         raise KubectlError(f"merging from generator: {kind} {name} exists; behavior must be merge or replace")
     if base is None and not is_new:
-        missing = f"merging from generator: {kind} {name} does not exist; cannot merge or replace"
-        base = _in_namespace(session, named, entry.get("namespace"), missing)[0]
+        raise _not_found(f"merging from generator: {kind} {name} does not exist; cannot merge or replace", named)
     if base is None:
         items.append(Item(obj, needs_hash=not options.get("disableNameSuffixHash")))
         return
@@ -316,31 +315,26 @@ def _generate(session: Session, folder: str, kind: str, entry: Object, items: li
     base.needs_hash &= not options.get("disableNameSuffixHash")
 
 
-def _in_namespace(session: Session, named: list[Item], namespace: str | None, missing: str) -> list[Item]:
-    """The items in a namespace, or the error `missing`. A step falls back to other namespaces, with a warning."""
-    if not named:
-        raise KubectlError(missing)
-    found = [item for item in named if item.has_been_in(namespace)]
-    if not found:
-        session.reject(KubectlError(f'{missing}; specify its namespace, "{named[0].namespace}"'))
-    return found or named
+def _not_found(words: str, elsewhere: list[Item]) -> KubectlError:
+    """The error for a missing item. `elsewhere` are the items of that name in other namespaces."""
+    return KubectlError(f'{words}; specify its namespace, "{elsewhere[0].namespace}"' if elsewhere else words)
 
 
 def _transform(session: Session, folder: str, plan: Object, items: list[Item]) -> list[Item]:
     """Runs the transformers of a kustomization in kustomize's order."""
     old = [{"patch" if "\n" in text else "path": text} for text in plan.get("patchesStrategicMerge", ())]
     for patch, entry in _patches(session, folder, [*old, *plan.get("patches", ())]):
-        items = _patch(session, items, patch, entry)
+        items = _patch(items, patch, entry)
     for item in items:
         _set_metadata(plan, item)
     for patch, entry in _patches(session, folder, plan.get("patchesJson6902", [])):
-        items = _patch(session, items, patch, entry)
+        items = _patch(items, patch, entry)
     if error := _duplicate_error(items):
-        session.reject(error)
+        raise error
     for entry in plan.get("replicas", ()):
         scaled = [item for item in items if entry["name"] in item.names and item.object["kind"] in SCALABLE]
         if not scaled:
-            session.reject(KubectlError(f"resource with name {entry['name']} does not match a {' or '.join(SCALABLE)}"))
+            raise KubectlError(f"resource with name {entry['name']} does not match a {' or '.join(SCALABLE)}")
         for item in scaled:
             item.object = with_fields(item.object, {"replicas": entry["count"]}, "spec")
     for entry in plan.get("images", ()):
@@ -357,7 +351,7 @@ def _patches(session: Session, folder: str, listed: list[Object]) -> Iterator[tu
             yield patch, entry
 
 
-def _patch(session: Session, items: list[Item], patch: Any, entry: Object) -> list[Item]:
+def _patch(items: list[Item], patch: Any, entry: Object) -> list[Item]:
     """Applies a patch. Without a target, it applies to the object with the patch's kind, namespace and name."""
     target = entry.get("target")
     if target is None and isinstance(patch, list):
@@ -366,8 +360,11 @@ def _patch(session: Session, items: list[Item], patch: Any, entry: Object) -> li
     matcher = LimitedMatcher()
     chosen = [item for item in items if _matches_target(item, wanted, matcher)]
     if target is None:
-        missing = f"no resource matches strategic merge patch {patch['kind']}/{patch['metadata']['name']}"
-        chosen = _in_namespace(session, chosen, patch["metadata"].get("namespace"), missing)
+        named = chosen
+        chosen = [item for item in named if item.has_been_in(patch["metadata"].get("namespace"))]
+        if not chosen:
+            subject = f"{patch['kind']}/{patch['metadata']['name']}"
+            raise _not_found(f"no resource matches strategic merge patch {subject}", named)
     if isinstance(patch, dict) and patch.get("$patch") == "delete":
         return [item for item in items if item not in chosen]
     for item in chosen:

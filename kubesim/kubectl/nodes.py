@@ -20,6 +20,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.metadata import label_value, qualified_name
 from kubesim.api.wire import STRATEGIC_MERGE_PATCH, Options
 from kubesim.kubectl.builder import Info, continue_on_error, parsed_selector, resource_for, select
+from kubesim.kubectl.earlier_rules import EarlierRule
 from kubesim.kubectl.errors import KubectlError, PlainError, aggregate
 from kubesim.kubectl.printing import DRY_RUN, Printer
 from kubesim.kubectl.session import Session
@@ -53,15 +54,11 @@ async def taint(session: Session) -> None:
     except ValueError as error:
         raise command.misused(str(error)) from None
     _check_taints(session, added, removed)
-    try:
-        await _check_is_node_type(session, names[0])
-    except KubectlError as error:
-        session.reject(error)
-        names = ["nodes", *names]
+    await _check_is_node_type(session, names[0])
     if len(names) < 2 and not command.switch("all") and not command.flag("selector"):
         raise KubectlError("at least one resource name must be specified since 'all' parameter is not set")
     if command.switch("all") and command.flag("selector"):
-        session.reject(KubectlError("setting 'all' parameter with a non empty selector is prohibited"))
+        raise KubectlError("setting 'all' parameter with a non empty selector is prohibited")
     is_mixed = command.switch("overwrite") or (added and removed)
     for info in await _nodes(session, names[1:]):
         with continue_on_error(session, info):
@@ -94,12 +91,10 @@ def _check_taints(session: Session, added: list[Object], removed: list[Object]) 
             shown = f"{{{each['key']} {each.get('value', '')} {each['effect']} <nil>}}"
             raise session.command.misused(f"duplicated taints with the same key and effect: {shown}")
     for pair in (f"{each['key']}={each['value']}" for each in removed if "value" in each and "effect" not in each):
-        session.reject(session.command.misused(f"invalid taint spec: {pair}, {'; '.join(qualified_name(pair))}"))
+        raise session.command.misused(f"invalid taint spec: {pair}, {'; '.join(qualified_name(pair))}")
     both = ", ".join(f"{each['key']}={each.get('effect', '')}" for each in removed if _matches(each, added))
     if both:
-        session.reject(
-            KubectlError(f"can not both modify and remove the following taint(s) in the same command: {both}")
-        )
+        raise KubectlError(f"can not both modify and remove the following taint(s) in the same command: {both}")
 
 
 def _matches(wanted: Object, taints: list[Object]) -> list[Object]:
@@ -191,8 +186,10 @@ async def _leaving(session: Session, node: str) -> tuple[list[Stored], list[str]
     for pod in (await session.client.list(PODS, "", options)).items:
         if MIRROR_POD in annotations_of(pod.object) or _is_overdue(session, pod):
             continue
-        flags = [flag for flag in _flags_needed(pod.object) if flag != "delete-emptydir-data" or not session.is_step]
-        if "ignore-daemonsets" in flags and not session.is_step and (owner := controller_of(pod.object)):
+        flags = _flags_needed(pod.object)
+        if session.follows(EarlierRule.DRAIN_CHECKS_LESS):
+            flags = [flag for flag in flags if flag != "delete-emptydir-data"]
+        elif "ignore-daemonsets" in flags and (owner := controller_of(pod.object)):
             try:
                 await session.client.get(DAEMON_SETS, owner["name"], pod.namespace)
             except ApiError as error:

@@ -73,7 +73,7 @@ def _check_run(session: Session, *, attaches: bool) -> None:
     if not image:
         raise KubectlError("--image is required")
     if not REFERENCE.fullmatch(image):
-        session.reject(KubectlError(f"Invalid image name {quoted(image)}: invalid reference format"))
+        raise KubectlError(f"Invalid image name {quoted(image)}: invalid reference format")
     for is_wrong, words in (
         (
             command.switch("tty") and not command.switch("stdin"),

@@ -209,7 +209,7 @@ async def env(session: Session) -> None:
 
     def containers(info: Info) -> list[Object]:
         found = _containers(info, _pattern(session))
-        if not found and session.is_step:  # It prints no warnings, and a stored step may expect this refusal.
+        if not found and session.is_step:  # It prints no warnings, so the mistake would go unnoticed.
             _no_container(session, info, quoted(_pattern(session)))
         elif not found:
             problem = f'{info.resource.kind}/{info.name} does not have any containers matching "{_pattern(session)}"'

@@ -51,7 +51,7 @@ def check_all(session: Session) -> None:
             words = f"cannot set --all and --{flag} at the same time"
             if command.verb.name == "delete":
                 words = "setting 'all' parameter but found a non empty selector. "
-            session.reject(KubectlError(words))
+            raise KubectlError(words)
 
 
 def check_files(session: Session) -> None:

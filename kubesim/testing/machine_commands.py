@@ -8,7 +8,7 @@ from collections.abc import Awaitable
 from typing import NoReturn
 
 from kubesim.client.client import Client
-from kubesim.kubectl import Kubectl, KubectlError, ManifestError, parse_command
+from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.kubectl.errors import FAILURES
 from kubesim.testing.errors import MistakeError
 
@@ -37,13 +37,7 @@ class NoTransport:
 async def run_command(kubectl: Kubectl, line: str) -> bool:
     """Whether a command succeeds in time. Raises MistakeError if it would fail on every cluster."""
     try:
-        command = parse_command(line)
-        if command.mistakes:
-            raise KubectlError(command.mistakes[0])
-        if command.verb.path == ("rollout", "status") and "watch" not in command.flags:
-            line += " --watch"  # Otherwise a step neither waits nor fails.
-        # The remaining warnings depend on the state, as when a rule restarts a paused Deployment.
-        if await succeeds(kubectl.run(line, warn=lambda _: None), f"kubectl {line}"):
+        if await succeeds(kubectl.run(line), f"kubectl {line}"):
             return True
         transport = NoTransport()
         offline = Kubectl(Client(transport, "kubectl"), kubectl.folder)

@@ -64,20 +64,15 @@ edited text. Commands wait in the cluster's virtual time; `--request-timeout` en
 
 A **step** writes the same objects, and returns a list of lines. The scenario controls time and stops at an error:
 
-- `delete` does not wait, and `rollout status` waits only with `--watch` or `--timeout`. `wait` and `drain` wait.
+- `delete` does not wait. `wait`, `drain` and `rollout status` wait; `rollout status --watch=false` only prints.
 - The first error is raised, with the file and line of a rejected field. Warnings are not printed.
   `set env` fails if no container matches.
-- Repeating a command such as `rollout pause` is not an error; `drain` does not need `--delete-emptydir-data`.
+- What kubectl refuses is an error, except for a repeated `rollout pause` or `rollout resume`.
 - `scale`, `patch`, `rollout pause` and `resume`, and `label` and `annotate` with `--overwrite` do not read the object
   first, so that a fault hits their write. They do not report that nothing changed.
 - `rollout restart` writes the object's revision instead of the time, so that runs are reproducible.
 - `config`, `cp`, `edit` and `port-forward` are not available.
 - A step cannot write files and, except with `-f`, can only read files in its own directory.
-
-A step runs some commands that kubectl rejects, such as `rollout restart` of a paused Deployment, or `rollout status` of
-a missing one. It then reports kubectl's error as a warning: `kubesim run` prints it, and in Python it is a
-`KubectlWarning`. `pytest -W error::kubesim.kubectl.KubectlWarning` makes it a failure. A step also warns about
-`delete pod --grace-period=0` without `--force`, which does not remove the Pod immediately.
 
 ## Differences
 
@@ -115,7 +110,7 @@ def reference() -> str:
         "| group | notes | flags |",
         "|---|---|---|",
     ]
-    lines += [_row(f"*{name}*", group) for name, group in root().groups.items() if name != "steps"]
+    lines += [_row(f"*{name}*", group) for name, group in root().groups.items()]
     return "\n".join(lines) + "\n"
 
 

@@ -408,11 +408,12 @@ async def test_a_recursive_step_skips_files_without_objects(cluster: SimCluster,
 
 
 @pytest.mark.parametrize(("plan", "words"), INVALID_KUSTOMIZATIONS)
-def test_a_mistake_in_a_kustomization_is_an_error_except_in_a_step(tmp_path: Path, plan: Any, words: str) -> None:
+def test_a_mistake_in_a_kustomization_is_an_error_also_in_a_step(tmp_path: Path, plan: Any, words: str) -> None:
     with pytest.raises(KubectlError, match=words):
         kustomized(tmp_path, plan, TWINS)
-    if words != "security":
-        assert len(kustomized(tmp_path, plan, TWINS, is_step=True)) == 2
+    if words != "security":  # A step has another rule for files outside its directory.
+        with pytest.raises(KubectlError, match=words):
+            kustomized(tmp_path, plan, TWINS, is_step=True)
 
 
 @pytest.mark.cluster(nodes=0)

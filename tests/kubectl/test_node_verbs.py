@@ -8,7 +8,7 @@ import pytest
 
 from kubesim.api.errors import ApiError
 from kubesim.cluster import SimCluster
-from kubesim.kubectl import KubectlError, KubectlWarning
+from kubesim.kubectl import KubectlError
 
 
 def taints(hands: Any) -> list[dict[str, str]]:
@@ -74,8 +74,8 @@ async def test_an_invalid_command_does_not_change_the_node(cluster: SimCluster) 
         output = await cluster.kubectl(line, check=False)
         assert not output
         assert words in output.stderr
-    with pytest.warns(KubectlWarning, match="invalid taint spec"):
-        assert await cluster.kubectl.run("taint node node-1 a=b-") == ["node/node-1 untainted"]
+    with pytest.raises(KubectlError, match="invalid taint spec"):
+        await cluster.kubectl.run("taint node node-1 a=b-")
 
 
 @pytest.mark.cluster(nodes=1)

@@ -9,9 +9,12 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from kubesim.api.errors import ApiError
 from kubesim.api.resources import RESOURCES
 from kubesim.cluster import SimCluster
-from kubesim.kubectl import KubectlError, KubectlWarning, parse_command
+from kubesim.history.scenario_writer import ScenarioWriter, UserAction, files_of, write_files
+from kubesim.kubectl import Kubectl, KubectlError, parse_command, parse_manifests
+from kubesim.kubectl.earlier_rules import ALL_EARLIER_RULES
 from kubesim.kubectl.kubectl import NO_STEPS
 from kubesim.kubectl.verbs import root
 from kubesim.serve.profiles import certificates
@@ -35,6 +38,21 @@ kind: Role
 metadata: {name: reader}
 rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]
 """
+WIDGETS = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: widgets, kind: Widget}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: between}}
+---
+{apiVersion: example.com/v1, kind: Widget, metadata: {name: one}}
+"""
+SCRATCH = """--overrides='{"spec": {"volumes": [{"name": "scratch", "emptyDir": {}}]}}'"""
 # Every other verb needs a row in WRITES.
 STORE_NOTHING = {
     "api-resources", "api-versions", "apply view-last-applied", "attach", "auth can-i", "auth whoami", "cluster-info",
@@ -117,8 +135,10 @@ REJECTED = {
     "taint node node-1 a=2:PreferNoSchedule a-": "both modify and remove",
     "run tool --image=NGINX": "Invalid image name",
     "delete pod tool --force --grace-period=5": "cannot be specified together",
-    "create namespace shop --force": "unknown flag: --force",
-    "delete deployment/web --cascade orphan": "resource/name form|--cascade=orphan",
+    "create namespace shop --force": "unknown flag:? --force",
+    "delete deployment/web --cascade orphan": "resource/name form",
+    "apply -f widgets.yaml": "ensure CRDs are installed first",
+    "scale deployment/web --replicas=-1": "greater than or equal to 0",
 }
 
 
@@ -126,6 +146,7 @@ REJECTED = {
 def folder(tmp_path):
     (tmp_path / "web.yaml").write_text(WEB)
     (tmp_path / "role.yaml").write_text(ROLE)
+    (tmp_path / "widgets.yaml").write_text(WIDGETS)
     certificates.ensure(tmp_path)
     request = x509.CertificateSigningRequestBuilder(x509.Name([])).sign(Ed25519PrivateKey.generate(), None)
     pem = b64encode(request.public_bytes(Encoding.PEM)).decode()
@@ -146,7 +167,7 @@ async def results_of_writes(folder, *, as_steps):
         for line in WRITES:
             changes.clear()
             if as_steps:
-                lines = await cluster.kubectl.run(line, warn=print if "--grace-period=0" in line else None)
+                lines = await cluster.kubectl.run(line)
             else:
                 output = await cluster.kubectl(line)
                 lines = [each for each in repr(output).splitlines() if not each.startswith(("Warning: ", "Flag "))]
@@ -170,7 +191,7 @@ def test_every_writing_verb_stores_and_prints_the_same_as_a_step_and_at_a_termin
 
 
 @pytest.mark.cluster(nodes=1, settle=False)
-async def test_a_step_warns_about_a_command_that_kubectl_rejects(cluster, folder):
+async def test_a_step_fails_with_a_command_that_kubectl_refuses(cluster, folder):
     cluster.kubectl.folder = folder
     for line in (
         "apply -f web.yaml",
@@ -180,20 +201,63 @@ async def test_a_step_warns_about_a_command_that_kubectl_rejects(cluster, folder
         await cluster.kubectl.run(line)
         await cluster.run_for(1)
     for line, message in REJECTED.items():
+        with pytest.raises((KubectlError, ApiError), match=message):
+            await cluster.kubectl.run(line)
         with pytest.raises(KubectlError, match=message):
             await cluster.kubectl(line)
-        with pytest.warns(KubectlWarning, match=message) as caught:
-            await cluster.kubectl.run(line)
-        assert [each.filename for each in caught] == [__file__]
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_rollout_status_waits_in_a_step_and_fails_at_the_progress_deadline(cluster):
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    assert (await cluster.kubectl.run("rollout status deployment/web"))[-1].endswith("successfully rolled out")
+    await cluster.kubectl.run("set resources deployment/web --requests=cpu=100")
+    began = cluster.sim.clock.now()
+    assert (await cluster.kubectl.run("rollout status deployment/web --watch=false"))[0].startswith("Waiting")
+    assert cluster.sim.clock.now() == began
+    with pytest.raises(KubectlError, match="exceeded its progress deadline"):
+        await cluster.kubectl.run("rollout status deployment/web")
+    assert int(cluster.sim.clock.now() - began) in (600, 601)
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_a_drain_in_a_step_needs_the_flag_for_an_empty_dir(cluster):
+    await cluster.kubectl.run(f"run cache --image=nginx {SCRATCH}")
+    await cluster.run_for(10)
+    with pytest.raises(KubectlError, match="use --delete-emptydir-data"):
+        await cluster.kubectl.run("drain node-1 --force")
+    assert "pod/cache evicted" in await cluster.kubectl.run("drain node-1 --force --delete-emptydir-data")
 
 
 @pytest.mark.cluster(nodes=1, settle=False)
-async def test_a_step_warns_that_a_grace_period_of_zero_needs_force(cluster):
-    await cluster.kubectl.run("create configmap settings")
-    await cluster.kubectl.run("delete configmap settings --grace-period=0")
-    await cluster.kubectl.run("run web --image=nginx")
-    await cluster.run_for(5)
-    cluster.faults.crash("node-1")
-    with pytest.warns(KubectlWarning, match="add --force"):
-        await cluster.kubectl.run("delete pod web --grace-period=0")
-    await cluster.kubectl.run("delete pod web --grace-period=0 --force")
+async def test_the_steps_of_a_stored_run_keep_the_earlier_rules(cluster, folder):
+    kubectl = Kubectl(cluster.client, folder)
+    kubectl.earlier_rules = ALL_EARLIER_RULES
+    await kubectl.run(f"run cache --image=nginx {SCRATCH}")
+    await kubectl.run("create deployment web --image=nginx")
+    await cluster.run_for(10)
+    await kubectl.run("set resources deployment/web --requests=cpu=100")
+    await cluster.run_for(10)
+    for line, printed in {
+        "rollout status deployment/web": "Waiting",
+        "rollout status deployment/missing": "",
+        "rollout pause deployment/web": "paused",
+        "rollout undo deployment/web": "rolled back",
+        "rollout restart deployment/web": "restarted",
+        "scale deployments -l app=none --replicas=1": "",
+        "apply -f widgets.yaml": "widget.example.com/one created",
+        "drain node-1 --force": "pod/cache evicted",
+    }.items():
+        assert printed in "\n".join(await kubectl.run(line)), line
+    with pytest.raises(KubectlError, match="can't restart paused deployment"):
+        await kubectl("rollout restart deployment/web")
+
+
+@pytest.mark.cluster(nodes=0, settle=False)
+async def test_a_written_scenario_applies_a_definition_before_its_objects(cluster, tmp_path):
+    writer = ScenarioWriter()
+    writer.deeds = [UserAction(0, applied=each.object) for each in parse_manifests(WIDGETS)[::2]]
+    [(_, step)] = writer.steps(1, "first", lambda *_: "widgets")
+    write_files(files_of({}, writer.manifests), tmp_path)
+    printed = [await Kubectl(cluster.client, tmp_path).run(line) for line in step["kubectl"]]
+    assert printed[1:] == [["widget.example.com/one created"]]

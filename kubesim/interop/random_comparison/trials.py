@@ -134,7 +134,7 @@ async def _run_step(kubectl: Kubectl, observer: Observer, step: int, line: str, 
 
     stop_listening = observer.listen(note, needs_heartbeats=False)
     with suppress(ApiError, KubectlError):  # A command may fail, as long as it does so on both clusters.
-        await kubectl.run(line, warn=lambda _: None)
+        await kubectl.run(line)
     command_seconds = clock.now() - began
     await asyncio.sleep(max(0.0, seconds - command_seconds))
     stop_listening()

@@ -6,6 +6,7 @@ count as solved, even briefly, because a student who sees "Solved" stops working
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 # Creates a shell with these files, in place of the default one, whose only kubesim command is `ssh`.
 ShellFactory = Callable[[SimCluster, Mapping[str, str], ControlPlanePods | None], "StudentShell"]
 PATIENCE_SECONDS = 300  # How long the initial state is observed, and how long the last command may need to take effect.
-STEPPING_SECONDS = 1800  # The time limit of a script that can advance the clock with `kubesim step`.
+STEPPING_SECONDS = 1800  # The time limit of a solution's command, and of a script that can use `kubesim step`.
 COMMAND_SECONDS = 40  # The pause between two commands, so that each can take effect.
 # Seconds between evaluations of the goals. The first are short, because most changes happen early.
 LOOKS_AT_A_MISTAKE = (1, 4, 15, 30, 40)
@@ -202,7 +203,10 @@ async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
     for line in exercise.spec.solution:
         try:
             with because(f"kubectl {line}"), lenient_syntax(exercise.start.consent.warn):
-                await kubectl.run(line, warn=exercise.start.consent.warn)
+                async with asyncio.timeout(STEPPING_SECONDS):
+                    await kubectl.run(line)
+        except TimeoutError:
+            problems.append(f'"kubectl {line}" did not finish within {STEPPING_SECONDS} s')
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             problems.append(f'"kubectl {line}" failed: {error}')
         await cluster.run_for(COMMAND_SECONDS)

@@ -32,6 +32,7 @@ from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.lessons.scenario.by_name import with_names
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.commands import is_rejection, timeout_of, with_reason, without_folder
+from kubesim.lessons.scenario.earlier_steps import earlier_rules_of
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.load import Loaded, RejectedError, ScenarioError
 from kubesim.lessons.scenario.packets import PacketStep
@@ -131,6 +132,7 @@ class StagedRun:
         self._inject = inject
         self._run_until = stage.run_until
         self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent, expand=loaded.expand)
+        self._kubectl.earlier_rules = earlier_rules_of(self.scenario.spec)
         self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
         self._checked_kinds = {each.kind for one in self.judged for each in one.check.resources}
         self.narrator = Narrator(self._told, "everything" if everything else "story")
@@ -404,12 +406,8 @@ class StagedRun:
             printed.append(text)
             self.narrator.say("", text, "output")
 
-        def warn(text: str) -> None:
-            self.narrator.say("", without_folder(text, self.loaded.folder), "warning")
-            self.loaded.consent.warn(f"{where}: {text}")  # The narration may be hidden.
-
         try:
-            await self._kubectl.run(typed, show, warn=warn)
+            await self._kubectl.run(typed, show)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
             is_expected = step.refused and any(step.refused in text for text in (with_reason(error), *printed))

@@ -18,7 +18,7 @@ from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 from kubesim.addons import ADDONS
 from kubesim.api.conditions import condition
 from kubesim.api.errors import ConflictError
-from kubesim.api.image_names import normalised
+from kubesim.api.image_names import familiar, normalised
 from kubesim.api.manifest import without
 from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import resource_of
@@ -45,8 +45,10 @@ from kubesim.history.stored_past import StoredHistory
 from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.earlier_steps import SAVED_TITLE
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.runtime import Registries
+from kubesim.runtime.well_known_tags import absence_of, is_local_image
 from kubesim.serve.control.images import IMAGE_LOADED, REGISTRY
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import Record
@@ -77,22 +79,22 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     changes += [
         each.fields["change"] for each in past.records if each.event == REGISTRY and each.time_ns < cluster.booted_ns
     ]
-    changes += [{"delete": image} for image in images_to_delete(cluster.registries)]
+    images = cluster.registries.local_images | {
+        str(each.fields["image"]) for each in past.records if each.event == IMAGE_LOADED
+    }
+    changes += [{"delete": image} for image in images_to_delete(cluster.registries, images)]
     settings = {
-        "strictImages": cluster.registries.is_lifelike,
+        "strictImages": cluster.registries.has_strict_images,
         "rateLimits": cluster.rate_limits,
         "defaultStorage": set(STORAGE_ADDONS) <= set(cluster.enabled_addons),
     }
     made_of = without(made_of, tuple(settings)) | {name: False for name, is_on in settings.items() if not is_on}
     if cluster.extra_config.flags:
         made_of = made_of | {"extraConfig": cluster.extra_config.flags}
-    images = cluster.registries.local_images | {
-        str(each.fields["image"]) for each in past.records if each.event == IMAGE_LOADED
-    }
     nodes = nodes_of(cluster, made_of.get("nodes", []), gone, sorted(images))
     until = writer.at(math.ceil((past.now_ns - cluster.booted_ns) / 1e8) / 10)
     spec: Object = {
-        "title": f"Saved actions on the cluster {name}",
+        "title": f"{SAVED_TITLE} {name}",
         "seed": cluster.sim.chance.seed,
         "cluster": {**made_of, "nodes": nodes, **({"registries": changes} if changes else {})},
         "until": until,
@@ -103,11 +105,14 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     return await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
 
 
-def images_to_delete(registries: Registries) -> list[str]:
-    """The refused images that would exist in the saved scenario. Its `strictImages` cannot know the loaded ones."""
-    if not registries.is_lifelike:
-        return list(registries.refused)
-    return [image for image in registries.refused if normalised(image) in registries.local_images]
+def images_to_delete(registries: Registries, loaded: set[str]) -> list[str]:
+    """The refused images that would exist in the saved scenario, whose nodes list the `loaded` ones."""
+
+    def would_exist(image: str) -> bool:
+        is_provided = normalised(image) in loaded or absence_of(image) is None
+        return is_provided or (is_local_image(image) and not registries.was_loaded(image))
+
+    return list(dict.fromkeys(familiar(image) for image in registries.refused if would_exist(image)))
 
 
 def addon_objects(cluster: SimCluster) -> dict[tuple[str, str], str]:
