@@ -1,4 +1,4 @@
-"""Copies recordings of real replays into kubesim_fidelity/lessons, for `kubesim compare --recorded`.
+"""Copies recordings of real replays into kubesim_fidelity/lessons, for `kubesim compare lessons --recorded`.
 
     python -m tools.ship_recordings "minikube 1.38.1 (docker driver)" KEEP/*/real/1.jsonl.gz
 

@@ -1,8 +1,8 @@
 """Detects components that undo each other's writes, and slows them down to the rate of a real client.
 
 A real client is rate-limited, so such a loop takes time. Simulated requests take none, and a loop would stop the clock.
-Limiting every request would also slow down the creation of 1000 Pods, so only the writes of a loop wait. There are two
-kinds of loop:
+So the writes of a loop wait even if its client has no rate limit, like a user's operator or any client with
+`rate_limits=False`. There are two kinds of loop:
 
 * Replacement: an object fails or is deleted by another component right after its creation, and so is its replacement.
   The subject of the loop is the creation of that resource for that owner.

@@ -1,7 +1,7 @@
 """Client-side rate limiting, which keeps a busy client from stopping the virtual clock.
 
-By default only the writes of a loop wait (see `loop_detector`). With a `RateLimit`, every request of a client takes a
-token first, as in client-go. A client that repeats one request without ever sleeping gets a `PollingError`.
+With a `RateLimit`, every request of a client takes a token first, as in client-go. Without one, only the writes of a
+loop wait (see `loop_detector`). A client that repeats one request without ever sleeping gets a `PollingError`.
 Left out: Events and Leases are never limited. Upstream: tryThrottle in k8s.io/client-go/rest/request.go.
 """
 

@@ -107,6 +107,7 @@ def test_the_manual_has_the_current_table() -> None:
     assert manual.PAGE.read_text(encoding="utf-8") == manual.page(), "run `make reference`"
 
 
+@pytest.mark.cluster(writes_policy=False)
 async def test_an_empty_list_warns_if_a_real_cluster_has_such_objects(cluster: SimCluster) -> None:
     for kind in ("IPAddress", "CSINode", "ClusterRole"):
         (warning,) = await warnings(cluster, f"get {kind.lower()}")
@@ -170,7 +171,6 @@ async def test_only_a_program_that_is_neither_simulated_nor_described_is_reporte
 
 @pytest.mark.cluster(nodes=1)
 async def test_a_container_that_fails_is_not_said_to_pass_its_probes(cluster: SimCluster) -> None:
-    cluster.registries.is_lifelike = True
     by_name = {"httpGet": {"port": "http"}}
     failing = [
         probed("misspelled", "ngnix:1.27"),

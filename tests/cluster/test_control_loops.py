@@ -66,7 +66,7 @@ async def test_pods_that_end_at_once_are_replaced_at_a_limited_rate(kind, cause)
 
 async def test_a_loop_slows_down_only_its_own_workload_and_ends_with_its_cause():
     """Other Deployments still get their Pods at once, and removing the taint fixes the pinned one."""
-    async with SimCluster(nodes=2) as cluster:
+    async with SimCluster(nodes=2, rate_limits=False) as cluster:
         await cluster.kubectl.run("taint node node-1 k=v:NoExecute")
         created = record_pods(cluster)
         await cluster.apply(workload("Deployment", node="node-1", replicas=3))
@@ -120,12 +120,14 @@ async def test_two_controllers_that_overwrite_each_other_let_time_pass():
     async with SimCluster(nodes=0) as cluster:
         for name in ("first", "second"):
             cluster.add(name, lambda client: Overwriter(cluster.sim, client))
+        await cluster.run_for(1)
+        start = (await cluster.client.list(CONFIG_MAPS)).revision
         await cluster.kubectl.run("create configmap shared")
         await cluster.run_for(2)
         before = await cluster.client.get(CONFIG_MAPS, "shared", "default")
         await cluster.run_for(10)
         after = await cluster.client.get(CONFIG_MAPS, "shared", "default")
-        assert before.revision < 400
+        assert before.revision - start < 300
         assert 200 <= after.revision - before.revision <= 220
 
 
@@ -189,10 +191,10 @@ def test_an_operator_that_polls_ends_the_run_even_if_it_ignores_errors(monkeypat
         run(main)
 
 
-@pytest.mark.parametrize(("rate_limits", "after_a_second"), [(False, 100), (True, 50)])
-async def test_the_real_rate_limits_are_an_option(rate_limits, after_a_second):
+@pytest.mark.parametrize(("options", "after_a_second"), [({"rate_limits": False}, 100), ({}, 50)])
+async def test_the_real_rate_limits_apply_unless_they_are_turned_off(options, after_a_second):
     """With them the ReplicaSet controller creates 30 Pods at once and then 20 a second."""
-    async with SimCluster(nodes=1, rate_limits=rate_limits) as cluster:
+    async with SimCluster(nodes=1, **options) as cluster:
         await cluster.apply(workload("ReplicationController", replicas=100))
         await cluster.run_for(1.01)
         assert len(await pods_of(cluster)) == after_a_second
@@ -200,7 +202,7 @@ async def test_the_real_rate_limits_are_an_option(rate_limits, after_a_second):
 
 async def test_the_rate_limited_scheduler_binds_100_pods_at_once_and_then_50_a_second():
     """A user's client has no limit, so all Pods are pending at the same instant."""
-    async with SimCluster(nodes=2, behavior="hollow", rate_limits=True) as cluster:
+    async with SimCluster(nodes=2, behavior="hollow") as cluster:
         for number in range(130):
             pod = {"metadata": {"name": f"p{number}"}, "spec": {"containers": [{"name": "c", "image": "nginx"}]}}
             await cluster.client.create(PODS, {"apiVersion": "v1", "kind": "Pod", **pod}, "default")

@@ -117,6 +117,7 @@ async def test_the_node_ttl_is_zero_in_a_small_cluster(cluster: SimCluster) -> N
     assert annotations == {"0"}
 
 
+@pytest.mark.cluster(rate_limits=False)
 async def test_the_node_ttl_is_15_seconds_in_a_larger_cluster(cluster: SimCluster) -> None:
     """The TTL rises above 100 nodes, and returns to 0 only below 90."""
 

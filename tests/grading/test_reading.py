@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 from kubesim.grading.attempts import Solution
 from kubesim.grading.submissions.grading import Submission, read_submissions
 from kubesim.lessons.exercise import Exercise, exercises, load_exercise
+from kubesim.lessons.exercise.files import judge
 from kubesim.lessons.exercise.saved_text import NOT_TEXT
 from kubesim.lessons.exercise.schema import File, Goal
 
@@ -154,7 +155,7 @@ def test_a_script_that_is_not_text_is_reported_and_a_binary_file_is_kept(content
     files = {"ana/solve.sh": b"cat logo.png", "ana/logo.png": content, "ben/solve.sh": content}
     ana, ben = read(tmp_path, files)
     assert ((ana.directory / "logo.png").read_bytes(), ana.ignored) == (content, [])
-    assert (ben.solutions, [each.reason for each in ben.ignored]) == ([], [f"it {NOT_TEXT}"])
+    assert (ben.solutions, [each.reason for each in ben.ignored]) == ([], [NOT_TEXT])
 
 
 @pytest.mark.parametrize("name", ["ANSWER.TXT", "answer.txt.txt", "answer-1.txt", "answer (2).txt", "out/answer.txt"])
@@ -164,6 +165,13 @@ def test_a_file_that_a_goal_reads_is_found_under_another_spelling(name: str, tmp
     exercise = WRONG_PORT._replace(spec=WRONG_PORT.spec.model_copy(update={"expect": [goal]}))
     (found,) = read(tmp_path, {f"ana/wrong-port/{name}": b"4"}, exercise)
     assert ((found.directory / "answer.txt").read_text(), found.solutions, found.ignored) == ("4", [Solution()], [])
+
+
+def test_an_answer_that_is_not_text_reaches_its_goal_which_says_so(tmp_path: Path) -> None:
+    goal = Goal(say="Answer", file=File(path="answer.txt", contains=["4"]))
+    exercise = WRONG_PORT._replace(spec=WRONG_PORT.spec.model_copy(update={"expect": [goal]}))
+    (found,) = read(tmp_path, {"ana/solve.sh": SCRIPT, "ana/answer.txt": "4".encode("utf-32")}, exercise)
+    assert judge(goal.file, found.directory, {}) == (False, f"answer.txt is {NOT_TEXT}")
 
 
 def test_a_second_copy_of_an_answer_is_reported_with_the_copy_that_was_read(tmp_path: Path) -> None:

@@ -161,7 +161,7 @@ def test_a_deadlock_error_names_the_waiting_tasks() -> None:
         tasks = [asyncio.create_task(wait_for_ever(), name=name) for name in ("scheduler/main", "kubelet/main")]
         await asyncio.gather(*tasks)
 
-    with pytest.raises(DeadlockError, match=r"no timer is set; waiting: .*kubelet/main, scheduler/main") as caught:
+    with pytest.raises(DeadlockError, match=r"no timer is set; waiting: .*kubelet/main and scheduler/main") as caught:
         run(main)
     assert "kubelet/main" in caught.value.waiting
 

@@ -38,7 +38,7 @@ async def test_the_headline_names_the_node_failure_before_and_after_the_eviction
     answer = ask(cluster, "deploy/web")
     assert "node-2 crashed" in answer["summary"]["headline"]
     add_profile(answer, "class")
-    assert "`kubesim node start node-2 -p class`" in printed(answer)
+    assert "`kubesim node start -p class node-2`" in printed(answer)
     await cluster.run_for(300)
     assert ask(cluster, "web")["summary"]["headline"].endswith("Before that, node-2 crashed.")
 

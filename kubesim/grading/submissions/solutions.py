@@ -84,19 +84,23 @@ def plan_solutions(exercise: Exercise | Task, submitted: Sequence[SubmittedFile]
         kept = files[str(file.path)]
         if file.content != kept.content:
             ignored.append(Ignored(str(file.path), f"submitted twice; {kept.origin} was read instead"))
-    return Plan(working, solutions, [*undecodable, *ignored], [files[path].origin for path in scripts if path])
+    for name in files_to_read(exercise):  # Its goal then reports why the file cannot be read.
+        if path := find_for(exercise, name, undecodable):
+            working.setdefault(name, undecodable[path])
+    ignored += [Ignored(path, NOT_TEXT) for path in undecodable]
+    return Plan(working, solutions, ignored, [files[path].origin for path in scripts if path])
 
 
-def with_unix_text(submitted: Iterable[SubmittedFile]) -> tuple[list[SubmittedFile], list[Ignored]]:
+def with_unix_text(submitted: Iterable[SubmittedFile]) -> tuple[list[SubmittedFile], dict[str, bytes]]:
     """Converts text to UTF-8 with line feeds, and keeps binary files. Also returns those that should have been text."""
     files = []
-    undecodable = []
+    undecodable = {}
     for file in submitted:
         try:
             files.append(file._replace(content=decode_text(file.content).encode()))
         except UnicodeError:
             if suffix_of(str(file.path)) in TEXT_SUFFIXES:
-                undecodable.append(Ignored(str(file.path), f"it {NOT_TEXT}"))
+                undecodable[str(file.path)] = file.content
             else:
                 files.append(file)
     return files, undecodable

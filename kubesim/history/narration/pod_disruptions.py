@@ -34,14 +34,21 @@ class PodDisruptions:
         self._unreplaced = 0
         self._ended: set[str] = set()  # UIDs. Only used for membership tests.
         self._selected: dict[str, list[int]] = {}  # The numbers, by the Pod's UID.
+        self._narrated_once: dict[str, set[str]] = {}  # By the Pod's UID. A repetition of such a fact has no line.
 
     def select(self, written: Write, fact: Fact) -> Selected | None:
         """Processes the next fact about a Pod. Returns None if it is routine."""
         uid = written.change.new.uid
+        if fact.once:
+            narrated = self._narrated_once.setdefault(uid, set())
+            if fact.once in narrated:
+                return None
+            narrated.add(fact.once)
         selected = self._add(uid) if self._follow(written, fact) else None
         if fact.what is What.GONE:
             self._ended.discard(uid)
             self._selected.pop(uid, None)
+            self._narrated_once.pop(uid, None)
         return selected
 
     def _follow(self, written: Write, fact: Fact) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-NOT_TEXT = "is not text in a supported encoding; save it as UTF-8"
+NOT_TEXT = "not plain text in a supported encoding; use UTF-8"
 
 
 def decode_text(content: bytes) -> str:
@@ -13,7 +13,7 @@ def decode_text(content: bytes) -> str:
 
     text, _ = guess_bytes(content)
     if "\0" in text:
-        raise UnicodeError(f"it {NOT_TEXT}")
+        raise UnicodeError(NOT_TEXT)
     return with_line_feeds(text)
 
 

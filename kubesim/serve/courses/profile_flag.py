@@ -14,7 +14,13 @@ from pathlib import Path
 import msgspec
 
 DEFAULT_PROFILES = Path(__file__).with_name("default_profiles.json")
-ARTICLE = re.compile(r"\b(?:a|the|this|your) +\Z", re.IGNORECASE)  # "The kubesim shell" is no command.
+# After another word, these are more often prose, or follow a context named kubesim: "the kubesim shell".
+ORDINARY_WORDS = (
+    "clock", "delete", "ip", "kubectl", "logs", "service", "shell", "start", "status", "stop", "top", "tunnel", "watch",
+)  # fmt: skip
+PASS_ARGUMENTS_ON = ("kubectl", "ssh")  # A later -p belongs to the other program.
+NEXT_PROFILE = re.compile(r" (?:-p|--profile)\b")
+LATER_PROFILE = re.compile(rf"(?:(?!kubectl|kubesim)[^\n`;&|,])*?{NEXT_PROFILE.pattern}")
 
 
 def with_profile_flag(text: str, profile: str, *, except_for: Collection[str] = ()) -> str:
@@ -24,11 +30,13 @@ def with_profile_flag(text: str, profile: str, *, except_for: Collection[str] = 
 
     def add_flag(found: re.Match[str]) -> str:
         command = " ".join(found[1].split())
-        if profile == defaults[command] or command in except_for or ARTICLE.search(text, 0, found.start()):
+        is_prose = command in ORDINARY_WORDS and text[: found.start()].rstrip(" ")[-1:].isalpha()
+        has_profile = (NEXT_PROFILE if command in PASS_ARGUMENTS_ON else LATER_PROFILE).match(text, found.end())
+        if profile == defaults[command] or command in except_for or is_prose or has_profile:
             return found[0]
         return f"{found[0]} -p {profile}"
 
-    return re.sub(rf"\bkubesim\s+({names})(?![\w-]| -p | --profile)", add_flag, text)
+    return re.sub(rf"(?<![\w/=.-])kubesim\s+({names})(?![\w-])", add_flag, text)
 
 
 @cache

@@ -133,7 +133,7 @@ class TaskRun:
         try:
             answer = read(self._files, ANSWER)
         except UnicodeError:
-            return Result(check.say, holds=False, seen=f"{ANSWER} {NOT_TEXT}", points=check.points)
+            return Result(check.say, holds=False, seen=f"{ANSWER} is {NOT_TEXT}", points=check.points)
         if answer is None:
             return Result(check.say, holds=False, seen=f"there is no {ANSWER} in {self._files}", points=check.points)
         holds = (re.search(check.answer, answer) is not None) == check.is_wanted

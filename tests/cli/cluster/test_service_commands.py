@@ -403,7 +403,7 @@ async def test_the_shell_renames_the_files_of_an_earlier_exercise_and_resets_its
 def test_the_commands_in_the_notes_of_why_name_the_profile_too() -> None:
     answer = {"notes": [PAUSED, "`kubesim explain-schedule a`"]}
     add_profile(answer, "shop")
-    assert answer["notes"][1] == "`kubesim explain-schedule a -p shop`"
+    assert answer["notes"][1] == "`kubesim explain-schedule -p shop a`"
     assert "`kubesim resume -p shop` or `kubesim step -p shop`" in answer["notes"][0]
 
 

@@ -233,7 +233,10 @@ def test_a_page_leaves_out_the_profile_flag_for_the_commands_of_its_shell() -> N
         "kubesim node disconnect -p b node-2",
         "Use `kubesim explain-schedule -p b web` and `kubesim service -p b web`.",
         "kubesim registry up -p b; kubesim image load -p b shop:1",
-        "Run kubesim node start-runtime -p b node-1, then kubesim status -p b.",
+        "Run kubesim node start-runtime -p b node-1, then `kubesim status -p b`.",
+        "kubesim ssh -p b node-1 mkdir -p /data; kubesim start --nodes 2 -p second",
+        "Read what kubesim logs, and how does kubesim start a Pod?",
+        "cd ~/kubesim\nkubectl --context kubesim delete pod web; kubectl config use-context kubesim\nkubectl get pods",
         "The kubesim shell is simulated, so try kubesim step-by-step.",
     ],
 )

@@ -242,7 +242,7 @@ async def test_the_excluded_nodes_are_named_by_reason(sim):
     deciding(sim, f"DaemonSet {KEY}", "daemonset.nodes.all-eligible", nodes=1)
     test = harness(sim, daemon_set(), "! ! ! ! ! ! N", node("7", NO_EXECUTE | {"value": "v"}))
     await test.sync()
-    excluded = ["0, 1, 2, 3, 4 and 1 more (untolerated taint k:NoSchedule)", "7 (untolerated taint k=v:NoExecute)"]
+    excluded = ["0, 1, 2, 3, 4 and 5 (untolerated taint k:NoSchedule)", "7 (untolerated taint k=v:NoExecute)"]
     deciding(sim, f"DaemonSet {KEY}", "daemonset.nodes.some-excluded", eligible=1, excluded=excluded)
 
 

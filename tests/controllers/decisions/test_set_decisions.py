@@ -121,7 +121,7 @@ async def test_a_daemon_set_names_the_reason_for_each_excluded_node(sim):
         )
         deciding(sim, DAEMON, "daemonset.in-sync", eligible=1)
         await change(world, DAEMON_SETS, template={"spec": {"nodeSelector": {"disk": "ssd"}}})
-        excluded = ["node-1, node-2 (nodeSelector requires the label disk=ssd)"]
+        excluded = ["node-1 and node-2 (nodeSelector requires the label disk=ssd)"]
         deciding(sim, DAEMON, "daemonset.nodes.none-eligible", excluded=excluded)
         await start_deleting(world, DAEMON_SETS)
         deciding(sim, DAEMON, "daemonset.being-deleted")

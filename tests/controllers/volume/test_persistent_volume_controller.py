@@ -47,7 +47,7 @@ async def phase(cluster: SimCluster, name: str) -> str:
     return str(stored.object["status"]["phase"])
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_the_smallest_volume_that_is_large_enough_is_bound(cluster: SimCluster) -> None:
     for name, size in (("big", "10Gi"), ("small", "1Gi"), ("middle", "2Gi")):
         await cluster.apply(volume(name, size))
@@ -67,7 +67,7 @@ async def test_the_smallest_volume_that_is_large_enough_is_bound(cluster: SimClu
     assert annotations["pv.kubernetes.io/bound-by-controller"] == "yes"
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_a_retained_pv_stays_released_after_its_pvc_is_deleted(cluster: SimCluster) -> None:
     await cluster.apply(volume("one", "1Gi"))
     await cluster.run_for(1)
@@ -81,7 +81,7 @@ async def test_a_retained_pv_stays_released_after_its_pvc_is_deleted(cluster: Si
     assert await phase(cluster, "one") == "Released"
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_a_host_path_outside_tmp_is_never_deleted(cluster: SimCluster) -> None:
     await cluster.apply(volume("one", "1Gi", persistentVolumeReclaimPolicy="Delete"))
     await cluster.run_for(1)
@@ -94,7 +94,7 @@ async def test_a_host_path_outside_tmp_is_never_deleted(cluster: SimCluster) -> 
     assert ("VolumeFailedDelete", words) in said(cluster)
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_a_pending_pvc_gets_an_event_with_the_reason(cluster: SimCluster) -> None:
     for name, mode in (("now", "Immediate"), ("later", "WaitForFirstConsumer")):
         class_ = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name}}
@@ -117,7 +117,7 @@ async def test_a_pending_pvc_gets_an_event_with_the_reason(cluster: SimCluster) 
     ]
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_a_pv_that_is_created_later_is_bound_at_the_next_resync(cluster: SimCluster) -> None:
     """Pending PVCs are synced every 15 s. A new PV does not trigger their sync."""
     await cluster.apply(claim("data", "1Gi"))
@@ -134,7 +134,7 @@ def message(cluster: SimCluster) -> str:
     return str(conditions[0].get("message", ""))
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_a_pod_is_unschedulable_until_its_pvc_exists_and_is_bound(cluster: SimCluster) -> None:
     await cluster.apply(pod("p", "data"))
     await cluster.run_for(1)
@@ -147,7 +147,7 @@ async def test_a_pod_is_unschedulable_until_its_pvc_exists_and_is_bound(cluster:
     assert message(cluster) == ""
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_a_deleted_pvc_is_kept_only_while_a_pod_uses_it(cluster: SimCluster) -> None:
     await cluster.apply(volume("one", "1Gi"), claim("data", "1Gi"), pod("user", "data"), pod("neighbour"))
     await cluster.run_for(30)
@@ -160,7 +160,7 @@ async def test_a_deleted_pvc_is_kept_only_while_a_pod_uses_it(cluster: SimCluste
     assert cluster.get(PERSISTENT_VOLUME_CLAIMS, "default/data") is None
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_a_wait_for_first_consumer_pvc_is_bound_once_a_pod_uses_it(cluster: SimCluster) -> None:
     class_ = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "later"}}
     later = {"provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}
@@ -179,7 +179,7 @@ async def test_a_wait_for_first_consumer_pvc_is_bound_once_a_pod_uses_it(cluster
     assert pod.object["spec"]["nodeName"] == "node-1"
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_a_deleted_attributes_class_is_kept_while_a_pvc_references_it(cluster: SimCluster) -> None:
     kind = {
         "apiVersion": "storage.k8s.io/v1",

@@ -21,7 +21,9 @@ class Probed:
 
     is_hollow = True
     always_ready = False
-    socket = "cri.sock"
+
+    def unavailable(self):
+        return "connection refused"
 
     def __init__(self, sim, *, is_up=True, failing=(), status=None, started_ns=None, **probes):
         self.sim = sim

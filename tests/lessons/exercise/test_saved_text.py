@@ -29,5 +29,5 @@ def test_any_bytes_give_valid_text_or_a_unicode_error(parts):
 
 def test_an_answer_that_is_not_text_fails_with_a_remark_and_is_not_overwritten(tmp_path):
     (tmp_path / "a.txt").write_text("4", encoding="utf-32")
-    assert judge(File(path="a.txt", contains=["4"]), tmp_path, {}) == (False, f"a.txt {NOT_TEXT}")
+    assert judge(File(path="a.txt", contains=["4"]), tmp_path, {}) == (False, f"a.txt is {NOT_TEXT}")
     assert write_given_files({"a.txt": "4"}, tmp_path) == ["a.txt"]

@@ -52,6 +52,15 @@ async def test_a_deleted_pod_is_marked_for_its_replica_set_and_its_deployment_on
     assert marked(data, "Deployment default/other") == []
 
 
+async def test_a_back_off_that_is_narrated_once_is_marked_once(cluster, feed):
+    await cluster.kubectl("create deployment web --image=nginx:1.161")
+    await cluster.run_for(60)
+    data = feed.everything()
+    marks = [mark for change in data["changes"] for mark in change.get("disruptions", ())]
+    lines = [line for line in data["lines"] if line["type"] == "pod_waits" and "Creating" not in line["text"]]
+    assert len([mark for mark in marks if mark["workload"] == WEB]) == len(lines) > 2
+
+
 async def test_a_crash_loop_keeps_its_first_and_its_latest_marks(cluster, feed):
     await cluster.kubectl("create deployment web --image=busybox -- sh -c 'sleep 20; exit 1'")
     await cluster.run_for(900)
