@@ -129,7 +129,6 @@ async def _played(nodes: Sequence[NodeConfig], case: Case) -> dict[str, list[Ent
             seen.setdefault(about["name"], []).append(entry)
 
     registries = cluster.registries  # As they were for the recorded machines.
-    registries.is_strict = True
     registries.delete("acme/secret")
     registries.private("registry.example.com", "team", "s3cret")
     registries.down("down.example.com")

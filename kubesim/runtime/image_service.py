@@ -41,8 +41,12 @@ class ImageService:
         """The image, if the node has it."""
         self._check()
         if self.pulls_images:
-            was_loaded = self.images.get(image) is None and self.registries.was_loaded(image)
-            return self.images.add_unseen(image) if was_loaded else self.images.get(image)
+            if (present := self.images.get(image)) is not None:
+                return present
+            if self.registries.was_loaded(image):
+                return self.images.add_unseen(image)
+            self.registries.note_missing(image)
+            return None
         found = self._described.get(image)
         if found is None:
             found = self._described[image] = self.describe(library_manifest(image))

@@ -94,7 +94,8 @@ def _present_image(_: History, pod: Stored, record: DecisionRecord) -> Statement
     return Statement(
         f"The image {image} is already on {pod.object['spec']['nodeName']}, but imagePullPolicy is Always{default}, so "
         "the kubelet must ask the registry.",
-        "Set imagePullPolicy to IfNotPresent to use the node's image, or make the image available in the registry.",
+        "Set imagePullPolicy to IfNotPresent to use the node's image, or make the image available in the registry "
+        f"(`kubesim registry publish {image}`).",
     )
 
 

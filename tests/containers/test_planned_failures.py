@@ -1,6 +1,6 @@
 """The broken image versions that courses roll out on purpose."""
 
-from kubesim.runtime.well_known_tags import realistic_absence
+from kubesim.runtime.well_known_tags import absence_of
 
 
 def probed(port, path="/"):
@@ -35,4 +35,4 @@ async def test_memoryhog_is_oom_killed(pods):
 
 
 def test_a_tag_that_was_never_pushed_does_not_exist():
-    assert [realistic_absence(f"dockercoins/worker:v0.{minor}") for minor in (1, 2, 3)] == [None, None, "no-tag"]
+    assert [absence_of(f"dockercoins/worker:v0.{minor}") for minor in (1, 2, 3)] == [None, None, "no-tag"]

@@ -10,7 +10,7 @@ from kubesim.addons.catalogue import Addons
 from kubesim.api.resources import JOBS, PODS
 from kubesim.api.session import STDIN
 from kubesim.api.stored import Object, Stored
-from kubesim.runtime.well_known_tags import realistic_absence
+from kubesim.runtime.well_known_tags import absence_of
 from tests.containers.conftest import Pods
 
 PAUSE = "registry.k8s.io/pause:3.10.1"
@@ -150,5 +150,5 @@ async def test_an_unknown_program_answers_at_a_forwarded_port(pods: Pods) -> Non
 
 def test_a_well_known_name_with_a_number_appended_does_not_exist() -> None:
     """Labs use such names to cause an ErrImagePull."""
-    assert realistic_absence("redis123") == realistic_absence("busybox888") == "no-repository"
-    assert realistic_absence("redis-cache") is None
+    assert absence_of("redis123") == absence_of("busybox888") == "no-repository"
+    assert absence_of("redis-cache") is None

@@ -73,7 +73,6 @@ CASES: dict[str, tuple[Object, Object, str, str]] = {
 @pytest.mark.parametrize("name", list(CASES))
 async def test_a_broken_container_waits_until_it_is_repaired(cluster: SimCluster, name: str) -> None:
     broken, repaired, reason, words = CASES[name]
-    cluster.registries.is_strict = True
     await cluster.apply(config(mode="test"))
     await cluster.apply(deployment(**broken))
     await cluster.run_for(60)

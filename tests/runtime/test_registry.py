@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from kubesim.runtime import make_registries
 from kubesim.runtime.cri import Credentials
 from kubesim.runtime.registry import Refusal, Registries
 
@@ -75,9 +76,8 @@ def test_a_deleted_tag_is_gone_until_it_is_published() -> None:
 
 
 def test_a_loaded_image_cannot_be_pulled_until_it_is_published() -> None:
-    registries = Registries()
-    registries.is_lifelike = True
-    for image in ("shop", "hello-node:latest", "team/shop:1", "localhost/shop:latest"):
+    registries = make_registries("plausible", strict_images=True)
+    for image in ("team/shop", "team/shop:1", "localhost/shop:latest"):
         assert not refusal(registries, image)
         registries.mark_local(image)
         copy = Registries()
@@ -88,8 +88,7 @@ def test_a_loaded_image_cannot_be_pulled_until_it_is_published() -> None:
 
 
 def test_a_well_known_image_can_still_be_pulled_after_it_is_loaded() -> None:
-    registries = Registries()
-    registries.is_lifelike = True
+    registries = make_registries("plausible", strict_images=True)
     for image in ("nginx", "grafana/grafana", "registry.k8s.io/busybox"):
         registries.mark_local(image)
         assert not refusal(registries, image)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.runtime.registry import Refusal, Registries
-from kubesim.runtime.well_known_tags import NAMES, OFFICIAL, absence_of, is_local_image, realistic_absence
+from kubesim.runtime import make_registries
+from kubesim.runtime.registry import Refusal
+from kubesim.runtime.well_known_tags import NAMES, OFFICIAL, absence_of, is_local_image, is_mistaken_well_known_image
 
 THERE = """nginx nginx:latest nginx:1.14.2 nginx:1.7.9 nginx:1.27-alpine nginx:1.29.3-alpine3.22-slim nginx:stable
 nginx:alpine nginx:mainline-alpine-perl nginx:1 httpd:2.4 httpd:2.4.41-alpine busybox:1.28 busybox:1.36.1-musl
@@ -20,6 +21,8 @@ haproxy:2.8 memcached:1.6-alpine mariadb:10.6 mariadb:11 nats:2.10-alpine regist
 traefik:v3.1 zookeeper:3.9 hello-world haproxy:lts-alpine nextcloud:28-apache ghost:5-alpine perl:5.34.0 perl:5.34
 mysql:8.0-debian mysql:innovation node:carbon-alpine openjdk:8u212-b04-jre openjdk:21-ea eclipse-temurin:17.0.9_9-jre
 tomcat:9.0.100 ghost:5.105.0 drupal:7.103 postgres:18beta1 alpine:20240329 ubuntu:lunar perl:5.34-threaded
+debian:rc-buggy traefik:mimolette traefik:beaufort ubuntu:wily ruby:3.4.0-preview2 acme/payments:404
+registry.k8s.io/networking/ingress-gce-404-server-with-metrics-amd64:v1.10.11 registry.k8s.io/redis:v1
 influxdb:2.7 caddy:2-alpine bash:5.2 mongo perl nginx@sha256:%s""" % ("0" * 64)  # fmt: skip
 
 INVENTED = """non-existent-image doesnotexist:latest wrong-image nginx-wrong invalid-image this-image-does-not-exist
@@ -32,18 +35,17 @@ ngnix@sha256:00"""
 ONES_OWN = """my-app backend invalid-orders-worker:1.0 wrong-number-detector broken-link-checker:2 fake-smtp-server
 missing-persons not-found-page:1 default-backend-404 typo3-site coexistence casino-existing image-resizer my-image
 test-image:1 broken my-app:broken bad-app badger notifier no-code-editor tag-service host:1 candy mango shop-frontend
-unknown-pleasures"""
+unknown-pleasures redis1:v1 nginx2:v1 mysql8:1 kafka:dev grafana:dev grafana:v1 payments:404 postgrest:12"""
 
 
 def test_plausible_tags_of_well_known_images_exist() -> None:
     assert [image for image in THERE.split() if absence_of(image)] == []
     assert [name for name in (*NAMES, *OFFICIAL) if absence_of(f"{name}:latest")] == []
-    assert [image for image in THERE.split() if realistic_absence(image)] == []
 
 
 def test_an_obviously_invented_image_name_does_not_exist() -> None:
     """A single word such as `broken` does not make an image missing."""
-    assert [image for image in INVENTED.split() if realistic_absence(image) is None or is_local_image(image)] == []
+    assert [image for image in INVENTED.split() if absence_of(image) is None or is_local_image(image)] == []
     assert [image for image in ONES_OWN.split() if not is_local_image(image)] == []
     others = (
         "amazonlinux:2023.3.20240304.0",
@@ -59,7 +61,7 @@ def test_an_obviously_invented_image_name_does_not_exist() -> None:
         "team/invalid-orders-worker:2",
         "gcr.io/google-samples/kubernetes-bootcamp:v2",
     )
-    assert [image for image in others if realistic_absence(image)] == []
+    assert [image for image in others if absence_of(image)] == []
 
 
 @pytest.mark.parametrize(
@@ -78,19 +80,25 @@ def test_an_obviously_invented_image_name_does_not_exist() -> None:
         ("nginxx:1.27", "no-repository"),
         ("nginz", "no-repository"),
         ("busybx", "no-repository"),
-        ("shop", None),
+        ("nginx:custom", "no-tag"),
+        ("node:myapp", "no-tag"),
+        ("nginx:brie", "no-tag"),
         ("example.com/nginx:invalid-tag", None),
         ("team/ngnix:2", None),
     ],
 )
 def test_only_a_typo_or_impossible_tag_of_a_well_known_image_is_not_found(image: str, absence: str | None) -> None:
     assert absence_of(image) == absence
+    assert is_mistaken_well_known_image(image) == (absence is not None)
+
+
+def test_a_placeholder_is_no_mistaken_well_known_image() -> None:
+    placeholders = "controller:latest my-image fake/app grafana redis1 registry.invalid/app team/app:wrong-tag"
+    assert [image for image in placeholders.split() if is_mistaken_well_known_image(image)] == []
 
 
 def test_publishing_makes_any_name_exist() -> None:
-    registries = Registries()
-    registries.look_up("ngnix:1")
-    registries.is_strict = True
+    registries = make_registries("plausible", strict_images=True)
     with pytest.raises(Refusal, match="no-repository"):
         registries.look_up("ngnix:1")
     registries.publish("ngnix:1")
@@ -110,5 +118,5 @@ def test_the_publishers_of_tutorials_have_only_their_real_tags() -> None:
     gcr.io/kubernetes-e2e-test-images/echoserver:2.2 gcr.io/google_containers/kube-state-metrics:v0.5.0
     gcr.io/google-containers/fluentd-elasticsearch:v2.4.0 registry.k8s.io/fluentd-elasticsearch:v2.4.0
     k8s.gcr.io/fluentd-elasticsearch:v2.0.4 registry.k8s.io/fluentd-elasticsearch:1.20"""
-    assert [image for image in missing.split() if realistic_absence(image) != "no-tag"] == []
-    assert [image for image in real.split() if realistic_absence(image)] == []
+    assert [image for image in missing.split() if absence_of(image) != "no-tag"] == []
+    assert [image for image in real.split() if absence_of(image)] == []

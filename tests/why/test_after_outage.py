@@ -82,7 +82,6 @@ async def test_a_database_without_a_persistent_volume_loses_its_data_with_its_po
     ],
 )
 async def test_a_deployment_loses_data_only_if_a_pod_is_replaced(cluster, steps, is_lost):
-    cluster.registries.is_strict = True
     await run_steps(cluster, {"Deployment/db": {"container": REDIS}}, {"Deployment/db-old": {"container": REDIS}})
     await run_steps(cluster, 30, *steps, 60)
     assert len(data_notes(cluster, "deploy/db")) == is_lost

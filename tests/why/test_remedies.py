@@ -90,7 +90,6 @@ async def test_a_service_can_lead_to_a_starting_program_before_the_status_shows_
 
 
 async def test_an_image_that_is_on_the_node_needs_another_pull_policy(cluster):
-    cluster.registries.is_strict = cluster.registries.is_lifelike = True
     await run_all(cluster, "run first --image=shop:dev")
     await run_all(cluster, "run shop --image=shop:dev --image-pull-policy=Always", "run typo --image=ngnix")
     text, [remedy] = await explain(cluster, "pod/shop")

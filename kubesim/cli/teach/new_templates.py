@@ -70,7 +70,6 @@ SCENARIO = """\
   about: A Deployment keeps its number of Pods, even if a user deletes them.
   cluster:
     nodes: 2
-    strictImages: true  # An image that does not exist, such as nginx:1.161, cannot be pulled.
   until: 1m  # The length of the run, in virtual time.
   steps:  # A step does something to the cluster. Its stops explain the result, one for each press of Next.
     - at: 0s
@@ -136,7 +135,6 @@ EXPERIMENT = """\
     budget: {title: Unavailable Pods, field: maxUnavailable, values: [1, 2, 4], default: 4}
   cluster:
     nodes: 2
-    strictImages: true  # An image that does not exist, such as nginx:1.161, cannot be pulled.
     images:
       example.com/web: {startDelay: 15s}
   until: 2m

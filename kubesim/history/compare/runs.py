@@ -67,7 +67,6 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     names: tuple[str, str] = ("A", "B")
     allowance: str = ""  # A sentence on how far the times of the expectations may differ.
     is_repeated: bool = False  # Whether the lesson ran a second time, because the first run differed.
-    why_strict: str = ""  # A clause on why kubesim ran with `strictImages`, although the scenario lacks it.
     changes: tuple[str, ...] = ()  # What `--set` has changed in the lesson.
     by_chance: tuple[str, ...] = ()  # Sentences on the states that only some runs of a side have.
     depends_on_seed: bool = False  # Whether the simulated runs have different results.
@@ -151,8 +150,6 @@ class Report(msgspec.Struct, frozen=True, dict=True):
             placed = [f"{name} in {steps_in_words(steps)}" for name, steps in self.placements.items() if steps]
             told = pluralize(len(rows), "expectation")
             told += f", {states}, and the placement of {'; '.join(placed)}" if placed else f" and {states}"
-        if self.why_strict:
-            told += f"; {self.why_strict}"
         if self.is_repeated:
             told += "; repeated once, because the first run differed"
         if self.unchecked:

@@ -15,7 +15,6 @@ from kubesim.history.compare.recorded_run import LESSON, OTHER_PODS, REPLAY, che
 from kubesim.history.compare.runs import Report
 from kubesim.history.compare.settled_state import State
 from kubesim.interop.comparison.errors import ComparisonError
-from kubesim.interop.comparison.failed_pulls import STRICT_IMAGES, images_to_refuse, with_strict_images
 from kubesim.interop.comparison.observing import end_of, matches_from, states_before_steps
 from kubesim.interop.comparison.other_pods import other_pods_of, with_room_for
 from kubesim.interop.comparison.placement_rules import placements_of
@@ -76,8 +75,7 @@ def simulate_beside(loaded: Loaded, real: Path, simulated: Path, at_least: int =
             continue
         rows = list(checked_lines(paths[index % len(paths)]))
         counterpart = with_times_of(rows, simulated_counterpart(loaded, rows[0]["meta"][REPLAY]))
-        refused = images_to_refuse(counterpart, rows)
-        save_recording(file, simulate(counterpart, loaded.scenario.spec.seed + index, outline, refused=refused))
+        save_recording(file, simulate(counterpart, loaded.scenario.spec.seed + index, outline))
 
 
 def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> None:
@@ -94,11 +92,10 @@ def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> Non
         )
         until = recorded.steps[steps][0] if steps < len(recorded.steps) else whole.scenario.spec.until
         shortened = with_spec(whole, steps=whole.scenario.spec.steps[:steps], until=until)
-        refused = images_to_refuse(whole, recorded.rows)
         for index in range(max(2, SEEDS_WITH_OTHER_PODS // len(paths))):
             pods = [each.as_pod(one_container_each=bool(index % 2)) for each in others]
             try:
-                recording = simulate(shortened, loaded.scenario.spec.seed + index, Outline(), pods, refused)
+                recording = simulate(shortened, loaded.scenario.spec.seed + index, Outline(), pods)
             except SimulationError as error:  # These Pods make a drain fail. Later placements are not compared.
                 recording = error.recording
             save_recording(simulated / f"{OTHER_PODS_PREFIX}{number}-{index + 1}{SUFFIX}", recording)
@@ -106,8 +103,7 @@ def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> Non
 
 def predict(loaded: Loaded, replay: Object) -> list[State]:
     """The state before each step and at the end, on the cluster that `replay` describes."""
-    # Its nodes have the images that the real ones have just pulled, so strict images refuse only the others.
-    counterpart = simulated_counterpart(with_strict_images(loaded) if replay.get("nodes") else loaded, replay)
+    counterpart = simulated_counterpart(loaded, replay)
     try:
         recording = simulate(counterpart, loaded.scenario.spec.seed, Outline())
     except SimulationError:
@@ -148,15 +144,8 @@ def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:
     return with_spec(loaded, steps=steps, until=end_of(rows))
 
 
-def simulate(
-    loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = (), refused: Sequence[str] = ()
-) -> bytes:
-    """Records one run in virtual time. The recording contains `outline`, by which it is judged later.
-
-    If the real cluster has `refused` images, the run gets `strictImages`.
-    """
-    if refused:
-        loaded = with_strict_images(loaded)
+def simulate(loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = ()) -> bytes:
+    """Records one run in virtual time. The recording contains `outline`, by which it is judged later."""
     recording = io.BytesIO()
 
     async def play() -> None:
@@ -164,8 +153,6 @@ def simulate(
         played.recording_meta = {LESSON: outline.as_object()}
         if other_pods:
             played.recording_meta[OTHER_PODS] = True
-        if refused:
-            played.recording_meta[STRICT_IMAGES] = list(refused)
         played.judged = []
         async with played.cluster:
             for pod in other_pods:

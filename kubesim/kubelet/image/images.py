@@ -92,8 +92,6 @@ class ImageManager:
             self._raise_never_pull(pod, container, part)
         if not present or (policy == "Always" and not self._runtime.is_hollow):
             await self._pull_image(pod, container, part, is_present=present)
-            if self._runtime.pulls_images:
-                self._runtime.registries.note_pull(image, policy)
             return
         if not await self._may_use(pod, image):
             if policy == "Never":
@@ -146,7 +144,10 @@ class ImageManager:
             reason, status_message = eval_cri_pull_error(image, description)
             self._messages[key] = f"{reason}: {status_message}"
             trace_read(self._trace, pod, "image", image, "failed", error=description)
-            self._events.warning(pod, container.name, "Failed", f'Failed to pull image "{image}": {description}')
+            message = f'Failed to pull image "{image}": {description}'
+            if advice := self._runtime.registries.advice(image, is_on_node=is_present):
+                message += f". kubesim: {advice}"
+            self._events.warning(pod, container.name, "Failed", message)
             raise StartError(
                 reason, status_message, self._back_off_decision(key, part, image, missing, is_present=is_present)
             ) from None

@@ -38,6 +38,7 @@ def take_checkpoint(
         nodes=nodes,
         disks={name: save_folder(files) for name, files in cluster.network_disks.items()},
         local_images=tuple(sorted(cluster.registries.local_images)),
+        used_images=tuple(sorted(cluster.registries.used_images)),
         addons=tuple(cluster.enabled_addons),
         faults=tuple(active_faults(cluster)) if suspends else (),
         removed_manifests=pods.removed() if pods and suspends else (),
@@ -98,6 +99,7 @@ class Restart:
         saved = self._saved
         cluster.network_disks.update({name: load_folder(files) for name, files in saved.disks.items()})
         cluster.registries.local_images.update(saved.local_images)
+        cluster.registries.used_images.update(saved.used_images)
         for name, runtime in cluster.runtimes.items():
             if name in saved.nodes:
                 load_node(runtime, saved.nodes[name], saved.epoch_ns - _epoch_ns(cluster))

@@ -40,6 +40,7 @@ class Checkpoint(msgspec.Struct, frozen=True):
     nodes: dict[str, SavedNode] = {}
     disks: dict[str, SavedFolder] = {}  # Network disks and shared file systems.
     local_images: tuple[str, ...] = ()  # Those that were loaded, and that no registry has.
+    used_images: tuple[str, ...] = ()  # See `Registries.used_images`.
     addons: tuple[str, ...] = ()  # Those whose objects have been created. They belong to the user from then on.
     faults: tuple[Object, ...] = ()
     removed_manifests: tuple[str, ...] = ()  # The components that `kubesim component stop` has stopped.

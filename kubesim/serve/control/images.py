@@ -9,7 +9,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from kubesim.api.errors import BadRequestError
-from kubesim.api.image_names import is_valid_image
+from kubesim.api.image_names import familiar, is_valid_image
+from kubesim.api.resources import PODS
+from kubesim.api.views import Pod
 from kubesim.cluster import SimCluster
 from kubesim.runtime.image_service import ImageService
 from kubesim.runtime.layers import library_manifest
@@ -39,6 +41,7 @@ def load_image(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:
         manifest = cluster.registries.look_up(name)
     except Refusal:
         manifest = library_manifest(name)
+    _mark_used_images(cluster)
     cluster.registries.mark_local(name)
     for node in cluster.nodes:
         runtime = cluster.runtimes[node.name]
@@ -62,6 +65,19 @@ def change_registry(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, A
         where = ".".join(str(part) for part in first["loc"])
         words = words_of(first)
         raise BadRequestError(f"{where}: {words}" if where else words) from None
+    if action.publish is not None:
+        _mark_used_images(cluster)
     done = act(cluster.registries, action)
     cluster.sim.trace.emit(REGISTRY, change=dict(body))
     return {"done": done}
+
+
+def _mark_used_images(cluster: SimCluster) -> None:
+    """Running Pods must be able to restart, and a rollback needs the images that only the nodes still have."""
+    if not cluster.registries.has_only_provided_tags:
+        return
+    for pod in cluster.all(PODS):
+        spec = pod.view(Pod).spec
+        cluster.registries.mark_used(each.image for each in (*spec.init_containers, *spec.containers))
+    for runtime in cluster.runtimes.values():
+        cluster.registries.mark_used(familiar(each.name) for each in runtime.images.manifests())

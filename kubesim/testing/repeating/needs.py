@@ -49,7 +49,6 @@ class Needs:
         self.insufficient: set[str] = set()
         self.has_cron_jobs = False
         self.pulled_images: set[str] = set()
-        self.assumed_images: set[str] = set()  # The pulled ones that `strict_images` would refuse.
         self._images: dict[str, None] = {}
         self._cluster: Object = {}
         self._milli_cpu_per_node = 0  # Only if the Pods fill the nodes.
@@ -70,7 +69,6 @@ class Needs:
         self.insufficient |= activity.insufficient
         self.has_cron_jobs |= activity.has_cron_jobs
         self.pulled_images |= activity.images.keys() - activity.missing_images
-        self.assumed_images.update(rehearsal.simulated.registries.assumed_images)
         self._images |= activity.images
         self._uses_storage |= uses_host_path_storage(rehearsal.simulated)
         self._writes_cluster_wide |= rehearsal.writes_cluster_wide

@@ -77,8 +77,6 @@ class Rehearsed(NamedTuple):
     """An example with its simulated runs."""
 
     example: Example
-    seed: int  # That of the first run.
-    first_loads: dict[str, NodeLoad]  # Those of the first run.
     printed: list[str]  # By Hypothesis, during the first run.
     first: Run  # The run for which the example was chosen.
     runs: list[Run]
@@ -111,7 +109,6 @@ class Repetition:
     def __init__(self, item: pytest.Function, reruns: Reruns, target: Target, tell: Callable[[str], None]) -> None:
         self.lines: list[str] = []
         self.notes: list[str] = []
-        self._more_options: dict[str, Any] = {}  # For the simulated clusters.
         self._item = item
         self._reruns = reruns
         self._target = target
@@ -145,8 +142,7 @@ class Repetition:
             result = first.problem or first.result
             raise NotRunError(f"its result changes when kubesim repeats it with the limits of a real run ({result})")
         runs = [rehearse(FIRST_SEED + number, loads, printed)[0] for number in range(self._target.seeds)]
-        first_loads = loads if is_steady else {}
-        return Rehearsed(recorded.example, recorded.seed, first_loads, printed, first, runs, needs, loads)
+        return Rehearsed(recorded.example, printed, first, runs, needs, loads)
 
     def _rehearse_once(
         self, example: Example, needs: Needs, seed: int, loads: dict[str, NodeLoad], expected: list[str]
@@ -204,7 +200,7 @@ class Repetition:
             real.append(run)
             self._report(f"run {number} on {context} ({format_duration(seconds)}): {run.result}")
             below_run = len(self.lines)
-            chosen = self._match_images(chosen, world.activity.missing_images)
+            self._note_failed_pulls(chosen.needs, world.activity.missing_images)
             judgement = judge(chosen.found, chosen.runs, real, undelayed)
             if judgement.verdict is Verdict.ONLY_REAL and any(each.has_late_events for each in chosen.runs):
                 undelayed = self._run_without_delays(chosen)
@@ -232,29 +228,12 @@ class Repetition:
             return DEFAULT_RUNS
         return default_runs(judge(chosen.found, chosen.runs, []).simulated)
 
-    def _match_images(self, chosen: Rehearsed, missing: Sequence[str]) -> Rehearsed:
-        """Repeats the simulated runs with `strict_images`, if that removes an image that the real cluster lacks."""
-        context = self._target.access.context
-        needs = chosen.needs
-        only_pulled = [image for image in missing if image in needs.pulled_images]
-        needs.pulled_images.difference_update(only_pulled)  # Each is reported once.
-        assumed = [image for image in only_pulled if image in needs.assumed_images]
-        if others := [image for image in only_pulled if image not in assumed]:
-            self.notes.append(f"{context} could not pull {', '.join(others)}, unlike kubesim, so the runs may differ.")
-        if not assumed or self._more_options:
-            return chosen
-        self._report(f"{context} could not pull {', '.join(assumed)}, so kubesim runs again with strict_images=True")
-        self._more_options = {"strict_images": True}
-        rehearse = partial(self._rehearse_once, chosen.example, needs)
-        first = rehearse(chosen.seed, chosen.first_loads, chosen.printed)[0]
-        runs = [rehearse(FIRST_SEED + number, chosen.loads, chosen.printed)[0] for number in range(len(chosen.runs))]
-        shown = first.failure or most_common_failure(runs)
-        self.lines.append(f"in kubesim, with strict_images=True: {shown.message if shown else first.result}")
-        place = "@pytest.mark.cluster" if chosen.example.machine is None else "the machine's `options`"
-        self.notes.append(
-            f"This verdict is for strict_images=True. Add that option to {place}, and run the test again."
-        )
-        return chosen._replace(first=first, runs=runs)
+    def _note_failed_pulls(self, needs: Needs, missing: Sequence[str]) -> None:
+        """Names the images that only the real cluster could not pull, such as private ones."""
+        if images := [image for image in missing if image in needs.pulled_images]:
+            needs.pulled_images.difference_update(images)  # Each is reported once.
+            context = self._target.access.context
+            self.notes.append(f"{context} could not pull {', '.join(images)}, unlike kubesim, so the runs may differ.")
 
     def _run_without_delays(self, chosen: Rehearsed) -> list[Run]:
         """Repeats the simulated runs, and ignores the test's own `late_events`."""
@@ -303,13 +282,13 @@ class Repetition:
     def _simulate(
         self, options: dict[str, Any], seed: int, loads: dict[str, NodeLoad], kind: type[Rehearsal] = Rehearsal
     ) -> Rehearsal:
-        options = options | self._more_options | {"seed": seed}
+        options = options | {"seed": seed}
         return kind(options, self._target.driver, may_disrupt=self._target.options.allow_disruption, loads=loads)
 
     def _simulate_delay(
         self, delay: Delay, seed: int, loads: dict[str, NodeLoad], expected: Expected | None, options: dict[str, Any]
     ) -> DelayedRehearsal:
-        options = options | self._more_options | {"seed": seed}
+        options = options | {"seed": seed}
         may_disrupt = self._target.options.allow_disruption
         return DelayedRehearsal(
             options, self._target.driver, delay, may_disrupt=may_disrupt, loads=loads, expected=expected
