@@ -15,7 +15,7 @@ def large(nodes: int = 500, pods: int = 5000) -> list[Figure]:
     """One Deployment, until all its Pods are Running."""
 
     async def main() -> list[Figure]:
-        async with SimCluster(nodes, behavior="hollow") as cluster:
+        async with SimCluster(nodes, behavior="hollow", rate_limits=False) as cluster:
             await cluster.run_for(10)
             progress = Progress()
             cluster.observer.listen(progress.see)

@@ -40,7 +40,7 @@ def control_plane() -> list[Figure]:
     if missing := [program for program in PROGRAMS if not shutil.which(program)]:
         raise SystemExit(f"not in PATH: {', '.join(missing)}; .ci/install installs them")
     with new_user() as user:
-        user.run("start", "--nodes", 0, "--behavior", "hollow")
+        user.run("start", "--nodes", 0, "--behavior", "hollow", "--no-rate-limits")
         rate, megabytes = asyncio.run(work(*credentials(user.home), [user.pid]))
     with real_control_plane("--kube-api-qps=5000", "--kube-api-burst=5000") as plane:
         real_rate, real_megabytes = asyncio.run(work(plane.url, plane.ssl_context, plane.pids))

@@ -64,7 +64,7 @@ def of_files(user: User, times: int) -> Rows:
 
 
 def of_a_cluster(user: User, times: int) -> Rows:
-    yield "start, 50 nodes", user.seconds("start", "--nodes", 50 * times, "--behavior", "hollow")
+    yield "start, 50 nodes", user.seconds("start", "--nodes", 50 * times, "--behavior", "hollow", "--no-rate-limits")
     user.run("pause")  # Stepped, so that a busy machine does not count more heartbeats.
     before = user.service_seconds()
     for number in range(times):

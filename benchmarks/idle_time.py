@@ -46,7 +46,7 @@ async def day_with_cron_job() -> Figure:
 
 
 async def many_nodes() -> Figure:
-    async with SimCluster(NODES, behavior="hollow") as cluster:
+    async with SimCluster(NODES, behavior="hollow", rate_limits=False) as cluster:
         await cluster.run_for(20)
         speed = await speed_without_skipping(cluster, 60)
     return Figure(f"{NODES:,} idle nodes, every heartbeat simulated", speed, "virtual s per CPU s")

@@ -49,7 +49,7 @@ def rewinding() -> list[Figure]:
         TemporaryDirectory(ignore_cleanup_errors=True) as profile,
         closing(Browser(Path(profile))) as chromium,
     ):
-        user.run("start", "--nodes", NODES)
+        user.run("start", "--nodes", NODES, "--no-rate-limits")
         user.ask("POST", DEPLOYMENTS, deployment("web", PODS))
         while user.ask("GET", f"{DEPLOYMENTS}/web")["status"].get("readyReplicas") != PODS:
             time.sleep(1)

@@ -66,7 +66,7 @@ def set_growth() -> list[Figure]:
 
 def cpu_ms_per_pod(prepare: Prepare, pods: int, pods_per_node: int) -> float:
     async def main() -> float:
-        async with SimCluster(pods // pods_per_node, behavior="hollow") as cluster:
+        async with SimCluster(pods // pods_per_node, behavior="hollow", rate_limits=False) as cluster:
             await cluster.run_for(1)
             work = await prepare(cluster, pods)
             started = cpu_seconds()

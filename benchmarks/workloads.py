@@ -23,7 +23,7 @@ def rollout(nodes: int = 50) -> list[Figure]:
     """A large Deployment gets another image."""
 
     async def main() -> float:
-        async with SimCluster(nodes, behavior="hollow") as cluster:
+        async with SimCluster(nodes, behavior="hollow", rate_limits=False) as cluster:
             await cluster.kubectl.run(f"create deployment web --image=nginx:1 --replicas={REPLICAS}")
             await rolled_out(cluster, "web")
             began = process_time()
@@ -59,7 +59,7 @@ def idle_objects(nodes: int = 20) -> list[Figure]:
 
 async def scaling(nodes: int, others: int) -> float:
     """Seconds for each Pod that comes and goes again."""
-    async with SimCluster(nodes, behavior="hollow") as cluster:
+    async with SimCluster(nodes, behavior="hollow", rate_limits=False) as cluster:
         for number in range(others):
             await cluster.client.create(DEPLOYMENTS, deployment(f"idle-{number}"), "default")
         await cluster.client.create(DEPLOYMENTS, deployment("web"), "default")

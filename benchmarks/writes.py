@@ -19,7 +19,7 @@ def writes() -> list[Figure]:
     """A Lease renewal, a Pod status patch and a Pod create, each seen by an informer."""
 
     async def main() -> list[Figure]:
-        async with SimCluster(0) as cluster:
+        async with SimCluster(0, rate_limits=False) as cluster:
             client = cluster.client_for("benchmark", ADMIN)
             informers = Informers(cluster.sim, client)
             informers.of(LEASES)
@@ -65,7 +65,7 @@ async def pod_writes(cluster: SimCluster) -> float:
 
 async def pod_creates() -> float:
     """Microseconds of one create. No controller and no scheduler runs."""
-    async with SimCluster(0, without=("scheduler", "controller-manager")) as cluster:
+    async with SimCluster(0, without=("scheduler", "controller-manager"), rate_limits=False) as cluster:
         await cluster.client.create(NAMESPACES, {"metadata": {"name": "bench"}})
         await cluster.client.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}}, "bench")
         informers = Informers(cluster.sim, cluster.client_for("benchmark", ADMIN))

@@ -46,7 +46,7 @@ def clusters(draw: st.DrawFn) -> dict[str, Any]:
             zones=choice(None, 2, 3),
             etcd_members=choice(None, None, None, None, 3, 3, 3, 5),
             apiservers=choice(None, None, None, 2, 3),
-            rate_limits=choice(None, None, True),
+            rate_limits=choice(False, False, True),
             permute_seed=choice(*[None] * 12, 1, 2, 3, 4),
             extra_config=optional(**FLAGS),
         )
