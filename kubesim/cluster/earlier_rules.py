@@ -14,3 +14,4 @@ def use_earlier_rules(cluster: SimCluster) -> None:
         cluster.registries.guesses = EarlierImageGuesses(guesses.profile)
     cluster.kubectl.earlier_rules = ALL_EARLIER_RULES
     cluster.pod_network.use_earlier_dns()
+    cluster.observer.reads_ahead = False
