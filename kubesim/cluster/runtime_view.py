@@ -21,7 +21,7 @@ class RuntimeView:
 
     def service(self, key: str) -> Object | None:
         """The Service called "namespace/name", if it exists."""
-        stored = self._cluster.get(SERVICES, key)
+        stored = self._cluster.observer.latest.get(SERVICES.kind, {}).get(key)
         return stored.object if stored is not None else None
 
     async def watch(self, resources: Sequence[Resource], on_object: Callable[[Object], None]) -> None:

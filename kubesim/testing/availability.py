@@ -25,7 +25,8 @@ from kubesim.availability.monitor import Outage, OutageMonitor, answering_pods
 from kubesim.availability.placement import placement_of
 from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
-from kubesim.testing.conditions import current_scope, must_be_awaited, present
+from kubesim.testing.awaits import must_be_awaited
+from kubesim.testing.conditions import current_scope, must_be_decided, present
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 
 NOT_ENTERED = "`stays_available` checked nothing; write `with stays_available(...):`"
@@ -33,6 +34,7 @@ NOT_ENTERED = "`stays_available` checked nothing; write `with stays_available(..
 __tracebackhide__ = methodcaller("errisinstance", (BrokenInvariantError, MistakeError))
 
 
+@must_be_awaited
 async def install_application(*manifests: str | PathLike[str] | Object) -> list[str]:
     """Installs an application as `kubesim test app` does, and returns the assumptions. It does not wait for the Pods.
 
@@ -63,7 +65,7 @@ def stays_available(service: str, *more: str, max_downtime: float = 0) -> Abstra
     return _DowntimeLimit([_key(each) for each in (service, *more)], max_downtime)
 
 
-@must_be_awaited
+@must_be_decided
 async def survives(
     *disruptions: Disruption, max_downtime: float = 0, quorums: Mapping[str, int | None] | None = None
 ) -> None:

@@ -12,14 +12,16 @@ from __future__ import annotations
 import asyncio
 import inspect
 import math
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import wraps
 from linecache import getlines
 from typing import Any, ParamSpec
 
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.cluster.waiting import is_true
+from kubesim.cluster.waiting import finish_instant, is_true, is_true_before_writes
+from kubesim.testing.awaits import AWAITS, Awaits, calling_task, is_background_task, must_be_awaited
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.others import RecoveringCluster
 
@@ -42,9 +44,12 @@ class ConditionScope:
         # The name, coroutine and calling task of each `eventually` and the like.
         self.checks: list[tuple[str, Check, asyncio.Task[Any] | None]] = []
         self.mistakes: list[str] = []
+        self.awaits = Awaits()
 
     async def decide(self) -> bool:
         """Evaluates the conditions again, and waits for those that are undecided. Returns whether there were any."""
+        if forgotten := self.awaits.mistake():
+            raise MistakeError(forgotten)
         for name, check, caller in self.checks:
             state = inspect.getcoroutinestate(check)
             if state == inspect.CORO_SUSPENDED and is_background_task(caller):
@@ -70,26 +75,28 @@ class ConditionScope:
             self.cleanups.pop()()
 
 
-def calling_task() -> asyncio.Task[Any] | None:
-    """The current task; None in a synchronous test."""
-    try:
-        return asyncio.current_task()
-    except RuntimeError:
-        return None
-
-
-def is_background_task(task: asyncio.Task[Any] | None) -> bool:
-    """Whether a task still runs beside the test, like the loop of a fixture."""
-    return task is not None and not task.done() and task is not asyncio.current_task()
-
-
 def current_scope() -> ConditionScope:
     """The scope of the current test. Outside a test, a scope that is never decided."""
     return SCOPE.get(None) or ConditionScope()
 
 
-def must_be_awaited(function: Callable[Arguments, Check]) -> Callable[Arguments, Check]:
-    """Makes a test fail if it calls `function` without awaiting the result."""
+@contextmanager
+def checking_awaits(scope: ConditionScope) -> Iterator[None]:
+    """Notes the missing `await`s in a test's body. If the body fails, such a mistake replaces its error."""
+    token = AWAITS.set(scope.awaits)
+    try:
+        with scope.awaits.catching_warnings():
+            yield
+    except (Exception, asyncio.CancelledError) as error:  # A broken condition cancels the test.
+        if forgotten := scope.awaits.mistake():
+            raise MistakeError(forgotten) from error
+        raise
+    finally:
+        AWAITS.reset(token)
+
+
+def must_be_decided(function: Callable[Arguments, Check]) -> Callable[Arguments, Check]:
+    """Makes a test fail if it does not await `function`, or ends while a task still waits for it."""
 
     @wraps(function)
     def call(*arguments: Arguments.args, **named: Arguments.kwargs) -> Check:
@@ -97,7 +104,7 @@ def must_be_awaited(function: Callable[Arguments, Check]) -> Callable[Arguments,
         current_scope().checks.append((function.__name__, check, calling_task()))
         return check
 
-    return call
+    return must_be_awaited(call)
 
 
 def check_on_changes(see: Callable[[object], None]) -> None:
@@ -117,7 +124,7 @@ def subscribe(cluster: SimCluster, see: Callable[[object], None]) -> Callable[[]
         if is_subscribed:
             see(None)
 
-    from_objects = cluster.observer.listen(see)
+    from_objects = cluster.observer.listen_after_writes(see)
     is_simulated = isinstance(cluster, SimCluster)  # With --kubesim-context, it may only look like one.
     from_network = on_node_failure(cluster, flush_and_see) if is_simulated else lambda: None
     cache_listeners = getattr(cluster, "cache_listeners", [])  # See `WatchedCluster`.
@@ -166,7 +173,7 @@ def never(happens: Holds, what: str = "") -> None:
     always(lambda cluster: not is_true(happens(cluster)), f"never {text}")
 
 
-@must_be_awaited
+@must_be_decided
 async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
     """Waits until `holds` is true. Fails the test if that takes more than `within` virtual seconds."""
     check_within(within)
@@ -180,7 +187,7 @@ async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
         raise BrokenInvariantError(str(error)) from None
 
 
-@must_be_awaited
+@must_be_decided
 async def until(holds: Holds, event: Holds, within: float = 300, what: str = "") -> None:
     """Waits until `event` is true. Fails the test if `holds` is false before then."""
     cluster = present()
@@ -193,6 +200,8 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
         if not is_over and not is_true(holds(cluster)):
             raise BrokenInvariantError(f"the condition became false too early: {text}")
 
+    if cluster.observer.unpublished_write() and is_true_before_writes(cluster.observer, lambda: event(cluster)):
+        await finish_instant(cluster.observer)  # As in `run_until`.
     see()
     unsubscribe = subscribe(cluster, see)
     try:

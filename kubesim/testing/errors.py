@@ -9,6 +9,7 @@ from collections.abc import Collection
 from kubesim.kubectl import ManifestError
 from kubesim.private_names import UnsupportedVersionError
 from kubesim.sim.tasks import origin_of
+from kubesim.testing.own_errors import is_error_in_test, is_mistyped_command
 
 BROKEN_INVARIANTS = "broken invariants:"
 PARSERS = ("msgspec", "pydantic", "yaml")  # The libraries that kubesim calls with a test's values.
@@ -98,7 +99,8 @@ def is_crash_of(error: BaseException, components: Collection[str]) -> bool:
 
 def is_counterexample(error: BaseException) -> bool:
     """Whether an error shows that the test's property does not hold."""
-    return is_finding(error) and not is_raised_in_kubesim(error)
+    is_mistake = is_raised_in_kubesim(error) or is_error_in_test(error) or is_mistyped_command(error)
+    return is_finding(error) and not is_mistake
 
 
 def is_internal(error: BaseException) -> bool:

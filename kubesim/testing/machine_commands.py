@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Awaitable
 from typing import NoReturn
 
@@ -11,12 +10,9 @@ from kubesim.client.client import Client
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.kubectl.errors import FAILURES
 from kubesim.testing.errors import MistakeError
+from kubesim.testing.own_errors import MISSPELLINGS
 
 COMMAND_SECONDS_MAX = 100
-# These errors need the API server, but a correct rule never gets them.
-MISSPELLINGS = re.compile(
-    "doesn't have a resource type|no matches for kind|strict decoding error|unknown (field|kind|resource)"
-)
 
 
 class RequestSentError(Exception):

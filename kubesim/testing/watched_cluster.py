@@ -1,18 +1,34 @@
-"""Lets conditions see every change of the kinds that the observer does not watch, such as Secrets."""
+"""What every test's cluster watches: calls without `await`, and the kinds that the observer omits, such as Secrets."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from functools import cached_property
+from typing import Any
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
+from kubesim.api.wire import ClientCertificate
 from kubesim.apiserver.watch_cache import WatchCache
+from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
+from kubesim.testing.awaits import track_awaits
 
 
 class WatchedCluster(SimCluster):
     """Subscribes to the watch cache of such a kind when it is read. That sends no request, so the run is the same."""
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        for each in (self, self.kubectl, self.faults):
+            track_awaits(each)
+
+    def client_for(
+        self, name: str, credential: ClientCertificate, *, field_manager: str = "", is_built_in: bool = False
+    ) -> Client:
+        """See `SimCluster.client_for`."""
+        client = super().client_for(name, credential, field_manager=field_manager, is_built_in=is_built_in)
+        return client if is_built_in or name in self._added else track_awaits(client)
 
     @cached_property
     def cache_listeners(self) -> list[Callable[[], None]]:

@@ -152,7 +152,7 @@ async def test_the_fields_of_a_custom_kind_come_from_its_schema(cluster):
 )
 async def test_a_status_without_declared_fields_can_have_any_field(cluster, schema):
     await create_custom(cluster, schema, {"phase": "Done"})
-    assert [cluster.count("sites", **each) for each in ({"phase": "Done"}, {"other": 1})] == [1, 0]
+    assert [cluster.count("sites", **each) for each in ({"phase": "Done"}, {"other": "1"})] == [1, 0]
 
 
 @pytest.mark.parametrize(
@@ -167,3 +167,53 @@ async def test_a_status_without_declared_fields_can_have_any_field(cluster, sche
 async def test_an_undeclared_field_ready_is_compared_unless_the_object_has_only_a_condition(cluster, status, counts):
     await create_custom(cluster, {"x-kubernetes-preserve-unknown-fields": True}, status)
     assert [cluster.count("sites", ready=each) for each in (True, False)] == counts
+
+
+@pytest.mark.parametrize(
+    ("kind", "status", "error", "message"),
+    [
+        ("pods", {"phase": "pending"}, LookupError, 'status.phase of pods is never "pending"; did you mean "Pending"'),
+        ("pods", {"phase": "CrashLoopBackOff"}, LookupError, 'it can be "Failed", "Pending"'),
+        ("pods", {"qosClass": "guaranteed"}, LookupError, 'did you mean "Guaranteed"'),
+        ("pvc", {"phase": "Running"}, LookupError, '"Bound", "Lost" or "Pending"'),
+        ("deployments", {"readyReplicas": "3"}, TypeError, r"is an integer, not '3'; did you mean 3\?"),
+        ("jobs", {"succeeded": True}, TypeError, r"did you mean 1\?"),
+        ("pods", {"conditions": "Ready"}, TypeError, "is a list, not 'Ready'$"),
+    ],
+)
+def test_a_value_that_never_matches_is_an_error_even_without_objects(cluster, kind, status, error, message):
+    with pytest.raises(error, match=message):
+        cluster.count(kind, **status)
+
+
+async def test_the_schema_of_a_custom_kind_decides_which_values_can_match(cluster):
+    fields = {"phase": {"type": "string", "enum": ["Up", "Down"]}, "ready": {"type": "string"}}
+    await create_custom(cluster, {"properties": fields}, {"phase": "Up"})
+    assert [cluster.count("sites", phase=each) for each in ("Up", "Down", None)] == [1, 0, 0]
+    with pytest.raises(LookupError, match='did you mean "Up"'):
+        cluster.count("sites", phase="up")
+    with pytest.raises(TypeError, match="is a string, not True; did you mean 'True'"):
+        cluster.count("sites", ready=True)
+
+
+async def test_an_owner_can_have_a_kind(cluster):
+    await cluster.kubectl("create deployment web --image=nginx --replicas=2")
+    await cluster.kubectl("create job web --image=nginx")
+    await cluster.run_for(10)
+    counts = {"web": 3, "deployment/web": 2, "deploy/web": 2, "Deployment.apps/web": 2, "job/web": 1, "sts/web": 0}
+    assert {owner: len(cluster.pods(owner=owner)) for owner in counts} == counts
+    with pytest.raises(UnknownKindError, match='did you mean "deployment"'):
+        cluster.pods(owner="deploymnt/web")
+    with pytest.raises(ValueError, match='did you mean "web"'):
+        cluster.pods(owner="app=web")
+    with pytest.raises(TypeError, match="an owner is a name"):
+        cluster.pods(owner=cluster.get("deployments", "web"))
+
+
+async def test_a_key_is_completed_as_by_kubectl(cluster):
+    await cluster.kubectl("create deployment web --image=nginx")
+    await cluster.kubectl("create deployment dns --image=nginx -n kube-system")
+    assert {cluster.get("deployments", key).key for key in ("web", "default/web", "deploy/web")} == {"default/web"}
+    assert cluster.get("nodes", "default/node-1").key == "node-1"
+    assert cluster.get("deployments", "dns") is None
+    assert cluster.get("deployments", "kube-system/web") is None

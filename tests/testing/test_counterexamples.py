@@ -17,6 +17,7 @@ from kubesim.history.recording import decode_lines, read_recording
 from kubesim.interop.comparison.observing import observe_counterexample
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.comparison.simulating import simulate
+from kubesim.kubectl import KubectlError
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.lessons.scenario.counterexample import pytest_command
@@ -28,8 +29,8 @@ from kubesim.presentation.stops.counterexample.limits import LIMITS
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import run
-from kubesim.testing import ClusterMachine, checked_cluster, never
-from kubesim.testing.counterexamples.naming import is_misspelling, node_id
+from kubesim.testing import ClusterMachine, always, checked_cluster, never
+from kubesim.testing.counterexamples.naming import node_id
 from kubesim.testing.counterexamples.scenario import NoScenarioError, node_spec
 
 STORED = Path(__file__).parents[1] / "golden/stored/0.4.0/counterexample"
@@ -225,14 +226,65 @@ def test_a_node_that_no_scenario_can_describe_needs_a_recording():
         node_spec(NodeConfig("node-1", capacity={"pods": "1k"}))
 
 
-def test_a_misspelled_method_is_no_counterexample_but_a_missing_object_is():
-    with pytest.raises(AttributeError) as failure:
-        notes_of(lambda cluster: cluster.kill_node("node-1"))
-    assert "No counterexample is saved" in "".join(failure.value.__notes__)
+async def subscript_a_pod(cluster):
+    await run_web(cluster)
+    assert cluster.pods()[0]["spec"]
+
+
+async def misspell_a_field(cluster):
+    await run_web(cluster)
+    assert cluster.pods()[0].object["spec"]["nodename"] == "node-1"
+
+
+@pytest.mark.parametrize(
+    ("body", "error"),
+    [
+        (lambda cluster: cluster.kill_node("node-1"), AttributeError),
+        (lambda cluster: cluster.kubectl("get pdos"), KubectlError),
+        (lambda cluster: cluster.count("pods", phase="pending"), LookupError),
+        (subscript_a_pod, TypeError),
+        (misspell_a_field, KeyError),
+    ],
+)
+def test_a_mistake_in_the_test_is_no_counterexample(body, error):
+    with pytest.raises(error, match="No counterexample is saved"):
+        notes_of(body)
     assert not SAVED.exists()
-    with pytest.raises(AttributeError) as failure:
-        assert {}.get("default/web").object
-    assert not is_misspelling(failure.value)
+
+
+def test_a_missing_pod_is_a_counterexample():
+    with pytest.raises(IndexError, match="saved as a scenario"):
+        notes_of(lambda cluster: cluster.pods()[0])
+
+
+def test_a_broken_condition_in_a_checked_cluster_is_saved():
+    async def body(cluster):
+        always(lambda c: not c.pods(), "a Pod exists")
+        await run_web(cluster)
+
+    assert "saved as a scenario" in notes_of(body)
+    assert not run_saved(SAVED / "no-pods")[1].ok
+
+
+def test_a_failure_directly_after_a_write_is_saved_with_the_state_that_the_test_has_read():
+    async def body(cluster):
+        await cluster.kubectl("create deployment web --image=nginx --replicas=2")
+        await cluster.run_for(30)
+        await cluster.kubectl.run(f"delete pod {cluster.pods()[0].name}")
+
+    assert "saved as a scenario" in notes_of(body)
+    spec, result = run_saved(SAVED / "no-pods")
+    assert spec.counterexample.state["Deployment/web"]["pods"] == 1, "the replacement came later"
+    assert not result.ok
+
+
+def test_a_command_after_a_wait_of_one_instant_is_a_later_step():
+    async def body(cluster):
+        await cluster.kubectl("create deployment web --image=nginx --replicas=2")
+        await cluster.run_until(lambda: True)
+        await cluster.kubectl.run(f"delete pod {cluster.pods()[0].name}")
+
+    assert "saved as a scenario" in notes_of(body)
 
 
 def test_a_failed_assertion_shows_the_name_of_the_reader():
@@ -244,16 +296,15 @@ def test_a_failed_assertion_shows_the_name_of_the_reader():
     notes_of(report)
 
 
-def test_the_report_explains_a_key_without_its_namespace():
+def test_a_name_without_a_namespace_is_saved_as_a_key():
     async def read(cluster):
         await run_web(cluster)
-        assert cluster.get("pods", "web") is None
-        assert cluster.get("nodes", "node-1")
-        assert cluster.get("pods", "default/web")
+        assert cluster.get("pods", "web")
+        assert not cluster.get("services", "web")
 
-    notes = notes_of(read)
-    assert 'No Pod has the key "web", because a key starts with the namespace.' in notes
-    assert notes.count("has the key") == 1
+    notes_of(read)
+    found = load_scenario(SAVED / "no-pods/scenario.yaml").scenario.spec.counterexample
+    assert found.read_objects == ["Pod", "Service default/web", "Pod default/web"]
 
 
 def test_an_unwritable_directory_does_not_hide_the_failure():

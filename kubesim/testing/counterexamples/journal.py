@@ -26,6 +26,7 @@ from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.sim import Host, Record, because
+from kubesim.testing.awaits import track_awaits
 from kubesim.testing.counterexamples.naming import slug
 
 MANIFESTS = "manifests"
@@ -52,9 +53,9 @@ class Journal:
         self._cluster = cluster
         self._on_command = on_command
         self._origin_ns = cluster.sim.clock.now_ns()
-        self._last_action_ns = self._origin_ns
+        self._last_action = self._moment()
         self._first_revision = cluster.sim.decisions.revision
-        cluster.kubectl = JournalingKubectl(cluster.kubectl, self)
+        cluster.kubectl = track_awaits(JournalingKubectl(cluster.kubectl, self))
         cluster.sim.trace.subscribe(self._on_record)
         for verb in REGISTRY_ARGUMENTS:
             setattr(cluster.registries, verb, partial(self._change_registry, getattr(cluster.registries, verb)))
@@ -105,15 +106,19 @@ class Journal:
             step["mayFail"] = True
             raise
         finally:
-            self._last_action_ns = clock.now_ns()
+            self._last_action = self._moment()
+
+    def _moment(self) -> tuple[int, int]:
+        """It changes when the test waits, even if only for the end of the instant."""
+        return self._cluster.sim.clock.now_ns(), self._cluster.observer.published_revision
 
     def _add_step(self, **action: object) -> Object:
         sim = self._cluster.sim
         now_ns = sim.clock.now_ns()
         last_change = sim.trace.last_change
-        if now_ns != self._last_action_ns and last_change is not None and last_change.time_ns == now_ns:
+        if self._moment() != self._last_action and last_change is not None and last_change.time_ns == now_ns:
             self._origin_ns -= 1  # The test has waited for a write of this instant, so the step must follow it.
-        self._last_action_ns = now_ns
+        self._last_action = self._moment()
         self.steps.append({"at": self.now, **action})
         return self.steps[-1]
 

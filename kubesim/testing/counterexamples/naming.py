@@ -48,14 +48,6 @@ def failure_of_machine(error: BaseException, machine: type) -> Failure:
     return Failure(_module_of(machine), slug(f"{machine.__name__} {text}"), text, message)
 
 
-def is_misspelling(error: BaseException) -> bool:
-    """Whether code outside kubesim has used an unknown name. An attribute of None means that an object is missing."""
-    if not (isinstance(error, NameError) or (isinstance(error, AttributeError) and error.obj is not None)):
-        return False
-    *_, (frame, _) = walk_tb(error.__traceback__)
-    return not frame.f_globals.get("__name__", "").startswith("kubesim.")
-
-
 def node_id() -> str:
     """The running test as an argument for pytest in the current directory; "" if pytest does not run it."""
     current = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" (")[0]  # It ends with the phase: ` (call)`.

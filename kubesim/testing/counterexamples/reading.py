@@ -15,6 +15,7 @@ from types import CodeType, FrameType, MethodType
 from typing import Any, NamedTuple
 
 from kubesim.api.resources import PODS, Resource
+from kubesim.api.stored import Stored
 from kubesim.client.observer import kind_name
 from kubesim.cluster.kinds import UnknownKindError, kind_named
 from kubesim.cluster.reader import ClusterReader
@@ -54,7 +55,7 @@ class ReadLog:
             (cluster.client, ("get", "list")),
         ):
             for name in names:
-                self._follow(owner, name, is_client=owner is not cluster)
+                self._follow(owner, name)
 
     @property
     def objects(self) -> list[str]:
@@ -85,17 +86,17 @@ class ReadLog:
                 self._note(resource, f"{namespace}/{name}" if name and resource.namespaced else name, fields)
             self._note_callers(inspect.currentframe(), is_direct=False)
 
-    def _follow(self, owner: object, name: str, *, is_client: bool) -> None:
+    def _follow(self, owner: object, name: str) -> None:
         """Replaces a method with one of the same name, which pytest prints in a failed assertion."""
         method = getattr(owner, name)
 
         def read(_: object, /, *arguments: Any, **named: Any) -> object:
-            return self._read(method, *arguments, is_client=is_client, **named)
+            return self._read(method, *arguments, **named)
 
         read.__name__ = name
         setattr(owner, name, MethodType(read, owner))
 
-    def _read(self, method: Callable[..., object], *arguments: Any, is_client: bool, **named: Any) -> object:
+    def _read(self, method: Callable[..., object], *arguments: Any, **named: Any) -> object:
         result = method(*arguments, **named)
         if not self._note_callers(inspect.currentframe(), is_direct=True):
             return result
@@ -108,7 +109,9 @@ class ReadLog:
             except UnknownKindError:  # The client's coroutine raises it when the test awaits the result.
                 return result
         key = given.get("key") or given.get("name", "")
-        if is_client and key and resource.namespaced:
+        if isinstance(result, Stored):
+            key = result.key
+        elif key and resource.namespaced and "/" not in key:
             key = f"{given.get('namespace') or 'default'}/{key}"
         self._note(resource, key, ["deletionTimestamp"] if "resource" not in given else list(given.get("status", ())))
         return result

@@ -32,7 +32,7 @@ from kubesim.runtime import HOLLOW
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
-from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
+from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope, checking_awaits
 from kubesim.testing.custom_kind import CustomKind, install_crd
 from kubesim.testing.errors import (
     BrokenInvariantError,
@@ -61,6 +61,7 @@ from kubesim.testing.hosting.programs import Program
 from kubesim.testing.hosting.webhook_manifests import OperatorWebhooks, has_own_port
 from kubesim.testing.leadership import is_kopf_peering
 from kubesim.testing.others import RecoveringCluster
+from kubesim.testing.own_errors import definitions_in, is_error_in_test
 from kubesim.testing.steps import is_from_webhook, stuck_deletion_error
 from kubesim.testing.story import Story
 from kubesim.testing.tested_cluster import check_options
@@ -285,7 +286,8 @@ class Runner:
         self._started_at = cluster.sim.clock.timestamp()
         conditions = ConditionScope()
         SCOPE.set(conditions)
-        await self._run_body(cluster, process)
+        with checking_awaits(conditions):
+            await self._run_body(cluster, process)
         is_empty = not process.steps.seen and cluster.sim.clock.timestamp() == self._started_at
         kinds = [kind for kind in self._subject.kinds if not is_kopf_peering(kind)]
         if kinds and all(is_kopf_peering(resource) for resource, _ in process.steps.made):
@@ -319,7 +321,8 @@ class Runner:
             is_bad_file = self._subject.only_applies_files and isinstance(error, (ApiError, *SETUP_ERRORS))
             is_setup = is_bad_file or (isinstance(error, SETUP_ERRORS) and not process.writes)
             is_setup |= is_raised_in_kubesim(error) and not is_internal(error)  # Such as an unknown field.
-            if self._planned or not (is_setup or isinstance(error, ImportError) or is_from_webhook(error)):
+            is_setup = (is_setup or is_from_webhook(error)) and not self._planned
+            if not is_setup and not is_error_in_test(error, definitions_in(cluster)):
                 raise
             prefix = "" if type(error).__module__.startswith("kubesim.") else f"{type(error).__name__}: "
             raise MistakeError(f"{prefix}{error}") from error

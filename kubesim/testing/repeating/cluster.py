@@ -90,7 +90,7 @@ class PortableCluster(ClusterReader):
     def get(self, resource: Resource | str, key: str) -> Stored | None:
         """See `ClusterReader.get`."""
         resource = self._find_kind(resource)
-        self._check_read(resource, key)
+        self._check_read(resource, self._full_key(resource, key))
         return super().get(resource, key)
 
     def all(self, resource: Resource | str) -> list[Stored]:

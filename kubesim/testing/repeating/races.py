@@ -6,9 +6,11 @@ A seed breaks ties, but never slows a component. So a failure that needs a race 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 from kubesim.interop.realcluster.drivers import Driver
+from kubesim.sim import resume
 from kubesim.testing.counterexamples.saving import FinalRun
 from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.real_nodes import NodeLoad
@@ -62,6 +64,8 @@ class DelayedRehearsal(Rehearsal):
         """Saves first, because finding the run's ending advances the time."""
         if self._recording is not None and self._expected is not None and not self.saved:
             _, error, machine, case = self._expected
+            with suppress(Exception):  # The test has already failed.
+                resume(self._loop, self._recording.catch_up())
             self.saved = self._recording.save(error, machine=machine, case=case)
         super().end_conditions()
 

@@ -1,0 +1,56 @@
+"""The observer of a simulated cluster, through which a user reads a write as soon as it has returned.
+
+Changes are published only at the end of an instant. Until then, reads come from the API server's cache. That sends no
+request and schedules nothing, so the run is the same with and without them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from kubesim.api.resources import RESOURCES, Resource
+from kubesim.api.stored import Stored
+from kubesim.client.observer import Observer
+from kubesim.cluster.credentials import ADMIN
+
+if TYPE_CHECKING:
+    from kubesim.cluster.sim_cluster import SimCluster
+
+BUILT_IN_PLURALS = frozenset(resource.plural for resource in RESOURCES)
+
+
+class ClusterObserver(Observer):
+    """Finds the users' writes in the trace, whichever client has sent them."""
+
+    def __init__(self, cluster: SimCluster) -> None:
+        super().__init__(cluster.sim, cluster.client_for("observer", ADMIN, is_built_in=True))
+        self._cluster = cluster
+
+    def unpublished_write(self) -> int:
+        """See `Observer`."""
+        if not self.reads_ahead:
+            return 0
+        origins = self.sim.trace.origins
+        for revision in range(self.sim.decisions.revision, self.published_revision, -1):
+            origin = origins.get(revision)
+            if origin is None or (origin.causes and origin.by != "kubectl"):  # Most writes are reactions.
+                continue
+            if self._will_publish(origin.request) and self._cluster.is_user_write(origin):
+                return revision
+        return 0
+
+    def current(self, resource: Resource) -> Mapping[str, Stored]:
+        """See `Observer`."""
+        server = self._cluster.apiserver
+        if server is not None and self.unpublished_write():
+            registry = server.registries.get((resource.group, resource.plural))
+            if registry is not None:
+                self.read_ahead_revision = self.sim.decisions.revision
+                return registry.storage.latest
+        return super().current(resource)
+
+    def _will_publish(self, request: str) -> bool:
+        """Whether a request such as `patch pods/status` is for a kind that is watched. Every custom kind is."""
+        plural = request.partition(" ")[2].partition("/")[0]
+        return plural not in BUILT_IN_PLURALS or any(resource.plural == plural for resource in self.resources)
