@@ -11,12 +11,15 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.api.volume_match import annotations_of
 from kubesim.availability.findings import (
+    THE_UPGRADE,
+    UNTESTED,
     Accepted,
     DisruptionKind,
     Finding,
     FindingKind,
     Report,
     Risk,
+    Untested,
     WarningKind,
     subject_of,
 )
@@ -25,6 +28,7 @@ from kubesim.phrases import format_duration
 
 ANNOTATION = "kubesim.dev/accept-"
 KINDS = tuple(each.value for each in (*FindingKind, *WarningKind))
+BASELINE_KINDS = (*KINDS, UNTESTED)
 UPGRADE_KINDS = (
     FindingKind.UPGRADE_REJECTED,
     WarningKind.REMOVED,
@@ -102,12 +106,17 @@ def known_mistakes(problems: Iterable[Finding | Risk]) -> dict[Key, Known]:
 def unannotated_mistakes(report: Report, annotations: Mapping[Key, str]) -> dict[Key, Known]:
     """What a baseline needs so that nothing of a report is left."""
     problems: list[Finding | Risk] = [*report.findings, *report.warnings]
-    return known_mistakes(each for each in problems if _annotated_key(each, annotations) is None)
+    mistakes = known_mistakes(each for each in problems if _annotated_key(each, annotations) is None)
+    return mistakes | {(UNTESTED, each.subject): Known() for each in report.untested}
 
 
 def untested_entries(baseline: Mapping[Key, Known], report: Report) -> dict[Key, Known]:
     """The entries that a baseline keeps, because they are about an upgrade and none was tested."""
-    return {key: entry for key, entry in baseline.items() if key[0] in UPGRADE_KINDS and not report.has_upgrade}
+    return {key: entry for key, entry in baseline.items() if _is_about_upgrade(*key) and not report.has_upgrade}
+
+
+def _is_about_upgrade(kind: str, subject: str) -> bool:
+    return kind in UPGRADE_KINDS or subject == THE_UPGRADE
 
 
 def is_known(problem: Finding | Risk, known: Mapping[Key, Known]) -> bool:
@@ -149,12 +158,16 @@ class Review:
         warnings = self._reported(report.warnings)
         reported = known_mistakes([*findings, *warnings])
         accepted = {(each.kind.value, each.subject): found for each in problems if (found := self._acceptance(each))}
+        for key in ((UNTESTED, each.subject) for each in report.untested):
+            if key in self._baseline:
+                accepted[key] = Accepted(*key, "baseline", self._baseline[key].reason)
         return msgspec.structs.replace(
             report,
             findings=findings,
+            untested=[each for each in report.untested if (UNTESTED, each.subject) not in accepted],
             warnings=warnings,
             accepted=[each for key, each in accepted.items() if key not in reported],
-            obsolete=self._obsolete(problems),
+            obsolete=self._obsolete(problems, report.untested),
         )
 
     def _reported(self, problems: Sequence[Problem]) -> list[Problem]:
@@ -180,15 +193,17 @@ class Review:
                 return msgspec.structs.replace(finding, worse_than=f"{source}, {_describe(entry, finding)}")
         return finding
 
-    def _obsolete(self, problems: Sequence[Finding | Risk]) -> list[Accepted]:
+    def _obsolete(self, problems: Sequence[Finding | Risk], untested: Sequence[Untested]) -> list[Accepted]:
         """The entries that match nothing. Those about an upgrade are judged only if one was tested."""
         used = {_annotated_key(each, self._annotations) for each in problems}
-        occurring = known_mistakes(problems)
+        occurring = [*known_mistakes(problems), *((UNTESTED, each.subject) for each in untested)]
         entries = [Accepted(*key, "annotation", why) for key, why in self._annotations.items() if key not in used]
         entries += [
             Accepted(*key, "baseline", entry.reason) for key, entry in self._baseline.items() if key not in occurring
         ]
-        return [each for each in entries if self._previous is not None or each.kind not in UPGRADE_KINDS]
+        return [
+            each for each in entries if self._previous is not None or not _is_about_upgrade(each.kind, each.subject)
+        ]
 
 
 def shortest(findings: Sequence[Finding]) -> list[Finding]:

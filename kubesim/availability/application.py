@@ -11,6 +11,7 @@ from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, INGRESSES, POD_DIS
 from kubesim.api.services import selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.availability.findings import Mistake, Risk
+from kubesim.availability.images import image_mistakes
 from kubesim.availability.monitor import Quorum, answering_pods, backends_of
 from kubesim.availability.risks import WorkloadRisks, autoscaler_risks, unused_budget
 from kubesim.availability.routing import ServiceRouting, ingress_mistakes
@@ -85,6 +86,8 @@ def inspect_application(
     if empty := ", ".join(each.subject for each in workloads if each not in pods):
         notes.append(f"These workloads have no Pods, so they are not tested: {empty}.")
     mistakes = [*services.mistakes, *_other_mistakes(cluster, objects, pods, groups, has_operators=has_operators)]
+    for obj in objects or _objects_with_pods(cluster):
+        mistakes += image_mistakes(obj, cluster.registries)
     return Application(
         workloads,
         tuple(groups),
@@ -94,6 +97,11 @@ def inspect_application(
         tuple(dict.fromkeys(each for each in mistakes if isinstance(each, Risk))),
         tuple(each for each in mistakes if isinstance(each, Mistake)),
     )
+
+
+def _objects_with_pods(cluster: SimCluster) -> list[Object]:
+    """The workloads, Jobs and CronJobs of the cluster's users."""
+    return [current(cluster, each) for each in pod_templates(cluster) if is_tested(each.kind, each.key, ())]
 
 
 class _Services:

@@ -55,8 +55,8 @@ INSTALL_ORDER = (
     "PodDisruptionBudget",
 )  # fmt: skip
 PROGRAMS_WORK = (
-    "The programs work: every node has every image and hostPath, init containers and Jobs succeed, and no Pod "
-    "depends on another.",
+    "The programs work: your images can be pulled, every hostPath exists, init containers and Jobs succeed, and no "
+    "Pod depends on another.",
     f"A container listens on its ports {HEALTHY_STARTUP_SECONDS:g} s after it starts, and exits promptly on SIGTERM. "
     f"The Pod annotation {BEHAVIOUR_ANNOTATION} changes this.",
     "From then on its probes pass, with their configured timing. Lifecycle hooks succeed, and keep their `sleep`.",

@@ -10,7 +10,7 @@ from typing import Annotated, Literal
 import msgspec
 
 from kubesim.api import yaml_writer
-from kubesim.availability.acceptance import KINDS, OCCASIONS, Key, Known
+from kubesim.availability.acceptance import BASELINE_KINDS, OCCASIONS, Key, Known
 from kubesim.kubectl.manifests import ManifestError, compose, read_text
 from kubesim.system.files import replace_file
 
@@ -49,8 +49,8 @@ def read_baseline(path: Path, *, may_be_missing: bool = False) -> dict[Key, Know
         entries = [each for document in documents for each in msgspec.convert(document, BaselineFile).accepted or ()]
     except msgspec.ValidationError as error:
         raise ManifestError(f"{path} is not a baseline: {error}") from None
-    if unknown := [each.kind for each in entries if each.kind not in KINDS]:
-        raise ManifestError(f'{path}: the kind "{unknown[0]}" must be one of {", ".join(KINDS)}')
+    if unknown := [each.kind for each in entries if each.kind not in BASELINE_KINDS]:
+        raise ManifestError(f'{path}: the kind "{unknown[0]}" must be one of {", ".join(BASELINE_KINDS)}')
     if unknown := [name for each in entries for name in each.after if name not in OCCASIONS]:
         raise ManifestError(f'{path}: "{unknown[0]}" in `after` must be one of {", ".join(OCCASIONS)}')
     if unknown := [each.subject for each in entries if " " not in each.subject]:

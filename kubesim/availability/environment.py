@@ -28,11 +28,12 @@ from kubesim.availability.nodes import ClusterShape, fit_nodes
 from kubesim.availability.prerequisites import PLACEHOLDER
 from kubesim.availability.webhooks import called_services
 from kubesim.availability.workloads import RESOURCES
+from kubesim.cluster.default_storage import is_waiting_for_a_claim
 from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.defaults import FINDING_ABOUT
+from kubesim.lessons.scenario.defaults import FINDING_ABOUT, settings_of
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
@@ -65,6 +66,7 @@ class Environment:
     """A cluster with the application. `cluster` is a shape or a scenario; `directory` is for temporary files.
 
     A new cluster fits all `releases`, so that they can be compared on the same nodes. By default, it fits `objects`.
+    `strict_images` overrides the default, and the scenario's value.
 
     Raises ManifestError if an object is rejected or exceeds a limit, ApplicationError if only custom resources have
     Pods, and ScenarioError or NotReachedError if the scenario fails.
@@ -77,6 +79,8 @@ class Environment:
         directory: Path,
         seed: int | None = None,
         releases: Sequence[Sequence[Object]] = (),
+        *,
+        strict_images: bool | None = None,
     ) -> None:
         self._source = cluster if isinstance(cluster, Loaded) else None
         self.flags = ExtraConfig(self._source.scenario.spec.cluster.extra_config if self._source else None)
@@ -86,12 +90,14 @@ class Environment:
         _check_testable(plan_installation(objects))
         about_nodes: list[str] = []
         if isinstance(cluster, Loaded):
-            self._spec = _spec_of_scenario(cluster)
+            self._spec = _spec_of_scenario(cluster, has_application=bool(objects))
         else:
             nodes, about_nodes = fit_nodes(cluster, list(_installed(releases or [objects])))
             self._spec = {"cluster": {"behavior": BEHAVIOR, "defaultStorage": False, "nodes": nodes}}
         if seed is not None:
             self._spec["seed"] = seed
+        if strict_images is not None:
+            self._spec["cluster"]["strictImages"] = strict_images
         self.installation = Installation((), ())
         self._loaded = self._load()
         self.installation = run(lambda: self._install(objects))
@@ -125,6 +131,8 @@ class Environment:
 
     async def _install(self, objects: Sequence[Object]) -> Installation:
         async with self.started() as scenario_run:
+            if is_waiting_for_a_claim(scenario_run.cluster):  # `install` disables it, so the later runs must too.
+                self._spec["cluster"]["defaultStorage"] = False
             installation = await install(scenario_run.cluster, objects)
             if any(map(called_services, installation.objects)):
                 self._webhook_seconds = math.ceil(scenario_run.now) + WEBHOOK_MARGIN_SECONDS
@@ -186,9 +194,11 @@ def _installed(releases: Sequence[Sequence[Object]]) -> Iterator[Sequence[Object
             yield plan_installation(release).objects
 
 
-def _spec_of_scenario(source: Loaded) -> Object:
+def _spec_of_scenario(source: Loaded, *, has_application: bool) -> Object:
+    """An application gets disks instead of the default storage, whose shared volumes would hide its mistakes."""
+    default_storage = not has_application and settings_of(source.scenario.spec).default_storage
     spec = source.document.object["spec"]
-    cluster = {"defaultStorage": False, **(spec.get("cluster") or {}), "behavior": BEHAVIOR}
+    cluster = {"defaultStorage": default_storage, **(spec.get("cluster") or {}), "behavior": BEHAVIOR}
     return {"seed": source.scenario.spec.seed, "cluster": cluster, "steps": spec["steps"]}
 
 

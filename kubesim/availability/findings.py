@@ -11,6 +11,9 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.phrases import join_names
 
+UNTESTED = "untested"  # The kind under which a baseline accepts an `Untested`.
+THE_UPGRADE = "The upgrade"  # Its subject if the previous release cannot be installed.
+
 
 class DisruptionKind(StrEnum):
     """What happens to the application. Each disruption is repaired before the next one begins."""
@@ -162,7 +165,7 @@ class Untested(msgspec.Struct, frozen=True):
 
 
 class Accepted(msgspec.Struct, frozen=True):
-    """A finding or a warning that is not reported."""
+    """A finding, a warning or an untested workload that is not reported."""
 
     kind: str
     subject: str
@@ -171,7 +174,7 @@ class Accepted(msgspec.Struct, frozen=True):
 
     @property
     def is_finding(self) -> bool:
-        """False for a warning."""
+        """False for a warning, and for what was not tested."""
         return self.kind in list(FindingKind)
 
 
@@ -195,8 +198,13 @@ class Report(msgspec.Struct, kw_only=True):
     obsolete: list[Accepted] = []  # Annotations and entries of the baseline that match nothing.
 
     @property
+    def is_success(self) -> bool:
+        """Whether everything was tested, and nothing was found, apart from what is accepted."""
+        return not self.findings and not self.untested
+
+    @property
     def accepted_findings(self) -> list[Accepted]:
-        """`accepted` without the warnings."""
+        """The findings among `accepted`."""
         return [each for each in self.accepted if each.is_finding]
 
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from xml.etree import ElementTree
 
-from kubesim.availability.findings import Report
+from kubesim.availability.findings import UNTESTED, Report
 from kubesim.availability.report import Saved, describe_acceptance, details, name_of, remarks, unique_names
 
 # XML 1.0 cannot contain these characters, not even as references.
@@ -14,17 +14,19 @@ NOT_IN_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
 def as_junit(report: Report, saved: Sequence[Saved]) -> str:
-    """A finding is a failed test case, and what is accepted or untested a skipped one. The other subjects pass."""
+    """A finding or an untested workload is a failed test case, or a skipped one if it is accepted. The others pass."""
     root = ElementTree.Element("testsuites")
     suite = ElementTree.SubElement(root, "testsuite", name="kubesim test app", errors="0")
     for (finding, path), name in zip(saved, unique_names(report.findings), strict=True):
         case = ElementTree.SubElement(suite, "testcase", classname=finding.subject, name=name)
         failure = ElementTree.SubElement(case, "failure", type=finding.kind.value, message=finding.summary)
         failure.text = "\n".join(details(finding, path))
-    skipped = [
-        (each.subject, name_of(each.kind, each.subject), describe_acceptance(each)) for each in report.accepted_findings
-    ]
-    skipped += [(each.subject, "available", f"Not tested: {each.reason}.") for each in report.untested]
+    for untested in report.untested:
+        case = ElementTree.SubElement(suite, "testcase", classname=untested.subject, name="available")
+        ElementTree.SubElement(case, "failure", type=UNTESTED, message=f"Not tested: {untested.reason}.")
+    failures = len(suite)
+    accepted = [each for each in report.accepted if each.is_finding or each.kind == UNTESTED]
+    skipped = [(each.subject, name_of(each.kind, each.subject), describe_acceptance(each)) for each in accepted]
     mentioned = {name for finding, _ in saved for name in (finding.subject, finding.fix.object, *finding.services)}
     mentioned |= {name for finding, _ in saved for name in finding.workloads}
     mentioned |= {subject for subject, _, _ in skipped}
@@ -37,7 +39,7 @@ def as_junit(report: Report, saved: Sequence[Saved]) -> str:
         ElementTree.SubElement(case, "skipped", message=message)
     for subject in passed:
         ElementTree.SubElement(suite, "testcase", classname=subject, name="available")
-    counts = {"tests": str(len(suite)), "failures": str(len(saved)), "skipped": str(len(skipped))}
+    counts = {"tests": str(len(suite)), "failures": str(failures), "skipped": str(len(skipped))}
     root.attrib |= counts
     suite.attrib |= counts
     ElementTree.SubElement(suite, "system-out").text = "\n".join(remarks(report, is_verbose=True))

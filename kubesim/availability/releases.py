@@ -13,6 +13,7 @@ from kubesim.availability.application import Application, ApplicationError
 from kubesim.availability.changes import equally_protected
 from kubesim.availability.environment import Environment
 from kubesim.availability.findings import (
+    THE_UPGRADE,
     Finding,
     FindingKind,
     Fix,
@@ -48,6 +49,8 @@ class Release:
         cluster: ClusterShape | Loaded,
         directory: Path,
         seed: int | None,
+        *,
+        strict_images: bool | None = None,
     ) -> None:
         if previous:
             objects, previous = _in_same_namespace(objects, previous)
@@ -56,7 +59,7 @@ class Release:
         self._cluster = cluster
         self._directory = directory
         self._create_environment: Callable[[Sequence[Object], str], Environment] = lambda release, name: Environment(
-            release, cluster, directory / name, seed, [previous, objects]
+            release, cluster, directory / name, seed, [previous, objects], strict_images=strict_images
         )
         self.environment = self._create_environment(objects, "new")
         self._previous_environment = self.environment
@@ -75,7 +78,7 @@ class Release:
             application, before = self._test_previous(options, on_progress)
         except (ApplicationError, ManifestError) as error:
             reason = f"the previous release cannot be tested ({error}), so no finding counts as known"
-            return msgspec.structs.replace(report, untested=[*report.untested, Untested("The upgrade", reason)])
+            return msgspec.structs.replace(report, untested=[*report.untested, Untested(THE_UPGRADE, reason)])
         custom = list(filter(is_custom, self._objects))
         plan = plan_upgrade(self._previous_environment.installation, self.environment.installation, custom)
         mistakes = known_mistakes([*before.findings, *before.warnings])

@@ -11,6 +11,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.availability.findings import (
+    UNTESTED,
     Accepted,
     Finding,
     FindingKind,
@@ -98,10 +99,12 @@ def _replay(saved: Sequence[Saved]) -> list[str]:
 
 
 def remarks(report: Report, *, is_verbose: bool) -> Iterator[str]:
-    """The lines about everything that does not change the exit code."""
+    """The lines about everything except the findings."""
     yield from _warnings(report.warnings)
     lines = [_wrap(OBSOLETE[each.by].format(kind=each.kind, subject=each.subject), "! ") for each in report.obsolete]
     lines += [_wrap(f"{each.subject} was not tested: {each.reason}.", "? ") for each in report.untested]
+    if report.untested:
+        lines.append(_wrap("To accept that, pass --baseline FILE --update-baseline.", "  "))
     lines += [_wrap(note, "Note: ") for note in report.notes]
     if lines:
         yield from (*lines, "")
@@ -166,7 +169,8 @@ def _count_accepted(accepted: Sequence[Accepted]) -> Iterator[str]:
     for by, phrase in ACCEPTED_BY.items():
         own = [each for each in accepted if each.by == by]
         findings = sum(each.is_finding for each in own)
-        counts = {"finding": findings, "warning": len(own) - findings}
+        untested = sum(each.kind == UNTESTED for each in own)
+        counts = {"finding": findings, "warning": len(own) - findings - untested, "untested part": untested}
         if own:
             counted = " and ".join(pluralize(count, noun) for noun, count in counts.items() if count)
             yield f"Not reported: {counted}, {phrase}."
@@ -214,4 +218,4 @@ def as_data(report: Report, saved: Sequence[Saved]) -> Object:
         for finding, path in saved
     ]
     data: Object = msgspec.to_builtins(msgspec.structs.replace(report, findings=[]))
-    return {"ok": not findings, **data, "findings": findings}
+    return {"ok": report.is_success, **data, "findings": findings}

@@ -19,6 +19,7 @@ from kubesim.availability import upgrade_fixes
 from kubesim.availability.application import Application, ApplicationError, find_workloads
 from kubesim.availability.environment import Environment, without_secret_values
 from kubesim.availability.findings import Disruption, DisruptionKind, Finding, FindingKind
+from kubesim.availability.images import image_mistakes
 from kubesim.availability.monitor import Outage, OutageMonitor
 from kubesim.availability.placement import placement_of
 from kubesim.availability.routing import lost_backends
@@ -85,7 +86,9 @@ class Upgrade:
                 stuck = await after.recover(FindingKind.STUCK_ROLLOUT)
             outages = monitor.outages
             downtime = [self._explained(each, outages) for each in before.inspector.downtime(outages)]
-            mistakes = (*missing_prerequisites(plan), *lost_backends(cluster, plan))
+            mistakes = [*missing_prerequisites(plan), *lost_backends(cluster, plan)]
+            for obj in plan.with_new_images:
+                mistakes += image_mistakes(obj, cluster.registries, is_upgrade=True)
             lost = [before.inspector.of_mistake(each) for each in mistakes]
             stuck = [each for each in stuck if all(each.subject != other.subject for other in lost)]
             return [*self._rejections(before, errors), *lost, *stuck, *downtime]

@@ -23,6 +23,7 @@ from kubesim.availability.helm_hooks import (
     with_keys_of,
 )
 from kubesim.availability.hook_order import dependencies, upgrade_mistakes
+from kubesim.availability.images import images_of
 from kubesim.availability.providers import is_provided_by
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.untested import may_cause_pods
@@ -60,6 +61,7 @@ class UpgradePlan(msgspec.Struct, frozen=True):
     new_secrets: tuple[str, ...]  # The supplied Secrets that only the new release uses, and that nothing in it creates.
     operated: tuple[str, ...]  # The names of the new release's custom resources that may cause Pods.
     hook_mistakes: tuple[Mistake, ...]  # Those that follow from the order in which Helm creates and deletes objects.
+    with_new_images: tuple[Object, ...]  # Also hooks that run only in an upgrade.
 
     @property
     def updated(self) -> list[str]:
@@ -109,7 +111,13 @@ def plan_upgrade(previous: Installation, release: Installation, custom: Sequence
         new_secrets=new_secrets,
         operated=operated,
         hook_mistakes=tuple(hook_mistakes),
+        with_new_images=tuple(_with_new_images(previous.manifests, release.manifests)),
     )
+
+
+def _with_new_images(old: Sequence[Object], new: Sequence[Object]) -> Iterator[Object]:
+    before = {subject_of(obj): images_of(obj) for obj in old}
+    return (obj for obj in new if set(images_of(obj)).difference(before.get(subject_of(obj), ())))
 
 
 def missing_prerequisites(plan: UpgradePlan) -> Iterator[Mistake]:

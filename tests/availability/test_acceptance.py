@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
+from kubesim.api import json_codec
 from kubesim.availability.acceptance import Known, Review, is_known, known_mistakes
 from kubesim.availability.findings import (
     Accepted,
@@ -66,6 +67,23 @@ def test_a_baseline_accepts_a_finding_until_it_is_worse_or_gone() -> None:
     repaired = check(WEB, *BASELINE)
     assert repaired.return_value == 0
     assert "! The baseline's entry single-replica of Deployment default/web no longer applies" in repaired.stdout
+
+
+def test_an_untested_workload_fails_the_run_until_the_baseline_accepts_it() -> None:
+    rollout = "---\n{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metadata: {name: cart}, spec: {}}"
+    options = ("--nodes=1", "--max-downtime=1h", *BASELINE)
+    untested = check(WEB + rollout, *options[:2], "-ojson")
+    assert (untested.return_value, json_codec.loads(untested.stdout)["ok"]) == (1, False)
+    assert "  Added: untested of Rollout default/cart\n" in check(WEB + rollout, *options, "--update-baseline").stderr
+
+    accepted = check(WEB + rollout, *options)
+    assert (accepted.return_value, "no longer applies" in accepted.stdout) == (0, False)
+    assert "1 untested part, accepted by the baseline" in accepted.stdout
+
+    other = check(WEB + rollout.replace("cart", "search"), *options)
+    assert other.return_value == 1
+    assert "? Rollout default/search was not tested" in other.stdout
+    assert "entry untested of Rollout default/cart no longer applies" in other.stdout
 
 
 def test_a_single_replica_that_happens_to_be_evicted_twice_is_not_worse() -> None:
@@ -177,7 +195,7 @@ def test_the_junit_report_is_well_formed_for_any_text(text: str) -> None:
         accepted=[Accepted("outage", text, "annotation", text)],
     )  # fmt: skip
     suite = ElementTree.fromstring(as_junit(report, [(finding, Path(text))]).encode())[0]
-    assert [suite.get(name) for name in ("tests", "failures", "skipped")] == ["4", "1", "2"]
+    assert [suite.get(name) for name in ("tests", "failures", "skipped")] == ["4", "2", "1"]
     assert len(suite.findall("testcase")) == 4
     outage = replace(finding, workloads=(f"Pod {text}",))
     assert 'tests="3"' in as_junit(report, [(outage, None)])  # A workload whose Pods were down does not pass.

@@ -227,9 +227,9 @@ def test_other_nodes_are_a_warning_and_a_request_in_the_wrong_unit_is_a_finding(
 
 
 @pytest.mark.parametrize("old", [WEB.replace("replicas: 2", "replicas: -1"), JOB], ids=["invalid", "no-workload"])
-def test_an_unusable_previous_release_does_not_block_its_repair(tmp_path, old) -> None:
+def test_an_unusable_previous_release_leaves_the_upgrade_untested(tmp_path, old) -> None:
     result = command(tmp_path, old, WEB)
-    assert result.return_value == 0
+    assert result.return_value == 1
     assert "? The upgrade was not tested" in result.stdout
     assert "✔" not in result.stdout
 

@@ -142,6 +142,20 @@ async def test_manifests_are_installed_as_by_the_command(cluster: SimCluster) ->
         await survives(rollout())
 
 
+@pytest.mark.cluster(behavior="healthy")
+async def test_the_default_storage_hides_no_read_write_once_volume(cluster: SimCluster) -> None:
+    await install_application(EXAMPLES / "read-write-once" / "broken.yaml")
+    with pytest.raises(AssertionError, match="access mode allows only one node"):
+        await survives(rollout())
+
+
+@pytest.mark.cluster(behavior="healthy")
+async def test_a_workload_with_a_missing_tag_does_not_survive(cluster: SimCluster) -> None:
+    await cluster.kubectl("create deployment web --image=nginx:1.161")
+    with pytest.raises(AssertionError, match="cannot pull their image"):
+        await survives(rollout())
+
+
 async def test_installing_manifests_needs_programs_that_work(cluster: SimCluster) -> None:
     with pytest.raises(AssertionError, match='behavior="healthy"'):
         await install_application(EXAMPLES / "recreate" / "broken.yaml")

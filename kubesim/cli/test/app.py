@@ -118,6 +118,11 @@ def check_memory(ctx: click.Context, parameter: click.Parameter, value: str | No
     help="The maximum number of disruptions in a sequence.",
 )
 @click.option("--exhaustive", is_flag=True, help="Also run similar sequences of a large application.")
+@click.option(
+    "--strict-images/--no-strict-images",
+    default=None,
+    help="Report an impossible tag or a typo of a well-known image, such as nginx:1.161 (default: yes).",
+)
 @click.option("--seed", type=click.IntRange(0), help="The random seed, which breaks ties between nodes.")
 @click.option(
     "--save",
@@ -137,7 +142,7 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
     """Test whether an application stays available during rollouts, drains, node crashes and zone losses.
 
     FILE is a manifest, a directory, or - for standard input. Each finding has the shortest sequence that reveals it,
-    its cause and the field to change. The exit code is 1 if there are findings.
+    its cause and the field to change. The exit code is 1 if there are findings, or if something was not tested.
 
     \b
     Example:
@@ -165,7 +170,7 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
         baseline = read_baseline(path, may_be_missing=options["update_baseline"]) if path else {}
         objects = read_application(files, ignored=path)
         previous = read_application(options["previous"], ignored=path)
-        release = Release(objects, previous, cluster, Path(directory), seed)
+        release = Release(objects, previous, cluster, Path(directory), seed, strict_images=options["strict_images"])
         installation = release.environment.installation
         annotations = read_annotations([*installation.objects, *installation.inspected])
         with Progress() as progress:
@@ -179,7 +184,7 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
             baseline = written
         report = Review(annotations, baseline, release.previous).apply(report)
         print_report(report, save_or_warn(report, release, save_to), options)
-    return FAILED if report.findings else 0
+    return 0 if report.is_success else FAILED
 
 
 def save_or_warn(report: Report, release: Release, directory: Path) -> list[Saved]:
