@@ -83,12 +83,6 @@ def test_kept_recordings_give_their_stored_comparison(call: Call, monkeypatch: p
     assert found["expectations"][0]["a"] == {"met": None}
 
 
-def test_kept_recordings_name_the_image_that_the_real_cluster_could_not_pull(call: Call) -> None:
-    done = call("compare", str(STORED / "0.6.0/comparison/real"), str(STORED / "0.6.0/comparison/simulated"))
-    assert done.code == 0
-    assert "the real cluster could not pull nginx:1.161" in " ".join(done.out.split())
-
-
 def test_a_stored_recording_explains_the_scheduler(call: Call) -> None:
     pods = json.loads(call("explain-schedule", "--trace", RECORDING, "-o", "json").out)
     assert len(pods) == 10

@@ -1,66 +1,76 @@
-"""`strict_images`, and the images that a cluster pulls only without it."""
+"""Which images a cluster can run."""
 
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from kubesim.api.meta import field
 from kubesim.cluster import SimCluster
+from kubesim.cluster.earlier_rules import use_earlier_rules
+from kubesim.containers.behaviour import Behaviour
+from kubesim.containers.profile import PROFILES
 from kubesim.kubelet import NodeConfig
-from kubesim.phrases import join_names
 
-# The image and the pull policy of a Pod, and whether strict images refuse its pull.
+DESCRIBED = ("nginx:slow", "docker.io/library/busybx", "described")  # An image, a repository and a short name.
+# The image and the pull policy of a Pod, whether it runs, and whether it ran with the earlier rules.
 PULLS = [
-    ("nginx:1.27", "IfNotPresent", False),
-    ("nginx:1.161", "IfNotPresent", True),
-    ("ngnix", "Always", True),
-    ("team/app:2", "Always", False),
-    ("team/app:wrong-tag", "IfNotPresent", True),
-    ("my-app", "Always", False),
-    ("my-app:1.0", "IfNotPresent", False),
-    ("my-app:2.0", "Always", True),
-    ("redis:invalid-tag", "IfNotPresent", False),  # It is published.
-    ("httpd:invalid-tag", "IfNotPresent", False),  # The node has it.
+    ("nginx:1.27", "IfNotPresent", True, True),
+    ("nginx:1.161", "IfNotPresent", False, False),
+    ("ngnix", "Always", False, False),
+    ("team/app:2", "Always", True, True),
+    ("team/app:wrong-tag", "IfNotPresent", False, False),
+    ("my-app", "Always", False, True),
+    ("my-app:latest", "Always", False, True),
+    ("compose-web", "IfNotPresent", True, True),
+    ("my-app:1.0", "Never", True, True),
+    ("my-app:2.0", "Always", False, False),
+    ("kafka:dev", "IfNotPresent", True, False),
+    ("redis1:v1", "IfNotPresent", True, False),
+    ("team/app:404", "IfNotPresent", True, False),
+    ("traefik:mimolette", "IfNotPresent", True, False),
+    ("redis:invalid-tag", "IfNotPresent", True, True),  # It is published.
+    ("httpd:invalid-tag", "IfNotPresent", True, False),  # Another node lists it.
+    ("nginx:slow", "Always", True, False),
+    ("busybx:1", "IfNotPresent", True, False),
+    ("described:1", "Always", True, False),
+    ("described:2", "Never", True, True),
 ]
-REFUSED = [image for image, _, is_refused in PULLS if is_refused]
 
 
-async def pull_all(**options) -> tuple[list[str], list[str]]:
-    """The images that a cluster has not pulled, and those that it has assumed."""
-    async with SimCluster([NodeConfig("node-1", images=("httpd:invalid-tag",))], **options) as cluster:
+def new_cluster(profile: str = "plausible", **options) -> SimCluster:
+    behavior = replace(PROFILES[profile], behaviours=dict.fromkeys(DESCRIBED, Behaviour()))
+    nodes = [NodeConfig("node-1"), NodeConfig("node-2", images=("httpd:invalid-tag",))]
+    return SimCluster(nodes, behavior=behavior, **options)
+
+
+async def missing_images(cluster: SimCluster) -> set[str]:
+    async with cluster:
         cluster.registries.publish("redis:invalid-tag")
-        for number, (image, policy, _) in enumerate(PULLS):
+        await cluster.kubectl("cordon node-2")
+        for number, (image, policy, *_) in enumerate(PULLS):
             await cluster.kubectl(f"run pod-{number} --image={image} --image-pull-policy={policy}")
-            await cluster.run_for(5)
+        await cluster.run_for(30)
         statuses = [pod.object["status"]["containerStatuses"][0] for pod in cluster.pods()]
-        waiting = [each for each in statuses if "Pull" in (field(each, "state.waiting.reason") or "")]
-        return [each["image"] for each in waiting], cluster.registries.assumed_images
+        return {each["image"] for each in statuses if "Pull" in (field(each, "state.waiting.reason") or "")}
 
 
-async def test_by_default_every_image_is_pulled_and_the_missing_ones_are_listed() -> None:
-    assert await pull_all() == ([], REFUSED)
+async def test_by_default_an_image_that_cannot_exist_is_not_pulled() -> None:
+    assert await missing_images(new_cluster()) == {image for image, _, runs, _ in PULLS if not runs}
 
 
-async def test_strict_images_refuse_exactly_those_images() -> None:
-    assert await pull_all(strict_images=True) == (REFUSED, [])
+async def test_a_stored_run_keeps_the_earlier_rules() -> None:
+    cluster = new_cluster()
+    use_earlier_rules(cluster)
+    assert await missing_images(cluster) == {image for image, _, _, ran in PULLS if not ran}
+    assert cluster.registries.advice("my-app:2.0", is_on_node=True) == ""
 
 
-@pytest.mark.parametrize("behavior", ["healthy", "hollow"])
-@pytest.mark.parametrize("strict_images", [False, True])
-async def test_no_image_is_refused_or_assumed_where_every_node_has_every_image(behavior, strict_images) -> None:
-    assert await pull_all(behavior=behavior, strict_images=strict_images) == ([], [])
+async def test_without_strict_images_every_image_is_pulled() -> None:
+    never_pulled = {image for image, policy, *_ in PULLS if policy == "Never"}
+    assert await missing_images(new_cluster(strict_images=False)) == never_pulled
 
 
-async def test_an_image_is_listed_once_and_only_after_its_pull_has_succeeded(cluster: SimCluster) -> None:
-    cluster.registries.down("docker.io")
-    await cluster.kubectl("create deployment web --image=nginx:1.161 --replicas=3")
-    await cluster.run_for(5)
-    assert cluster.registries.assumed_images == []
-    cluster.registries.up("docker.io")
-    await cluster.run_for(60)
-    assert cluster.registries.assumed_images == ["nginx:1.161"]
-
-
-def test_a_notice_names_at_most_three_images() -> None:
-    names = [join_names(list(images)) for images in ("a", "ab", "abc", "abcde")]
-    assert names == ["a", "a and b", "a, b and c", "a, b, c and 2 more"]
+@pytest.mark.parametrize("profile", ["healthy", "hollow"])
+async def test_healthy_and_hollow_nodes_have_every_image(profile: str) -> None:
+    assert await missing_images(new_cluster(profile)) == set()

@@ -83,7 +83,7 @@ def test_an_obviously_invented_image_name_does_not_exist() -> None:
         ("nginx:custom", "no-tag"),
         ("node:myapp", "no-tag"),
         ("nginx:brie", "no-tag"),
-        ("example.com/nginx:invalid-tag", None),
+        ("example.com/nginx:1.161", None),
         ("team/ngnix:2", None),
     ],
 )

@@ -64,7 +64,7 @@ def test_bad_options_are_refused(arguments: tuple[str, ...], words: str, call: C
     assert err.count("\n") == 1
 
 
-@pytest.mark.parametrize("flags", [(), ("--strict-images",)])
+@pytest.mark.parametrize("flags", [(), ("--strict-images",), ("--no-strict-images",)])
 def test_strict_images_reach_the_runtime_of_a_kubelet(
     flags: tuple[str, ...], call: Call, file: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -82,7 +82,7 @@ def test_strict_images_reach_the_runtime_of_a_kubelet(
 
     monkeypatch.setattr(component, "run", install_only)
     assert call("component", "kubelet", "--node-name", "a", *flags, "--kubeconfig", file).code == 0
-    assert has_image == [not flags]
+    assert has_image == ["--no-strict-images" in flags]
 
 
 def test_a_missing_kubeconfig_is_rejected(call: Call) -> None:

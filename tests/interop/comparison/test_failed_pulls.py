@@ -9,7 +9,7 @@ import pytest
 from kubesim.api import json_codec
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.runs import Report
-from kubesim.interop.comparison.recordings import SUFFIX, compared, run_directories, save_recording
+from kubesim.interop.comparison.recordings import SUFFIX, run_directories, save_recording
 from kubesim.interop.comparison.simulating import compare_with_simulation, predict, simulate
 from kubesim.lessons.scenario import Loaded, load_scenario
 from kubesim.lessons.scenario.outline import Outline
@@ -24,8 +24,6 @@ spec:
   until: 30s
   steps: [{kubectl: create deployment web --image=IMAGE}]
 """
-STRICT = "cluster.strictImages=true"
-REASON = "kubesim ran with `strictImages: true`, because the real cluster could not pull nginx:1.161"
 DOUBT = "Only the real cluster failed to pull"
 
 
@@ -38,43 +36,27 @@ def deleted(image: str) -> str:
     return f'cluster.registries=[{{delete: "{image}"}}]'
 
 
-def compare(directory: Path, image: str, *overrides: str, really_exists: bool = False) -> Report:
+def compare(directory: Path, image: str) -> Report:
     real, simulated = run_directories(directory)
-    stand_in = scenario(directory, image, *(() if really_exists else [deleted(image)]))
+    stand_in = scenario(directory, image, deleted(image))
     first, _, rest = simulate(stand_in, 99, Outline()).partition(b"\n")
     row = json_codec.loads(first)
     row["meta"] |= {"seed": -1, "replay": {"cluster": "minikube"}}
     save_recording(real / f"1{SUFFIX}", json_codec.dumps(row) + b"\n" + rest)
-    return compare_with_simulation(scenario(directory, image, *overrides), real, simulated, Rules())
+    return compare_with_simulation(scenario(directory, image), real, simulated, Rules())
 
 
-def test_kubesim_gets_strict_images_and_the_verdict_says_so_also_for_the_kept_recordings(tmp_path: Path) -> None:
+def test_both_sides_fail_to_pull_a_missing_tag(tmp_path: Path) -> None:
     report = compare(tmp_path, "nginx:1.161")
-    again = compared((str(tmp_path / "real"),), (str(tmp_path / "simulated"),), Rules())
-    assert report.status == again.status == "agrees"
-    assert REASON in report.basis
-    assert REASON in again.summary
-
-
-@pytest.mark.parametrize("override", [STRICT, deleted("nginx:1.161")])
-def test_a_scenario_that_refuses_the_image_itself_is_not_changed(tmp_path: Path, override: str) -> None:
-    report = compare(tmp_path, "nginx:1.161", override)
     assert report.status == "agrees"
-    assert "could not pull" not in report.basis
-
-
-def test_an_image_that_the_real_cluster_has_pulled_is_not_refused(tmp_path: Path) -> None:
-    report = compare(tmp_path, "nginx:1.161", really_exists=True)
-    assert report.status == "agrees"
-    assert "strictImages" not in report.basis
+    assert DOUBT not in report.basis
 
 
 @pytest.mark.parametrize("image", ["registry.example.com/app:1", "my-app:1.0"])
-def test_an_image_that_strict_images_allow_is_named_as_a_possible_cause(tmp_path: Path, image: str) -> None:
+def test_an_image_that_only_kubesim_has_is_named_as_a_possible_cause(tmp_path: Path, image: str) -> None:
     report = compare(tmp_path, image)
     assert report.status == "differs"
     assert f"{DOUBT} {image}," in report.basis
-    assert "strictImages" not in report.basis
 
 
 def test_the_prediction_has_only_those_missing_tags_that_the_real_nodes_have_pulled(tmp_path: Path) -> None:

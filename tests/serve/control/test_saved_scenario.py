@@ -227,9 +227,9 @@ async def test_added_nodes_and_loaded_images_are_saved(cluster: SimCluster) -> N
 
 async def test_the_registries_of_the_original_scenario_are_saved(cluster: SimCluster) -> None:
     loaded = load_scenario(find_scenario("node-failure"), ["cluster.registries=[{down: quay.io}]"])
-    cluster.registries.refused["typo"] = None
+    cluster.registries.refused["team/app:3"] = None
     spec = await saved_spec(cluster, **section_of(Settings(), loaded)[0])
-    assert spec["cluster"]["registries"] == [{"down": "quay.io"}, {"delete": "typo"}]
+    assert spec["cluster"]["registries"] == [{"down": "quay.io"}, {"delete": "team/app:3"}]
 
 
 async def test_a_node_that_is_off_from_the_start_is_saved_as_stopped() -> None:
@@ -316,7 +316,7 @@ def test_a_saved_scenario_has_the_image_rules_of_its_cluster(tmp_path: Path) -> 
     """Strict images refuse the missing tag. Only the loaded image has to be deleted from its registry."""
 
     async def first() -> tuple[dict[str, str], dict[str, tuple[str, str]]]:
-        async with SimCluster(1, strict_images=True) as cluster:
+        async with SimCluster(1) as cluster:
             await Control(cluster).handle(ADMIN, "POST", PREFIX + "images", {"name": "loaded"})
             for name, image in (("missing", "nginx:1.161"), ("local", "my-app:1.0"), ("loaded", "loaded")):
                 await cluster.kubectl.run(f"run {name} --image={image}")
@@ -331,6 +331,6 @@ def test_a_saved_scenario_has_the_image_rules_of_its_cluster(tmp_path: Path) -> 
 
     files, outcome = run(first)
     section = yaml.safe_load(files["scenario.yaml"])["spec"]["cluster"]
-    assert (section["strictImages"], section["registries"]) == (True, [{"delete": "loaded"}])
+    assert ("strictImages" in section, section["registries"]) == (False, [{"delete": "loaded:latest"}])
     assert [key for key, (_, phase) in outcome.items() if phase == "Running"] == ["default/local"]
     assert run(again) == outcome

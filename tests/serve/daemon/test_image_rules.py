@@ -59,6 +59,7 @@ async def test_a_tag_that_a_pod_has_used_still_exists_also_after_a_restart(tmp_p
         assert await outcome(cluster, "student/app:0") == "Running"
         await cluster.kubectl("cordon node-1")
         await cluster.kubectl("run pending --image=student/app:1")
+        await cluster.run_for(1)
         change_registry(cluster, PUSH)
         await cluster.kubectl("uncordon node-1")
         await cluster.kubectl("run stuck --image=student/app:3")
@@ -67,6 +68,7 @@ async def test_a_tag_that_a_pod_has_used_still_exists_also_after_a_restart(tmp_p
         load_image(cluster, {"name": "site:v1"})
         saved = save()
     async with served(tmp_path, saved, minikube_env=True, registry_changes=(PUSH, PUSH)) as (cluster, _):
+        await cluster.run_for(60)
         found = [await outcome(cluster, f"student/app:{tag}") for tag in range(4)]
         assert found == ["Running", "Running", "Running", "ErrImagePull"]
         assert await outcome(cluster, "site:v2", "Never") == "ErrImageNeverPull"

@@ -167,7 +167,7 @@ def test_a_run_notes_the_images_that_cannot_be_pulled(strict_images, missing):
     needs = Needs("test")
     needs.add(world)
     assert world.activity.missing_images == missing
-    assert needs.pulled_images == needs.assumed_images == {"nginx:1.161"} - set(missing)
+    assert needs.pulled_images == {"nginx:1.161"} - set(missing)
 
 
 def test_an_image_is_not_missing_if_a_later_pull_succeeds():

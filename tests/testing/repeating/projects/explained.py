@@ -15,13 +15,9 @@ async def test_missing_image(cluster):
     assert await is_ready(cluster, "nginx:1.161")
 
 
-async def test_false_counterexample(cluster):
-    assert not await is_ready(cluster, "nginx:1.161")
-
-
-@pytest.mark.cluster(nodes=2, settle=False, strict_images=True)
-async def test_strict_images(cluster):
-    assert not await is_ready(cluster, "nginx:1.161")
+@pytest.mark.cluster(nodes=2, settle=False, strict_images=False)
+async def test_image_that_only_kubesim_pulls(cluster):
+    assert await is_ready(cluster, "nginx:1.161")
 
 
 async def test_too_early(cluster):
