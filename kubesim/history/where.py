@@ -37,6 +37,7 @@ ORDERS = {"atLeast": operator.ge, "atMost": operator.le, "above": operator.gt, "
 AGES = {"olderThan": operator.lt, "newerThan": operator.gt}
 QUANTIFIERS = {"some": any, "every": all}
 TESTS = (*ORDERS, *AGES, *QUANTIFIERS, "exists", "matches", "contains", "partOf", "oneOf", "not")
+NO_TESTS = ("container", "containers", "part-of", "note")  # Usual keys that resemble the name of a test.
 IN_WORDS = {"atLeast": "at least", "atMost": "at most", "matches": "like", "contains": "with", "oneOf": "one of",
             "partOf": "part of", "olderThan": "older than", "newerThan": "newer than"}  # fmt: skip
 
@@ -124,7 +125,7 @@ class Where:
         return makers[name](path, operand)
 
     def _not(self, path: str, operand: Any) -> Test:
-        if isinstance(operand, dict) and not is_reference(operand) and not any(name in TESTS for name in operand):
+        if isinstance(operand, dict) and not is_reference(operand) and not any(map(resembles_test, operand)):
             return lambda value, *_: bool(value != operand)  # For example, a map of labels.
         test = self._value(path, operand)
         return lambda *seen: not test(*seen)
@@ -238,6 +239,21 @@ def is_reference(operand: Any) -> bool:
     return isinstance(operand, dict) and ("field" in operand or "get" in operand)
 
 
+def is_tests(wanted: Any) -> bool:
+    """Whether this is a mapping of tests instead of a value."""
+    return isinstance(wanted, dict) and bool(wanted) and all(name in TESTS for name in wanted)
+
+
+def resembles_test(name: Any) -> bool:
+    """Whether a key is the name of a test, perhaps misspelt. Otherwise it may be a key of a map, such as a label."""
+    if name in TESTS:
+        return True
+    import difflib
+
+    tests = [each.lower() for each in TESTS]
+    return name not in NO_TESTS and bool(difflib.get_close_matches(str(name).lower(), tests, cutoff=0.8))
+
+
 def is_true(operand: Any) -> bool:
     """Reads a Boolean that may be quoted."""
     return bool(operand) and operand not in ("false", "False")
@@ -313,7 +329,7 @@ def show(value: Any) -> str:
         return "nothing"
     if is_reference(value):
         return f"{value.get('field')} of {value['get']}" if "get" in value else f"its {value['field']}"
-    if not isinstance(value, dict) or not value or not all(name in TESTS for name in value):
+    if not is_tests(value):
         return str(value)
     presence = "present" if is_true(value.get("exists")) else "absent"
     return " and ".join(

@@ -165,7 +165,7 @@ async def test_cascade_orphan_keeps_the_replica_set(cluster: SimCluster, hands: 
         ("patch deployment web", "must specify --patch"),
         ("patch deployment web --type=json -p '{}'", "a list of operations"),
         ("patch deployment web --type=fancy -p '{}'", r'one of \[json merge strategic\], not "fancy"'),
-        ("patch deployment web -p '{'", "unable to parse"),
+        ("patch deployment web -p '['", "unable to parse"),
         ("label deployment web", "at least one label update"),
         ("delete pods", "no name was specified"),
         ("delete pod a --cascade=maybe", "invalid cascade value"),

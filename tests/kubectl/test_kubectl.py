@@ -89,14 +89,6 @@ async def test_waiting_takes_virtual_time_to_the_second(cluster: SimCluster) -> 
     assert (await cluster.kubectl("get pods")).objects == []
 
 
-async def test_a_step_waits_for_a_rollout_only_with_the_watch_flag(cluster: SimCluster, web: str) -> None:
-    await cluster.kubectl.run(web)
-    assert await cluster.kubectl.run("rollout status deploy/web") == [
-        "Waiting for deployment spec update to be observed..."
-    ]
-    assert (await cluster.kubectl.run("rollout status deploy/web -w"))[-1] == 'deployment "web" successfully rolled out'
-
-
 async def test_run_ends_with_the_exit_code_of_its_container(cluster: SimCluster) -> None:
     line = "run once --image=busybox --restart=Never --rm -iq -- sh"
     ended = await cluster.kubectl(line, stdin="echo hello; exit 3\n", check=False)
@@ -207,13 +199,6 @@ def test_a_process_reads_a_manifest_from_a_url(
             line = f"create --dry-run=client -f http://127.0.0.1:{server.server_port}/{name}"
             assert process.main(line.split(), {"KUBECONFIG": str(tmp_path / "none")}) == code
             assert words in capsys.readouterr()[code]
-
-
-def test_a_step_accepts_the_older_scenario_syntax_for_flags() -> None:
-    """Existing scenarios must keep working, even where the real kubectl is stricter."""
-    command = parse_command("delete rs web --cascade orphan --wait false")
-    assert (command.arguments, command.flag("cascade")) == (("rs", "web"), "orphan")
-    assert parse_command("set env deploy/web --container=c A=1 --wait=true").flag("container") == "c"
 
 
 VARIABLES = st.dictionaries(st.sampled_from("ABCDE"), st.sampled_from("xy"))

@@ -57,7 +57,7 @@ async def test_undo_without_a_history_is_an_error(cluster: SimCluster, hands: An
         await cluster.kubectl.run("rollout undo deployment/web --to-revision=7")
     with pytest.raises(KubectlError, match=r'unknown rollout action "undoo"; did you mean "undo"\?'):
         await cluster.kubectl.run("rollout undoo deployment/web")
-    assert "0 of 2 updated replicas" in await hands(cluster).kubectl("rollout status deployment/web")
+    assert "0 of 2 updated replicas" in await hands(cluster).kubectl("rollout status deployment/web --watch=false")
 
 
 @pytest.mark.cluster(nodes=2, behavior="hollow")

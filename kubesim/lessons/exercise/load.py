@@ -8,20 +8,24 @@ from typing import Any, NamedTuple
 
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.files import encoding_of
+from kubesim.api.resources import NODES, RESOURCES
 from kubesim.api.schema import Schema
+from kubesim.api.schema.allowed_values import impossible_value
 from kubesim.history.where import CheckError, Where
 from kubesim.kubectl import KubectlError
-from kubesim.kubectl.command import resource_named
+from kubesim.kubectl.auth import VERBS
+from kubesim.kubectl.command import resource_named, unknown
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.exercise.files import check_of
 from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
-from kubesim.lessons.exercise.schema import ExerciseFile, ExerciseSpec, Unchanged, Value
+from kubesim.lessons.exercise.schema import Access, ExerciseFile, ExerciseSpec, Unchanged, Value
 from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.load import (
     check_check,
     check_command,
     check_contents,
+    check_paths,
     read_document,
     validated,
     written_out,
@@ -30,6 +34,7 @@ from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.schema import Check, Spec, Step
 
 PREPARE_SECONDS = 20  # For each command that prepares the cluster.
+KUBELET_SUBRESOURCES = ("checkpoint", "configz", "healthz", "log", "metrics", "pods", "stats")  # Only in RBAC.
 
 
 class Exercise(NamedTuple):
@@ -85,16 +90,15 @@ def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
             for value in goal.file.values:
                 check_check(start, schema, check_of(value), "spec", "expect", index, "file", "contains")
         if goal.command is not None:
-            check_where(
-                start, {**goal.command.where, "prints": goal.command.prints}, "spec", "expect", index, "command"
-            )
+            check_where(start, goal.command.where, "spec", "expect", index, "command")
+            check_prints(start, goal.command.prints, "spec", "expect", index, "command")
         for number, entry in enumerate(goal.unchanged or ()):
             check_unchanged(start, schema, entry, "spec", "expect", index, "unchanged", number)
         for pods in () if goal.isolated is None else (goal.isolated, *goal.isolated.except_):
             selection = Check.model_validate({"get": "pods", "selector": pods.selector})
             check_check(start, schema, selection, "spec", "expect", index, "isolated")
         if goal.access is not None:
-            check_resource(start, goal.access.resource, "spec", "expect", index, "access", "resource")
+            check_access(start, goal.access, "spec", "expect", index, "access")
     for index, line in enumerate(spec.solution):
         check_command(start, line, "solution", index)
     if not spec.in_parts:
@@ -132,16 +136,38 @@ def check_unchanged(loaded: Loaded, schema: Schema, entry: Unchanged, *path: str
 
 
 def check_where(loaded: Loaded, where: Mapping[str, Any], *path: str | int) -> None:
-    """Raises ScenarioError if the tests in `where` are invalid."""
+    """Raises ScenarioError if the tests in `where` are invalid, or impossible for the `kind` that it requires."""
     try:
         Where(where)
     except CheckError as error:
         raise ScenarioError(f"{loaded.locate(*path)}: {'.'.join(map(str, path[1:]))}: {error}") from None
+    kinds = [row for row in RESOURCES if row.kind == where.get("kind")]
+    kinds = [row for row in kinds if where.get("apiVersion", row.api_version) == row.api_version]
+    if len(kinds) == 1:  # A student's manifest may have a wrong field, whose absence a goal can require.
+        present = {text: wanted for text, wanted in where.items() if wanted not in (None, {"exists": False})}
+        check_paths(loaded, Schema.load(), present, kinds[0], *path)
 
 
-def check_resource(loaded: Loaded, name: str, *path: str | int) -> None:
-    """Raises ScenarioError for an unknown kind."""
+def check_prints(loaded: Loaded, prints: Any, *path: str | int) -> None:
+    """Raises ScenarioError for invalid tests. The output is text, so a mapping below `not` must have tests, too."""
+    check_where(loaded, {"prints": prints}, *path)
+    if isinstance(prints, dict) and "not" in prints:
+        check_prints(loaded, prints["not"], *path)
+
+
+def check_access(loaded: Loaded, access: Access, *path: str | int) -> None:
+    """Raises ScenarioError for an unknown verb, kind or subresource, which no role would allow."""
+
+    def error(key: str, problem: object) -> ScenarioError:
+        return ScenarioError(f"{loaded.locate(*path, key)}: {'.'.join(map(str, (*path[1:], key)))}: {problem}")
+
+    if access.verb not in VERBS:
+        raise error("verb", impossible_value("the verb of a request", access.verb, VERBS))
+    name, _, subresource = access.resource.partition("/")
     try:
-        resource_named(name.partition("/")[0])
-    except KubectlError as error:
-        raise ScenarioError(f"{loaded.locate(*path)}: {'.'.join(map(str, path[1:]))}: {error}") from None
+        resource = resource_named(name)
+    except KubectlError as problem:
+        raise error("resource", problem) from None
+    known = (*resource.subresources, "finalizers", "*", *(KUBELET_SUBRESOURCES if resource == NODES else ()))
+    if subresource and subresource not in known:
+        raise error("resource", unknown(f'subresource "{subresource}" of {resource.plural}', subresource, known))

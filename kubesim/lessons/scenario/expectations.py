@@ -44,6 +44,7 @@ class TrackedExpectation(msgspec.Struct):
     seen: str = ""  # The actual state, if it failed.
     is_of_the_end: bool = False  # Whether the verdict is only decided and reported at the end of the run.
     has_subject: bool = False  # Whether an object that it selects has ever existed.
+    paused_until: float = 0  # It is not judged before this time.
 
     @property
     def text(self) -> str:
@@ -67,7 +68,7 @@ class TrackedExpectation(msgspec.Struct):
     def judge(self, now: float, world: World) -> None:
         """Evaluates the expectation against the current objects."""
         self.has_subject = self.has_subject or self.check.has_subject(world)
-        if self.verdict is Verdict.FAILED or now < self.from_seconds:
+        if self.verdict is Verdict.FAILED or now < max(self.from_seconds, self.paused_until):
             return
         holds = self.check.holds(world)
         verdict = self._after_met(holds, now) if self.verdict is Verdict.MET else self._while_open(holds, now)
@@ -75,6 +76,10 @@ class TrackedExpectation(msgspec.Struct):
             self.verdict = verdict
             self.at_seconds = now
             self.seen = self.check.seen(world) if verdict is Verdict.FAILED else ""
+
+    def is_decided_by(self, world: World) -> bool:
+        """Whether these objects would settle the verdict at once."""
+        return self.kind not in LASTING and self.check.holds(world) != (self.kind == "always")
 
     def fail_unchecked(self, end: float) -> None:
         """Fails an expectation whose time window begins after the end of the run."""

@@ -31,20 +31,20 @@ If a built-in lesson has the name of your directory, write `./FOLDER`.
 - `kubectl` in a step is [the built-in one](kubectl.md), whose page says which commands wait.
   File paths are relative to the scenario's directory.
 - A *check* is a condition on objects of the cluster, in an expectation or in a step's `when`. It cannot select
-  custom resources. At its `from` and `by`, an expectation is checked before a step with the same time acts.
+  custom resources. A `when` sees the writes of the steps before it.
+- An expectation begins after the writes of a step at its `from`, and ends before those of a step at its `by`.
 - `--set FIELD=VALUE` changes a field below `spec` for one run: `--set cluster.nodes=5`, `--set steps.1.at=30s`.
   The value is YAML, as in the file, except that `09` and `1e3` stay text. To keep `1.10`, `010` or `no` as text, quote
   it twice: `--set "parameters.TAG='1.10'"`.
 - Unknown fields are errors, and so is confusing a string with a number or a boolean in a check: a condition's status
   is a string, so write `"False"` with quotes. All errors in a file are reported at once, each with its line.
-- The spelling of a string value is not validated. `status.phase: running` matches no Pod, because the phase is
-  `Running`, so a `never` with that check always passes. So does an exercise's `access` goal with `allowed: false` and a
-  misspelled verb or resource. Make such a check fail once before you rely on it.
+- A check that can never match is an error: an unknown field or test, a value that the field cannot have
+  (`status.phase: running`), or a condition in the wrong case (`conditions[ready]`). An absent object is no error.
+  Names, labels, reasons and messages can be any text, so their spelling is not validated.
 - An omitted count in a workload's `status` equals 0. Two omitted counts do not equal each other, so that a new workload
   does not appear to be ready. An omitted `unschedulable`, `paused`, `hostNetwork`, `hostPID` or `hostIPC` equals false.
   Test other omitted fields with `exists: false`; an omitted list fails `every`.
-- `matches` tests only strings, and `contains` only strings and lists. Below `not`, a misspelled test is read as a map
-  to compare with, so it passes.
+- `matches` tests only strings, and `contains` only strings and lists.
 
 This page is generated: `make reference`.
 

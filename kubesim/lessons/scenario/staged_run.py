@@ -39,6 +39,7 @@ from kubesim.lessons.scenario.packets import PacketStep
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.registries import RegistryAction
 from kubesim.lessons.scenario.schema import Check, Fault, Step
+from kubesim.lessons.scenario.step_order import REAL_LAG_SECONDS, beginning_with_a_step, catch_up
 from kubesim.lessons.scenario.stops import kinds_named_by
 from kubesim.lessons.scenario.traffic import Load, traffic_expectations
 from kubesim.lessons.scenario.verdicts import Verdicts
@@ -134,6 +135,7 @@ class StagedRun:
         self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent, expand=loaded.expand)
         self._kubectl.earlier_rules = earlier_rules_of(self.scenario.spec)
         self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
+        self._beginning_with_a_step = beginning_with_a_step(self.scenario.spec)
         self._checked_kinds = {each.kind for one in self.judged for each in one.check.resources}
         self.narrator = Narrator(self._told, "everything" if everything else "story")
         self.narrator.go_live(stage.sim)
@@ -207,7 +209,7 @@ class StagedRun:
                 in_vain = await self._take_steps(tasks)
             self._has_steps_left = False
             cluster.observer.flush()
-            self._judge()
+            self._judge(is_end=True)
             for entry in self.judged:
                 self._verdicts.report_at_end(entry, self.scenario.spec.expect[entry.index].check, self.now)
             self._count(loads)
@@ -293,7 +295,7 @@ class StagedRun:
         check = parse_check(when, self.stage.sim.clock)
         observer = self.stage.observer
         if check.holds(observer.latest):
-            await self._finish_instant()
+            await (catch_up(check, self.stage.client, observer) if self._is_real else self._finish_instant())
         whole = math.floor(seconds) if check.is_timed else 0  # Poll, because an age is reached without any change.
         for limit in (*[1.0] * whole, seconds - whole):
             with suppress(NotReachedError):
@@ -473,11 +475,24 @@ class StagedRun:
             loop = self.stage.sim.loop
             loop.call_at_ns(loop.now_ns, self._judge)
 
-    def _judge(self) -> None:
+    def _judge(self, *, is_end: bool = False) -> None:
         """Evaluates the expectations, at most once per instant and after all its changes have been published."""
         self._judging = False
         for entry in self.judged:
+            if is_end:
+                entry.paused_until = 0
+            elif entry.index in self._beginning_with_a_step and self.now >= entry.from_seconds:
+                self._let_step_act(entry)
             self._decide(entry)
+
+    def _let_step_act(self, entry: TrackedExpectation) -> None:
+        """Pauses an expectation that the state before its step would decide, until the step's writes have arrived."""
+        self._beginning_with_a_step.remove(entry.index)
+        if entry.is_decided_by(self.stage.observer.latest):
+            lag_ns = REAL_LAG_SECONDS * 10**9 if self._is_real else 1
+            loop = self.stage.sim.loop
+            entry.paused_until = self._since(loop.now_ns + lag_ns) / 1e9
+            self._recording.callback(loop.call_at_ns(loop.now_ns + lag_ns, self._judge).cancel)
 
     def _schedule_judging(self) -> list[asyncio.TimerHandle]:
         """Schedules evaluations at the start and end of each expectation's window, since no change may occur then."""

@@ -214,16 +214,58 @@ def test_what_would_abort_a_run_or_never_match_is_found_before_the_run(tmp_path:
     assert_for_each(rows, check)
 
 
+def test_a_check_that_can_never_match_is_an_error_with_its_line(tmp_path: Path) -> None:
+    containers = "spec.template.spec.containers"
+    rows = [
+        ("spec.strategy.type: recreate", 'is never "recreate"; did you mean "Recreate"?'),
+        ("spec.strategy.type: {not: {oneOf: [Recreate, Rolling]}}", 'did you mean "RollingUpdate"?'),
+        ("spec.strategy.type: {matches: ^rolling}", 'is never "^rolling"'),
+        ("spec.strategy.type: {contains: rolling}", 'is never "rolling"'),
+        ("anyOf: [{spec.strategy.type: recreate}]", 'did you mean "Recreate"?'),
+        (f"{containers}: {{some: {{imagePullPolicy: always}}}}", 'did you mean "Always"?'),
+        (f"{containers}[web].ports[80].protocol: tcp", 'did you mean "TCP"?'),
+        ('status.conditions[Available].status: "true"', 'did you mean "True"?'),
+        ("status.conditions[Available].status: {oneOf: [False, Unknown]}", 'write "False"'),
+        ('status.conditions[available].status: "True"', 'did you mean "Available"?'),
+        ("status.conditions: {some: {type: progressing}}", 'did you mean "Progressing"?'),
+        ("status.conditions[*].reason: a", "not JSONPath"),
+        ('status.conditions[Available]: "True"', "add one of its fields"),
+        ("status.replicas: {not: {minimum: 1}}", "unknown test 'minimum'"),
+        ("spec.strategy.rollingUpdate.maxSurge: {not: {equals: 1}}", "unknown test 'equals'"),
+        ("status.replicas: {matches: ^1}", "matches tests only a string"),
+        ("spec.strategy: {not: {typ: Recreate}}", 'did you mean "type"?'),
+        ("metadata.labels: {contains: web}", "contains tests only a string or a list"),
+        ("metadata.name: [a, b]", "oneOf"),
+        ("metadata.finalizers: {not: a}", "contains or some"),
+    ]
+
+    def check(row: tuple[str, str]) -> None:
+        message = refused(tmp_path, "status.readyReplicas: 1", row[0])
+        assert message.startswith("scenario.yaml, line 20: expect.0.eventually.where: ")
+        assert row[1] in message
+
+    assert_for_each(rows, check)
+    assert 'did you mean "atLeast"?' in refused(tmp_path, "Replicas: 1", "Replicas: {not: {atleast: 1}}")
+    assert "min is more than max" in refused(tmp_path, "Replicas: 1", "Replicas: 1\n        count: {min: 2, max: 1}")
+
+
+def test_a_check_that_can_match_is_no_error(tmp_path: Path) -> None:
+    rows = [
+        'status.conditions[example.com/Migrated].status: "True"',
+        "status.conditions[Available].reason: anything",
+        "spec.strategy.type: {matches: ^Rolling, contains: Update}",
+        "spec.strategy.rollingUpdate.maxSurge: {oneOf: [1, 25%]}",
+        "spec.strategy: {not: {type: Recreate}}",
+        "metadata.annotations.revision: {oneOf: [1, 2]}",
+        "metadata.labels: {not: {app: web, part-of: shop}}",
+        "metadata.finalizers: [a, b]",
+    ]
+    assert_for_each(rows, lambda row: load_scenario(written(tmp_path, GOOD.replace("status.readyReplicas: 1", row))))
+
+
 def test_a_mistake_that_does_not_abort_a_run_is_a_warning(tmp_path: Path) -> None:
-    field = "status.readyReplicas: 1"
     curve = "traffic: [{name: a, to: b, rate: [{after: 5, rate: 1}, {after: 2, rate: 1}]}]"
     rows = [
-        (field, "status.conditions[Available].status: {oneOf: [False, Unknown]}", 'write "False"'),
-        (field, "metadata.name: [a, b]", "oneOf"),
-        (field, f"{field}\n        count: {{min: 2, max: 1}}", "min is more than max"),
-        (field, "status.conditions[*].reason: a", "not JSONPath"),
-        (field, 'status.conditions[Available]: "True"', "add one of its fields"),
-        (field, "metadata.finalizers: {not: a}", "contains or some"),
         ("create deployment web --image=nginx", r'"run a --image=nginx\nrun b --image=nginx"', "one command"),
         ("crash: node-2", "{slow: [node-1, node-2], seconds: 2}", "write latency"),
         ("title: Mine", f"title: Mine\n  {curve}", "not in time order"),

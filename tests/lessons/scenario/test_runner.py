@@ -5,16 +5,20 @@ from __future__ import annotations
 import asyncio
 from io import BytesIO
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from kubesim.api.consent import TRUSTED
 from kubesim.cluster import NotReachedError
 from kubesim.history.compare.recorded_run import read_run
 from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
+from kubesim.lessons.scenario.check import parse_check
+from kubesim.lessons.scenario.defaults import FINDING_ABOUT
 from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.lessons.scenario.schema import Check
 from kubesim.lessons.scenario.staged_run import StepTimeoutError
+from kubesim.lessons.scenario.step_order import catch_up
 from kubesim.sim import run as run_on_virtual_time
 
 HEAD = """\
@@ -239,15 +243,64 @@ def test_a_negative_seed_keeps_the_written_stops(tmp_path):
     assert b"Authored" in recording.getvalue()
 
 
-def test_a_command_that_only_a_step_tolerates_is_a_warning_with_its_line(tmp_path):
-    path = tmp_path / "scenario.yaml"
-    path.write_text(HEAD + "  steps: [{at: 1s, kubectl: rollout status deployment/missing}]\n")
-    lines, warnings = [], []
-    loaded = load_scenario(path, consent=TRUSTED._replace(warn=warnings.append))
-    assert run_on_virtual_time(lambda: run_scenario(loaded, lines.append)).ok
-    [(_, text)] = times(lines, "warning")
-    assert text.endswith('deployments.apps "missing" not found')
-    assert warnings == [f"{path}, line 8: {text}"]
+def test_a_stuck_rollout_fails_the_run_with_the_line_of_its_step(tmp_path):
+    steps = """\
+  steps:
+    - kubectl: [create deployment web --image=nginx, rollout status deployment/web]
+    - kubectl: [set resources deployment/web --requests=cpu=100, rollout status deployment/web]
+"""
+    with pytest.raises(ScenarioError, match=r"line 10: steps.1.kubectl: .* exceeded its progress deadline"):
+        played(tmp_path, steps)
+
+
+def test_a_stored_finding_keeps_the_earlier_rules_for_steps(tmp_path):
+    spec = f"  about: {FINDING_ABOUT}\n  steps: [{{kubectl: rollout status deployment/missing}}]\n"
+    assert played(tmp_path, spec)[0].ok
+
+
+def test_an_expectation_begins_after_a_step_at_its_from_and_ends_before_one_at_its_by(tmp_path):
+    spec = """\
+  steps:
+    - kubectl: [create configmap a, create configmap b]
+    - {after: 30s, kubectl: delete configmap a}
+    - {at: 60s, kubectl: delete configmap b}
+  expect:
+    - {eventually: {get: configmap/a}, from: 30s}
+    - {eventually: {get: configmap/b}, from: 60s}
+    - {eventually: {get: configmap/b, count: 0}, by: 20s}
+    - {never: {get: configmap/a}, from: 30s}
+    - {always: {get: configmap/a}, by: 30s}
+    - {always: {get: configmap/a}, from: 30s, by: 30s}
+    - {eventually: {get: configmap/b}, from: 30s}
+    - {eventually: {get: configmap/b, count: 0}, from: 60s}
+"""
+    assert [each.verdict.value for each in played(tmp_path, spec)[0].judged] == ["failed"] * 3 + ["met"] * 5
+
+
+def test_a_when_sees_the_writes_of_the_step_before_it(tmp_path):
+    steps = """\
+  steps:
+    - kubectl: create configmap a
+    - {at: 10s, kubectl: delete configmap a}
+    - {when: {get: configmap/a}, say: It exists.}
+"""
+    with pytest.raises(StepTimeoutError, match="there is no ConfigMap a"):
+        played(tmp_path, steps)
+
+
+@pytest.mark.cluster(nodes=0)
+async def test_a_check_on_a_real_cluster_waits_until_a_stale_cache_has_caught_up(cluster):
+    await cluster.kubectl.run("create configmap a")
+    await cluster.run_for(1)
+    cache = SimpleNamespace(latest={"ConfigMap": dict(cluster.observer.latest["ConfigMap"])})
+    check = parse_check(Check.model_validate({"get": "configmap/a"}))
+    began = cluster.sim.clock.now()
+    await catch_up(check, cluster.client, cache)
+    assert cluster.sim.clock.now() == began
+    await cluster.kubectl.run("delete configmap a")
+    cluster.sim.loop.call_later(0.45, cache.latest.clear)
+    await catch_up(check, cluster.client, cache)
+    assert cluster.sim.clock.now() - began == pytest.approx(0.5)
 
 
 def test_a_run_with_a_negative_seed_is_not_taken_for_a_real_cluster(tmp_path):
