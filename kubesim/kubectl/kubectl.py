@@ -138,6 +138,7 @@ class Kubectl:
             if objects is not None:
                 session.objects = objects
                 session.wants_objects = True
+                session.is_unattended = True
             code = await _carry_out(session)
         except FAILURES as error:
             last, code = [error], error.code if isinstance(error, KubectlError) else 1

@@ -74,6 +74,10 @@ A **step** writes the same objects, and returns a list of lines. The scenario co
 - `config`, `cp`, `edit` and `port-forward` are not available.
 - A step cannot write files and, except with `-f`, can only read files in its own directory.
 
+`rollout status` fails when a Deployment exceeds its progress deadline. In Python and in a step, it also fails after
+30 minutes without progress, as for a stuck StatefulSet, or after twice the progress deadline if that is longer.
+`--timeout` replaces this limit.
+
 ## Differences
 
 The help texts are shorter. `proxy`, `plugin`, `kuberc`, `alpha` and the flags marked *not supported* below are

@@ -220,6 +220,20 @@ async def test_rollout_status_waits_in_a_step_and_fails_at_the_progress_deadline
     assert int(cluster.sim.clock.now() - began) in (600, 601)
 
 
+@pytest.mark.cluster(nodes=0)
+async def test_rollout_status_fails_without_progress_if_the_rollout_has_no_deadline(cluster):
+    template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "a", "image": "nginx"}]}}
+    spec = {"selector": {"matchLabels": {"a": "b"}}, "template": template}
+    await cluster.apply({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db"}, "spec": spec})
+    for kubectl in (cluster.kubectl.run, cluster.kubectl):
+        began = cluster.sim.clock.now()
+        with pytest.raises(KubectlError, match="no progress for 30m0s: Waiting for 1 pods to be ready"):
+            await kubectl("rollout status statefulset/db")
+        assert cluster.sim.clock.now() - began == pytest.approx(1800)
+    with pytest.raises(KubectlError, match="timed out waiting"):
+        await cluster.kubectl.run("rollout status statefulset/db --timeout=1h")
+
+
 @pytest.mark.cluster(nodes=1)
 async def test_a_drain_in_a_step_needs_the_flag_for_an_empty_dir(cluster):
     await cluster.kubectl.run(f"run cache --image=nginx {SCRATCH}")
