@@ -8,6 +8,7 @@ Left out: Events and Leases are never limited. Upstream: tryThrottle in k8s.io/c
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from typing import NamedTuple
 
 from kubesim.api.wire import Request, Response, Transport
@@ -44,6 +45,7 @@ class ThrottledTransport:
         limit: RateLimit | None,
         *,
         is_operator: bool,
+        applies_limit: Callable[[], bool],
     ) -> None:
         self.watch = transport.watch
         self.connect = transport.connect
@@ -51,6 +53,7 @@ class ThrottledTransport:
         self._transport = transport
         self._detector = detector
         self._bucket = None if limit is None else TokenBucket(sim.clock, limit.qps, limit.burst)
+        self._applies_limit = applies_limit
         self._is_operator = is_operator
         self._repeats_max = OPERATOR_REPEATS_PER_SECOND_MAX if is_operator else REPEATS_PER_SECOND_MAX
         self._window_end_ns = 0
@@ -64,7 +67,7 @@ class ThrottledTransport:
         self._check_polling(request)
         by_component = LIFE.get() is not None
         seconds = 0.0
-        if self._bucket is not None and request.resource.plural not in UNLIMITED_RESOURCES:
+        if self._bucket is not None and request.resource.plural not in UNLIMITED_RESOURCES and self._applies_limit():
             seconds = self._bucket.take()
         elif is_write and by_component:
             seconds = self._detector.delay_seconds(request)

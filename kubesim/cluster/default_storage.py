@@ -22,6 +22,7 @@ from kubesim.sim import Process
 if TYPE_CHECKING:
     from kubesim.cluster.sim_cluster import SimCluster
 
+DEFAULT_STORAGE_OBJECTS = (*host_path.CLASS_OBJECTS, *host_path.PROVISIONER_PERMISSIONS, *host_path.SHARED_OBJECTS)
 ACCOUNT = ClientCertificate(
     f"system:serviceaccount:{host_path.NAMESPACE}:{STORAGE_PROVISIONER}", ("system:serviceaccounts",)
 )
@@ -30,7 +31,7 @@ ACCOUNT = ClientCertificate(
 async def enable_default_storage(cluster: SimCluster) -> None:
     """Stores the addons' objects in a cluster whose API server has started."""
     assert cluster.apiserver is not None, "the observer has synced"
-    for obj in (*host_path.CLASS_OBJECTS, *host_path.PROVISIONER_PERMISSIONS, *host_path.SHARED_OBJECTS):
+    for obj in DEFAULT_STORAGE_OBJECTS:
         await write_missing(cluster.apiserver, resource_of(obj), obj)
     share_storage(cluster, True)
     cluster.enabled_addons += STORAGE_ADDONS

@@ -166,7 +166,7 @@ class Kubelet:
             self._random,
             self._state,
             self._decisions,
-            lambda: self._eviction.conditions,
+            lambda: node.reported_pressures(self._eviction.conditions),
             self._volumes.in_use,
         )
         self._server = KubeletServer(

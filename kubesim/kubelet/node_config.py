@@ -35,6 +35,11 @@ DEFAULT_EVICTION_HARD: Mapping[str, str] = MappingProxyType(
 DEFAULT_TRANSITION_SECONDS = 300.0
 DISABLED_THRESHOLDS = ("0%", "100%")
 RESERVED_BY_EVICTION = {"memory.available": "memory", "nodefs.available": "ephemeral-storage"}
+PRESSURE_TAINTS = {
+    "node.kubernetes.io/memory-pressure": "MemoryPressure",
+    "node.kubernetes.io/disk-pressure": "DiskPressure",
+    "node.kubernetes.io/pid-pressure": "PIDPressure",
+}
 
 
 class PriorityGrace(msgspec.Struct, frozen=True):
@@ -144,6 +149,13 @@ class NodeConfig(msgspec.Struct, frozen=True):
     def internal_ip(self) -> str:
         """The node's IP address. The default follows minikube: 192.168.49.2 for the first node."""
         return self.address or format_ipv4(NODE_ADDRESS_BASE + self.number + 1)
+
+    def reported_pressures(self, measured: tuple[str, ...]) -> tuple[str, ...]:
+        """An imported node keeps the pressure conditions of its taints. They neither evict nor reject its Pods."""
+        if not self.is_imported:
+            return measured
+        imported = (PRESSURE_TAINTS[taint["key"]] for taint in self.taints if taint["key"] in PRESSURE_TAINTS)
+        return tuple(dict.fromkeys((*measured, *imported)))
 
     def pod_network(self) -> str:
         """The node's Pod CIDR. The default is 10.244.N.0/24 for node number N."""

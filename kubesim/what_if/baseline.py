@@ -23,21 +23,37 @@ def has_application(cluster: SimCluster) -> bool:
 
 
 def has_changing_pods(cluster: SimCluster) -> bool:
-    """Whether a Pod on a node is not Ready or is terminating, or a StatefulSet waits for its minReadySeconds."""
+    """Whether a Pod on a running node is not Ready or is terminating, or a StatefulSet waits for minReadySeconds."""
     statuses = (each.object["status"] for each in cluster.all(STATEFUL_SETS))
     if any(each.get("availableReplicas", 0) < each.get("readyReplicas", 0) for each in statuses):
         return True
-    return any(pod.is_leaving or not is_ready(pod.object) for pod in pods_of(cluster) if pod.node and not pod.is_mirror)
+    down = powered_off(cluster)
+    pods = (pod for pod in pods_of(cluster) if pod.node and pod.node not in down and not pod.is_mirror)
+    return any(pod.is_leaving or not is_ready(pod.object) for pod in pods)
+
+
+def powered_off(cluster: SimCluster) -> list[str]:
+    """The names of the nodes that are down."""
+    return [node.name for node in cluster.nodes if not cluster.faults.hosts[node.name].is_on]
+
+
+def describe_powered_off(cluster: SimCluster) -> list[str]:
+    """The notes about the nodes that are down before the change."""
+    return [f"{name} is down, so no Pod can run there" for name in powered_off(cluster)]
 
 
 def pods_not_running(cluster: SimCluster) -> tuple[NotRunning, ...]:
-    """The Pods that are not Ready, that failed and were not replaced, or that could not be created."""
+    """The Pods that are not Ready, that failed and were not replaced, or that could not be created.
+
+    A DaemonSet's Pod on a dead node is left out, because no change can affect it.
+    """
     cluster.observer.flush()
     causes = Causes(cluster)
+    down = powered_off(cluster)
     unready = [
         NotRunning(pod.owner, pod.key, *causes.state_of(pod.object))
         for pod in active_pods(cluster)
-        if not is_ready(pod.object)
+        if not is_ready(pod.object) and not (pod.node in down and "/DaemonSet/" in pod.owner)
     ]
     return (*unready, *failed_pods(cluster, causes), *missing_pods(cluster))
 

@@ -21,8 +21,15 @@ from kubesim.kubectl import KubectlError
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.nodes import cluster_of
 from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.phrases import pluralize
 from kubesim.what_if.answer import Answer, Move
-from kubesim.what_if.baseline import has_application, has_changing_pods, missing_pods, pods_not_running
+from kubesim.what_if.baseline import (
+    describe_powered_off,
+    has_application,
+    has_changing_pods,
+    missing_pods,
+    pods_not_running,
+)
 from kubesim.what_if.tracker import PodSnapshot, Tracker, pods_of
 
 RETRY_SECONDS = 5.0  # The same as in kubectl drain.
@@ -40,7 +47,9 @@ async def drain(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     result = await drain_nodes(cluster, nodes, seconds)
     await wait_for_pods(cluster, max(seconds - tracker.seconds, RETRY_SECONDS))
     staying = sum(pod.node in nodes and not needs_eviction(pod) for pod in pods_of(cluster))
-    notes = [describe_staying(staying)] if staying else []
+    notes = describe_powered_off(cluster)
+    if staying:
+        notes.append(describe_staying(staying))
     if result.error and all(each.seconds is not None for each in result.blocked):
         notes.append(f"the drain did not finish: {result.error}")
     moves = with_missing_replacements(cluster, tracker)
@@ -75,6 +84,7 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     check_nodes(cluster, nodes)
     not_running = pods_not_running(cluster)
     is_empty = not has_application(cluster)
+    notes = describe_powered_off(cluster)
     tracker = Tracker(cluster)
     with crashed(cluster, nodes):
         await cluster.run_for(seconds)
@@ -90,7 +100,8 @@ async def crash(cluster: SimCluster, nodes: tuple[str, ...], seconds: float) -> 
     )
     tolerating = sum(not needs_eviction(pod) for pod in staying)
     failed_nodes = "the failed node" if len(set(nodes)) == 1 else "the failed nodes"
-    notes = [f"{describe_staying(tolerating)} on {failed_nodes}"] if tolerating else []
+    if tolerating:
+        notes.append(f"{describe_staying(tolerating)} on {failed_nodes}")
     if stranded and cluster.extra_config.controller_manager.node_lifecycle != NodeLifecycleConfiguration():
         notes.append("the node controller has custom flags, which can delay or prevent evictions")
     if stranded and 2 * len(set(nodes)) > len(cluster.all(NODES)):
@@ -116,7 +127,9 @@ async def scale(cluster: SimCluster, target: str, replicas: int, namespace: str,
     blocked = tuple(islice(scaling_problems(cluster, Workload(row.kind, namespace, name), replicas), 1))
     moves = tracker.moves()
     is_empty = not moves and not blocked and not cluster.pods(name)
-    return Answer(f"scale {target} to {replicas}", moves, blocked, (), not_running, is_empty)
+    return Answer(
+        f"scale {target} to {replicas}", moves, blocked, tuple(describe_powered_off(cluster)), not_running, is_empty
+    )
 
 
 def scaling_problems(cluster: SimCluster, workload: Workload, replicas: int) -> Iterator[Blocked]:
@@ -127,6 +140,9 @@ def scaling_problems(cluster: SimCluster, workload: Workload, replicas: int) -> 
     replica_sets = (each for each in cluster.all(REPLICA_SETS) if workload_of(cluster, each) == workload)
     owners += [f"{each.namespace}/ReplicaSet/{each.name}" for each in replica_sets]
     yield from (Blocked(workload.key, each.why, None) for each in missing_pods(cluster) if each.owner in owners)
+    count = sum(pod.owner in owners and not pod.is_leaving for pod in pods_of(cluster))
+    if count != replicas and workload.kind != "StatefulSet":  # Its moves show the Pod that it waits for.
+        yield Blocked(workload.key, f"it has {pluralize(count, 'Pod')} at the time limit; increase --for", None)
 
 
 def check_nodes(cluster: SimCluster, nodes: tuple[str, ...]) -> None:

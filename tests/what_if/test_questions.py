@@ -64,7 +64,7 @@ spec:
   selector: {matchLabels: {app: agent}}
   template:
     metadata: {labels: {app: agent}}
-    spec: {containers: [{name: c, image: agent}]}
+    spec: {containers: [{name: c, image: "agent:1"}]}
 """
 BUDGET = """\
 ---

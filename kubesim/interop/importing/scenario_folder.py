@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from pathlib import Path
 from typing import Any
 
@@ -44,8 +45,10 @@ def write_scenario(world: World, folder: Path) -> Path:
 
 
 def scenario_of(world: World, name: str) -> dict[str, Any]:
-    """The scenario file: the nodes, their cordons, and then the objects stage by stage."""
-    steps: list[dict[str, Any]] = []
+    """The scenario file: the nodes, their state, and then the objects stage by stage."""
+    steps: list[dict[str, Any]] = [{"at": "0s", "fault": {"crash": node}} for node in world.powered_off]
+    if world.conditions:  # The node controller would notice a dead node only after its grace period.
+        steps.append({"at": "0s", "kubectl": [conditions_patch(*each) for each in world.conditions.items()]})
     first = [f"create -f {MANIFESTS}/{file}" for file in world.stages if file in FIRST_STAGES]
     if first:
         steps.append({"at": f"{FIRST_SECONDS}s", "kubectl": first})
@@ -59,14 +62,27 @@ def scenario_of(world: World, name: str) -> dict[str, Any]:
         steps.append({"at": "0s", "say": "Nothing runs on these nodes."})
     counts = f"{pluralize(len(world.nodes), 'node')}, {pluralize(sum(map(len, world.stages.values())), 'object')}"
     clean = NOT_A_NAME.sub("-", name.lower()).strip("-") or "imported"
+    cluster: dict[str, Any] = {"nodes": [with_static_pods(node, world) for node in world.nodes]}
+    if world.has_default_storage:
+        cluster["defaultStorage"] = True
     spec = {
         "title": f"An imported cluster: {counts}",
         "about": "\n\n".join([f"{IMPORTED_ABOUT}; Secrets are placeholders.", *world.notes]),
-        "cluster": {"nodes": [with_static_pods(node, world) for node in world.nodes]},
+        "cluster": cluster,
         "until": f"{seconds + REST_SECONDS}s",
         "steps": steps,
     }
     return scenario_named(re.sub(r"^\d+-", "", clean) or "imported", spec)
+
+
+def conditions_patch(node: str, conditions: dict[str, str]) -> str:
+    """The kubectl command that gives a Node these conditions."""
+    entries = [
+        {"type": kind, "status": status, "reason": "Imported", "message": "The imported Node had this status."}
+        for kind, status in conditions.items()
+    ]
+    patch = json_codec.dumps({"status": {"conditions": entries}}).decode()
+    return shlex.join(["patch", "node", node, "--subresource=status", "-p", patch])
 
 
 def static_files(world: World) -> dict[str, Object]:
