@@ -26,11 +26,12 @@ entry on this page. `source <(kubesim completion bash)` enables completion in a 
 
 | exit code | meaning |
 |---|---|
-| 0 | success; also if a reader such as `head` closes the output before the command has finished |
+| 0 | success |
 | 1 | an expectation failed, or something differs |
-| 2 | bad input, or a cluster that cannot be reached |
+| 2 | bad input, a cluster that cannot be reached, or a check that has no verdict |
 | 3 | a bug in kubesim |
 | 130 | interrupted by Ctrl-C, SIGTERM or SIGHUP, after stopping the processes that the command started |
+| 141 | a reader such as `head` closed the output before the command had finished |
 """
 EXAMPLE = "\b\nExample:"
 COMMON_USES_MIN = 15  # An option that this many commands share is described once.

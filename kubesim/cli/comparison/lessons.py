@@ -13,7 +13,7 @@ from kubesim.cli.comparison.recordings import show
 from kubesim.cli.comparison.replay import load
 from kubesim.cli.comparison.table import print_table
 from kubesim.cli.inspect.report import write_page
-from kubesim.cli.main import FAILED
+from kubesim.cli.main import FAILED, NO_VERDICT
 from kubesim.cli.shared.output_files import check_can_write
 from kubesim.cli.shared.service_options import print_json
 from kubesim.history.compare.lesson_results import MARKS, LessonResult, is_success, verdict_of
@@ -67,7 +67,7 @@ def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, re
     with output_directory(request.keep) as directory:
         results = lesson_results(request, lessons, rules, directory, print_message)
     show_results(results, report=report, output=output)
-    return 0 if is_success(results) else FAILED
+    return exit_code(results)
 
 
 def selftest(request: RealRuns, rules: Rules, *, report: Path | None, output: str) -> int:
@@ -80,7 +80,14 @@ def selftest(request: RealRuns, rules: Rules, *, report: Path | None, output: st
         f"{file} contains the results and the recordings of both sides; review it before you share it.",
         err=output == "json",
     )
-    return 0 if is_success(results) else FAILED
+    return exit_code(results)
+
+
+def exit_code(results: Sequence[LessonResult]) -> int:
+    """The exit code for several lessons."""
+    if not is_success(results):
+        return FAILED
+    return NO_VERDICT if any(result.report and result.report.is_inconclusive for result in results) else 0
 
 
 def show_results(results: Sequence[LessonResult], *, report: Path | None, output: str) -> None:

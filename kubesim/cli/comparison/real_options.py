@@ -77,7 +77,7 @@ def reporting_failed_cleanups() -> Iterator[None]:
     with collecting_failed_cleanups(given.get("kubeconfig") or given.get("kubeconfig_file")) as failed:
         try:
             yield
-        except BrokenPipeError:  # `main` would exit with 0.
+        except BrokenPipeError:  # A failed cleanup is the more important result.
             if not failed:
                 raise
         finally:

@@ -90,13 +90,20 @@ def aligned(names: Sequence[str]) -> list[str]:
 
 def counts(report: Report) -> Text:
     """The result of a comparison event by event."""
+    if has_nothing_to_compare(report):
+        return Text("? nothing to compare: neither recording has an event", style="bold yellow")
     counted = [f"{count} {verdict}" for verdict in ORDER if (count := report.count(verdict))]
     known = sum(item.known is not None for item in report.differences)
-    told = ", ".join(counted) or "nothing to compare"
+    told = ", ".join(counted) or "nothing in every pair of runs"
     told += f" ({known} of the differences have a known reason)" if known else ""
     told += f"; {len(report.varying)} vary from run to run" if report.varying else ""
     verdict = ("✘ the runs differ", "bold red") if report.differences else ("✔ no differences", "bold green")
     return Text.assemble(verdict, f": {told}")
+
+
+def has_nothing_to_compare(report: Report) -> bool:
+    """Whether a comparison event by event has found no event."""
+    return report.expectations is None and not (report.differences or report.same or report.varying)
 
 
 def lesson_verdict(report: Report, *, everything: bool) -> list[Text]:

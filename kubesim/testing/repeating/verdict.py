@@ -100,6 +100,16 @@ class Judgement(NamedTuple):
         """Whether further real runs are unnecessary."""
         return self.verdict not in (Verdict.UNDECIDED, Verdict.NO_FAILURE)
 
+    def problem(self, context: str, *, is_expected_to_pass: bool) -> str:
+        """Why the test fails, whatever its first run has shown; "" if it keeps that result."""
+        if is_expected_to_pass and self.real.failed:
+            return f"It fails on the cluster {context}."
+        if is_expected_to_pass and self.simulated.failed:
+            return "It fails with another seed."
+        if not self.real.runs or (is_expected_to_pass and self.verdict is Verdict.UNDECIDED):
+            return f"It has no verdict on the cluster {context}."
+        return ""
+
 
 def most_common_failure(runs: Sequence[Run]) -> Failure | None:
     """The failure that most of the runs have, if any fails."""

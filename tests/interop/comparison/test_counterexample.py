@@ -8,8 +8,11 @@ from msgspec.structs import replace
 
 from kubesim.api import json_codec
 from kubesim.cli.comparison.counterexample import advice_for
+from kubesim.cli.comparison.lessons import exit_code
+from kubesim.cli.comparison.recordings import show
 from kubesim.cli.comparison.table import lesson_verdict
 from kubesim.cli.shared.timeline import Timeline
+from kubesim.history.compare.lesson_results import LessonResult
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import run_of
 from kubesim.history.compare.runs import compare_runs
@@ -46,13 +49,17 @@ def saved(tmp_path):
     return load
 
 
-def compared(loaded):
+def report_of(loaded):
     """Both runs end a little after the scenario, as they do in a comparison with a real cluster."""
     outline = Outline.of(loaded).model_copy(update={"is_transient": has_transient_state(loaded)})
     recording = simulate(with_spec(loaded, until=loaded.scenario.spec.until + 0.05), 1, outline)
     rows = [json_codec.loads(line) for line in recording.splitlines()]
     runs = [replace(run_of(rows, "run"), rows=tuple(rows))]
-    report = judge_lesson(compare_runs(runs, runs, Rules()), Rules())
+    return judge_lesson(compare_runs(runs, runs, Rules()), Rules())
+
+
+def compared(loaded):
+    report = report_of(loaded)
     return report.expectations[0], lesson_verdict(report, everything=False)[0].plain
 
 
@@ -73,6 +80,19 @@ def test_a_missed_transient_state_is_not_checked_and_gets_no_tick(saved):
     assert (row.status, *row.cells) == ("not recorded", "-", "-")
     assert "transient" in row.remark
     assert verdict.startswith("? The counterexample could not be checked.")
+
+
+@pytest.mark.parametrize(("until", "pods", "code"), [("20s", 2, 2), ("30s", 3, 0)])
+def test_a_comparison_that_cannot_check_the_state_is_no_success(saved, until, pods, code):
+    report = report_of(saved(until, pods))
+    assert show(report, everything=False, report=None, output="json") == code
+    assert exit_code([LessonResult("scaled", report)]) == code
+
+
+def test_a_comparison_without_events_is_no_success(saved, capsys):
+    report = replace(report_of(saved("30s", 3)), expectations=None, same=())
+    assert show(report, everything=False, report=None, output="text") == 2
+    assert "? nothing to compare" in capsys.readouterr().out
 
 
 def test_a_reached_state_is_marked_as_a_failure(saved):

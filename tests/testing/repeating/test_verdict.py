@@ -111,3 +111,18 @@ def test_a_failure_that_the_test_causes_with_late_events_is_no_difference_but_ca
 def test_a_delayed_run_that_is_merely_slow_shows_no_race():
     delayed = (FAIL, PASS, OTHER, CHANGING, STARTING)
     assert [reproduces(run, FAILURE, seeds(0)) for run in delayed] == [True, False, False, False, False]
+
+
+@pytest.mark.parametrize(
+    ("found", "real", "problem"),
+    [
+        (None, [PASS], ""),
+        (None, [FAIL], "It fails on the cluster c."),
+        (None, [EARLY], "It has no verdict on the cluster c."),
+        (FAIL, [FAIL], ""),
+        (FAIL, [Run(problem="skipped")], "It has no verdict on the cluster c."),
+    ],
+)
+def test_a_test_fails_unless_a_real_run_counts(found, real, problem):
+    judgement = judge(found, seeds(20 if found else 0), real)
+    assert judgement.problem("c", is_expected_to_pass=found is None) == problem

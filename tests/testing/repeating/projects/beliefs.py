@@ -72,3 +72,24 @@ async def test_caught_write(cluster):
 
 def test_without_a_cluster():
     pass
+
+
+@pytest.mark.kubesim_only
+async def test_marked(cluster):
+    assert cluster.sim.clock.now() > 0
+
+
+@pytest.mark.kubesim_only
+@settings(max_examples=1, stateful_step_count=1, derandomize=True)
+class Marked(ClusterMachine):
+    @rule()
+    def look(self):
+        assert self.cluster.sim.clock.now() > 0
+
+
+TestMarked = Marked.TestCase
+
+
+@pytest.mark.xfail
+async def test_expected_failure_in_the_simulator(cluster):
+    assert cluster.sim.clock.now() == 0
