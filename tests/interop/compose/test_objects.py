@@ -497,6 +497,12 @@ def test_an_image_that_another_service_builds_is_not_always_pulled(converted):
     assert container(objects)["imagePullPolicy"] == "IfNotPresent"
 
 
+@pytest.mark.parametrize(("image", "policy"), [("shop", "IfNotPresent"), ("team/shop", "Always")])
+def test_a_built_image_is_always_pulled_only_if_a_registry_can_have_it(converted, image, policy):
+    objects, _ = converted(web(build=".", image=image, pull_policy="always"))
+    assert container(objects)["imagePullPolicy"] == policy
+
+
 def test_a_variable_with_a_colon_gets_a_valid_secret_key(converted):
     objects, _ = converted(web(environment={"Db:Main": "Password=x"}))
     assert objects["Secret/web"]["stringData"] == {"Db.Main": "Password=x"}

@@ -100,16 +100,25 @@ def _blocks_token_mount(mounts: Mounts) -> bool:
     return any(each.get("readOnly") or "configMap" in mounts.volumes[each["name"]] for each in parents)
 
 
+def _pull_policy(context: Context, name: str) -> str:
+    image = context.image(name)
+    policy = PULL_POLICIES.get(context.services[name].pull_policy, "")
+    is_built = any(each.build and context.image(key) == image for key, each in context.services.items())
+    if is_built and policy == "Always" and "/" not in image:
+        context.say(name, f'pull_policy "always" is lost: no registry can have the built image {image}')
+        return "IfNotPresent"
+    return policy or ("IfNotPresent" if is_built else "")
+
+
 def _container(context: Context, name: str, mounts: Mounts, objects: list[Object], *, is_init: bool = False) -> Object:
     service = context.services[name]
     known = service.environment
     ports = {} if is_init else context.ports(name)
-    is_built = any(each.build and context.image(key) == context.image(name) for key, each in context.services.items())
     return non_empty(
         {
             "name": context.names[name],
             "image": context.image(name),
-            "imagePullPolicy": PULL_POLICIES.get(service.pull_policy, "IfNotPresent" if is_built else ""),
+            "imagePullPolicy": _pull_policy(context, name),
             "command": [literal(word, known) for word in service.entrypoint or ()],
             "args": [literal(word, known) for word in service.command or ()],
             "workingDir": service.working_dir,
