@@ -130,6 +130,7 @@ async def _played(nodes: Sequence[NodeConfig], case: Case) -> dict[str, list[Ent
 
     registries = cluster.registries  # As they were for the recorded machines.
     registries.delete("acme/secret")
+    registries.publish("registry.example.com/team/app:3")
     registries.private("registry.example.com", "team", "s3cret")
     registries.down("down.example.com")
     registries.down("nowhere.example.com", "no-such-host")

@@ -10,7 +10,7 @@ from kubesim.addons.catalogue import Addons
 from kubesim.api.resources import JOBS, PODS
 from kubesim.api.session import STDIN
 from kubesim.api.stored import Object, Stored
-from kubesim.runtime.well_known_tags import absence_of
+from kubesim.runtime.well_known_tags import absence_of, is_local_image
 from tests.containers.conftest import Pods
 
 PAUSE = "registry.k8s.io/pause:3.10.1"
@@ -151,4 +151,5 @@ async def test_an_unknown_program_answers_at_a_forwarded_port(pods: Pods) -> Non
 def test_a_well_known_name_with_a_number_appended_does_not_exist() -> None:
     """Labs use such names to cause an ErrImagePull."""
     assert absence_of("redis123") == absence_of("busybox888") == "no-repository"
-    assert absence_of("redis-cache") is None
+    assert not is_local_image("redis123")
+    assert is_local_image("redis-cache")
