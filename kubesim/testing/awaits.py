@@ -73,7 +73,7 @@ class Awaits:
                 else:
                     show(message, category, filename, lineno, *rest, **named)
 
-            warnings.showwarning = note_or_show  # type: ignore[assignment]
+            warnings.showwarning = note_or_show
             yield
 
 

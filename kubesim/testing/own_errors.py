@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import ast
 import re
+import sys
 from collections import defaultdict
 from collections.abc import Iterable
 from functools import cache
 from linecache import getlines
 from traceback import walk_tb
+from types import FrameType
 
 from kubesim.api.errors import ApiError
 from kubesim.api.meta import field
@@ -43,8 +45,8 @@ Fields = dict[str, set[str]]  # By the name of a field, the keys that it can con
 
 def is_error_in_test(error: BaseException, definitions: Iterable[Object] = ()) -> bool:
     """Whether code outside kubesim has a programming error. `definitions` are the CustomResourceDefinitions."""
-    frames = list(walk_tb(error.__traceback__))
-    if not frames or frames[-1][0].f_globals.get("__name__", "").startswith("kubesim."):
+    frames = [each for each in walk_tb(error.__traceback__) if _package_of(each[0]) not in sys.stdlib_module_names]
+    if not frames or _package_of(frames[-1][0]) == "kubesim":
         return False
     frame, line = frames[-1]
     nodes = _nodes_at(frame.f_code.co_filename, line)
@@ -77,6 +79,10 @@ def is_mistyped_command(error: BaseException) -> bool:
     codes = {frame.f_code for frame, _ in walk_tb(error.__traceback__)}
     is_unparsed = not codes.isdisjoint((parse_command.__code__, parse_words.__code__))
     return is_unparsed or any(pattern.search(str(error)) for pattern in (MISSPELLINGS, USAGE_ERRORS))
+
+
+def _package_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__", "")).partition(".")[0]
 
 
 def _nodes_at(file: str, line: int) -> list[ast.expr | ast.stmt]:
