@@ -7,24 +7,37 @@ request and schedules nothing, so the run is the same with and without them.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.stored import Stored
+from kubesim.apiserver import ApiServer
+from kubesim.client.client import Client
 from kubesim.client.observer import Observer
-from kubesim.cluster.credentials import ADMIN
-
-if TYPE_CHECKING:
-    from kubesim.cluster.sim_cluster import SimCluster
+from kubesim.sim import Simulation
+from kubesim.sim.trace import Origin
 
 BUILT_IN_PLURALS = frozenset(resource.plural for resource in RESOURCES)
+
+
+class ObservedCluster(Protocol):
+    """The part of `SimCluster` that its observer needs."""
+
+    sim: Simulation
+
+    @property
+    def apiserver(self) -> ApiServer | None:
+        """The API server that serves the users."""
+
+    def is_user_write(self, origin: Origin) -> bool:
+        """Whether a write came from a user."""
 
 
 class ClusterObserver(Observer):
     """Finds the users' writes in the trace, whichever client has sent them."""
 
-    def __init__(self, cluster: SimCluster) -> None:
-        super().__init__(cluster.sim, cluster.client_for("observer", ADMIN, is_built_in=True))
+    def __init__(self, cluster: ObservedCluster, client: Client) -> None:
+        super().__init__(cluster.sim, client)
         self._cluster = cluster
 
     def unpublished_write(self) -> int:

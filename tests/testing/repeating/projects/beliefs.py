@@ -19,6 +19,10 @@ async def secret(cluster):
 async def test_fixture(cluster, secret):
     await eventually(lambda c: c.get(SECRETS, "default/token"))
     assert "Opaque" in await cluster.kubectl("get secret token")
+    await cluster.client.delete(SECRETS, "token", "default")
+    assert cluster.get(SECRETS, "token") is None
+    await cluster.kubectl.run("create configmap settings")
+    assert cluster.get(CONFIG_MAPS, "settings")
 
 
 class TestInClass:
