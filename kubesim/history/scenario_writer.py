@@ -95,7 +95,7 @@ class ScenarioWriter:
             initial += [obj for obj in self._initial if obj["kind"] not in PREREQUISITES]
             yield 0.0, {"at": "0s", "kubectl": one_or_list(self._apply(first, initial))}
         for number, group in enumerate(together(self.deeds, together_seconds), 1):
-            commands = []
+            commands: list[str] = []
             for command, alike in groupby(group, key=lambda deed: deed.kubectl):
                 objects = [deed.applied for deed in alike if deed.applied is not None]
                 commands += self._apply(named(number, objects[0]), objects) if objects else [command]
