@@ -190,7 +190,7 @@ def test_a_stalled_or_lost_connection_gives_no_verdict(served, user, relay, name
         time.sleep(14 if state == "stalled" else 3)
         relay.state = "up"
         output = process.communicate(timeout=SECONDS_MAX)[0]
-    assert process.returncode == (0 if name == "pytest" else 2), output
+    assert process.returncode == (1 if name == "pytest" else 2), output
     assert "so the run has no verdict" in output
     assert not leftovers(served)
 
