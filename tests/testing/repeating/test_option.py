@@ -55,7 +55,7 @@ def leftovers(served):
 
 def test_plain_tests_given_tests_and_machines_get_a_verdict(served):
     code, last, parts = repeat(served, "beliefs.py", "--kubesim-seeds=1", "--kubesim-runs=1")
-    assert (code, last.partition(" in ")[0]) == (1, "2 failed, 4 passed")
+    assert (code, last.partition(" in ")[0]) == (1, "5 failed, 4 passed")
     assert "NO FAILURE SEEN" in parts["test_fixture"]
     for name, example in [
         ("TestInClass::test_given", "test_given(count=2)"),
@@ -67,7 +67,9 @@ def test_plain_tests_given_tests_and_machines_get_a_verdict(served):
     line = next(number for number, text in enumerate(lines, 1) if "cluster.sim" in text)
     assert f"NOT RUN on real: beliefs.py:{line}: it uses cluster.sim" in parts["test_simulator"]
     assert "needs --kubesim-allow-disruption" in parts["test_caught_write"]
-    assert "Not repeated: 1 test" in parts[""]
+    assert "add `@pytest.mark.kubesim_only`" in parts["test_expected_failure_in_the_simulator"]
+    assert "Not repeated: 1 test without" in parts[""]
+    assert "Not repeated: 2 tests with the marker kubesim_only" in parts[""]
     assert not leftovers(served)
 
 
@@ -75,7 +77,7 @@ def test_plain_tests_given_tests_and_machines_get_a_verdict(served):
 def test_a_test_cannot_leave_its_plan_and_its_faults_are_undone(served):
     served.kubesim("kubectl", "-p", "real", "--", "create", "priorityclass", "precious", "--value=1")
     code, last, parts = repeat(served, "leaving_the_plan.py", "--kubesim-runs=1", "--kubesim-allow-disruption")
-    assert (code, last.partition(" in ")[0]) == (1, "2 failed, 3 passed, 1 xpassed")
+    assert (code, last.partition(" in ")[0]) == (1, "4 failed, 1 passed, 1 xpassed")
     assert "NO FAILURE SEEN" in parts["test_crash"]
     assert "the fault crash node-2 did not occur in kubesim" in parts["test_unplanned_fault"]
     assert "may not delete an object that it did not create" in parts["test_foreign_object"]
@@ -170,13 +172,11 @@ def test_a_failure_on_the_real_cluster_alone_is_repeated_with_late_events_and_sa
 
 
 @pytest.mark.full("real-time")
-def test_an_image_that_only_the_real_cluster_lacks_is_no_difference(served):
-    parts = repeat(served, "explained.py", "-k", "image or false", "--kubesim-seeds=2", "--kubesim-runs=1")[2]
-    for name, verdict in [("test_missing_image", "CONFIRMED"), ("test_false_counterexample", "NO FAILURE SEEN")]:
-        assert "real could not pull nginx:1.161, so kubesim runs again with strict_images=True" in parts[name]
-        assert verdict in parts[name]
-    assert "NO FAILURE SEEN" in parts["test_strict_images"]
-    assert "runs again" not in parts["test_strict_images"]
+def test_an_image_that_only_the_real_cluster_lacks_is_named(served):
+    parts = repeat(served, "explained.py", "-k", "image", "--kubesim-seeds=2", "--kubesim-runs=1")[2]
+    assert "CONFIRMED" in parts["test_missing_image"]
+    assert "could not pull" not in parts["test_missing_image"]
+    assert "real could not pull nginx:1.161, unlike kubesim" in parts["test_image_that_only_kubesim_pulls"]
 
 
 @pytest.mark.full("real-time")
