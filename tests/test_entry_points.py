@@ -195,7 +195,7 @@ def with_component_kubelet(_):
         (after_start, RESULTS),
         (in_the_browser, RESULTS),
         (in_simulate, OF_THE_CONTROL_PLANE),  # Its containers are hollow.
-        (in_an_application_test, ("missing", "loaded", "role", "limited")),  # It assumes storage and programs.
+        (in_an_application_test, ("role", "limited")),  # It assumes storage, and checks images in the manifests.
         (with_component_kubelet, OF_IMAGES),  # Everything else belongs to the cluster that it joins.
     ],
 )

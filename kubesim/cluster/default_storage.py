@@ -5,22 +5,26 @@ The provisioner starts at the first PersistentVolumeClaim, so that a run without
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, resource_of
+from kubesim.api.tokens import Trust
 from kubesim.api.wire import ClientCertificate
+from kubesim.apiserver import ApiServer
 from kubesim.apiserver.boot import write_missing
+from kubesim.client.client import Client
 from kubesim.client.observer import Change
+from kubesim.cluster.observer import ClusterObserver
 from kubesim.containers.environment import Folder
 from kubesim.controllers.program import Program
 from kubesim.controllers.volume import host_path
 from kubesim.defaults import STORAGE_ADDONS, STORAGE_PROVISIONER
+from kubesim.kubelet import NodeConfig
+from kubesim.runtime import ContainerRuntime, Disks
 from kubesim.runtime.disks import locate
-from kubesim.sim import Process
-
-if TYPE_CHECKING:
-    from kubesim.cluster.sim_cluster import SimCluster
+from kubesim.sim import Faults, Process, Simulation
 
 DEFAULT_STORAGE_OBJECTS = (*host_path.CLASS_OBJECTS, *host_path.PROVISIONER_PERMISSIONS, *host_path.SHARED_OBJECTS)
 ACCOUNT = ClientCertificate(
@@ -28,7 +32,30 @@ ACCOUNT = ClientCertificate(
 )
 
 
-async def enable_default_storage(cluster: SimCluster) -> None:
+class Cluster(Protocol):
+    """What the storage needs of a `SimCluster`."""
+
+    sim: Simulation
+    faults: Faults
+    trust: Trust
+    observer: ClusterObserver
+    nodes: tuple[NodeConfig, ...]
+    runtimes: dict[str, ContainerRuntime]
+    network_disks: Disks
+    enabled_addons: list[str]
+
+    @property
+    def apiserver(self) -> ApiServer | None:
+        """The API server that serves the users."""
+
+    def add(self, name: str, make: Callable[[Client], Program]) -> None:
+        """Installs and starts a process."""
+
+    def client_for(self, name: str, credential: ClientCertificate, *, is_built_in: bool) -> Client:
+        """Creates an API client."""
+
+
+async def enable_default_storage(cluster: Cluster) -> None:
     """Stores the addons' objects in a cluster whose API server has started."""
     assert cluster.apiserver is not None, "the observer has synced"
     for obj in DEFAULT_STORAGE_OBJECTS:
@@ -44,12 +71,12 @@ async def enable_default_storage(cluster: SimCluster) -> None:
     cluster.observer.listen(on_change, needs_heartbeats=False)
 
 
-def is_waiting_for_a_claim(cluster: SimCluster) -> bool:
+def is_waiting_for_a_claim(cluster: Cluster) -> bool:
     """Whether the provisioner is enabled, but has not started yet."""
     return STORAGE_PROVISIONER in cluster.enabled_addons and STORAGE_PROVISIONER not in cluster.faults.addons
 
 
-def make_provisioner(cluster: SimCluster) -> Program:
+def make_provisioner(cluster: Cluster) -> Program:
     """Creates the provisioner of the StorageClass `standard`."""
     client = cluster.client_for(STORAGE_PROVISIONER, ACCOUNT, is_built_in=True)
     directories = host_path.Directories(partial(_on_each_node, cluster))
@@ -58,11 +85,11 @@ def make_provisioner(cluster: SimCluster) -> Program:
     return host_path.make_program(cluster.sim.on(process.host), client, cluster.trust, directories)
 
 
-def _on_each_node(cluster: SimCluster, path: str) -> list[tuple[Folder, str]]:
+def _on_each_node(cluster: Cluster, path: str) -> list[tuple[Folder, str]]:
     return [locate(cluster.runtimes[node.name].written_files, cluster.network_disks, path) for node in cluster.nodes]
 
 
-def share_storage(cluster: SimCluster, on: bool) -> None:
+def share_storage(cluster: Cluster, on: bool) -> None:
     """Mounts a shared file system on all nodes, or discards it."""
     if on:
         cluster.network_disks.setdefault(host_path.FOLDER, {})

@@ -23,8 +23,10 @@ class ImageGuesses:
         self._cached.update(map(normalised, images))
 
     def is_declared(self, image: str) -> bool:
-        """Whether the cluster's configuration names the image."""
-        return self.profile.told(image) is not None or normalised(image) in self._cached
+        """Whether the cluster's configuration names the image. A well-known repository needs its tag for that."""
+        if normalised(image) in self._cached or image in self.profile.behaviours:
+            return True
+        return self.profile.told(image) is not None and not is_known_repository(image)
 
     def absence(self, image: str) -> str | None:
         """The kind of `Refusal` for an image that no registry has; None if it can be pulled."""

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from kubesim.addons import ADDONS, Addons, host_path
+from kubesim.addons import ADDONS, Addons
 from kubesim.addons.dns.manifests import SERVICE_WITHOUT_COREDNS
 from kubesim.api.resources import ENDPOINTS, PODS, SERVICES
 from kubesim.cluster import SimCluster
+from kubesim.controllers.volume import host_path
+from kubesim.defaults import STORAGE_PROVISIONER
 from tests.seeding import seeds
 
 WITH_PODS = [addon.name for addon in ADDONS.values() if any(obj["kind"] == "Pod" for obj in addon.objects)]
@@ -34,13 +36,13 @@ async def test_a_stored_pod_stays_on_its_worker(cluster: SimCluster) -> None:
     await cluster.apply(*host_path.PROVISIONER_OBJECTS)
     await cluster.run_for(10)
     await cluster.kubectl.run("uncordon node-1 node-2")
-    await Addons(cluster).restore((host_path.NAME,))
+    await Addons(cluster).restore((STORAGE_PROVISIONER,))
     assert nodes_of_pods(cluster) == {"node-3"}
 
 
 async def test_a_cordoned_first_node_is_skipped(cluster: SimCluster) -> None:
     await cluster.kubectl.run("cordon node-1")
-    await Addons(cluster).enable(host_path.NAME)
+    await Addons(cluster).enable(STORAGE_PROVISIONER)
     await cluster.run_for(10)
     assert nodes_of_pods(cluster) == {"node-2"}
 

@@ -12,7 +12,7 @@ from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.profile import PROFILES
 from kubesim.kubelet import NodeConfig
 
-DESCRIBED = ("nginx:slow", "docker.io/library/busybx", "described")  # An image, a repository and a short name.
+DESCRIBED = ("nginx:slow", "docker.io/library/busybx", "described", "nginx")  # Images, repositories, short names.
 # The image and the pull policy of a Pod, whether it runs, and whether it ran with the earlier rules.
 PULLS = [
     ("nginx:1.27", "IfNotPresent", True, True),

@@ -418,7 +418,7 @@ def test_a_command_shows_a_few_fields_of_its_manifests_and_first_those_that_the_
 
     assert stops_after(body)[0].words.note == (
         "Deployment web has `replicas: 4`, `affinity.podAffinity.preferred…topologyKey: kubernetes.io/hostname`, "
-        "`affinity.podAffinity.preferred…weight: 50`, "
+        "`affinity.podAffinity.preferred…weight: 50` and "
         "`affinity.podAntiAffinity.preferred…topologyKey: kubernetes.io/hostname`. "
         "Container web of Deployment web has `resources.requests.memory: 64Mi`. The test sets 5 more fields."
     )

@@ -213,7 +213,7 @@ def test_a_subclass_initializes_a_started_cluster_with_its_options():
 
         @initialize()
         def inspect(self):
-            addons.append(self.cluster.enabled_addons)
+            addons.append(self.cluster.addons)
             assert "volumes" not in self._features
 
         def finish(self):

@@ -177,7 +177,7 @@ async def test_finished_jobs_and_reboots_of_a_node_are_no_problem(cluster: SimCl
     assert "exited" not in answer["summary"]["headline"]
 
 
-@pytest.mark.cluster(nodes=2)
+@pytest.mark.cluster(nodes=2, default_storage=False)
 async def test_the_remedy_fits_a_workload_that_is_tied_to_one_node(cluster: SimCluster) -> None:
     term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node-1"]}]}
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]

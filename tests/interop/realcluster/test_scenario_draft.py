@@ -252,7 +252,7 @@ def test_a_draft_has_a_provisioner_for_its_claims_and_no_reserved_node_name(tmp_
         obj = {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, "uid": name}, "spec": {}, "status": {}}
         lines.append({"t": 0, "rev": 1, "verb": "ADDED", "kind": kind, "namespace": "", "name": name, "object": obj})
     loaded = load_scenario(draft("shop", lines).write(tmp_path))
-    assert loaded.scenario.spec.cluster.addons == ["default-storageclass", "storage-provisioner"]
+    assert loaded.scenario.spec.cluster.default_storage
 
 
 def test_a_drafted_node_keeps_its_labels_and_taints() -> None:

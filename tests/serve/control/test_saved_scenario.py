@@ -245,6 +245,7 @@ def test_a_deleted_scheduler_configuration_is_reported(tmp_path: Path) -> None:
         section_of(Settings(scheduler_config=str(tmp_path / "gone.yaml")), None)
 
 
+@pytest.mark.cluster(default_storage=False)
 async def test_the_release_of_a_volume_is_saved_but_not_its_binding(cluster: SimCluster) -> None:
     size = {"storage": "1Gi"}
     specs: dict[str, dict[str, Any]] = {

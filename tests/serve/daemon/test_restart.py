@@ -13,6 +13,7 @@ import pytest
 from kubesim.api.errors import ConflictError, ServiceUnavailableError
 from kubesim.cli.cluster.start import with_new_defaults
 from kubesim.cli.in_tab import attempt
+from kubesim.defaults import STORAGE_ADDONS
 from kubesim.lessons.course import file_of
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.files import resolve_values, write_given_files
@@ -198,8 +199,8 @@ def test_the_addons_of_a_lesson_run_after_a_restart_unless_they_were_disabled(pr
         return enabled
 
     output_of(profile, "true")
-    assert serve(profile, disable) == ["metallb"]
-    assert serve(profile, disable) == []
+    assert serve(profile, disable) == [*STORAGE_ADDONS, "metallb"]
+    assert serve(profile, disable) == list(STORAGE_ADDONS)
 
 
 def test_the_port_is_closed_if_a_lesson_is_taken_over_while_its_api_server_is_stopped(profile):
