@@ -18,6 +18,7 @@ from functools import cache, wraps
 from types import FrameType
 from typing import Any, NamedTuple, ParamSpec, TypeVar
 
+from kubesim.private_names.asyncio import mark_as_async
 from kubesim.testing.repeating.places import place
 
 Arguments = ParamSpec("Arguments")
@@ -92,6 +93,7 @@ def must_be_awaited(
             awaits.note(coroutine, caller)
         return coroutine
 
+    mark_as_async(call)
     return call
 
 

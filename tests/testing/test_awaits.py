@@ -3,6 +3,7 @@
 import asyncio
 import warnings
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from hypothesis.stateful import rule
@@ -127,3 +128,13 @@ async def test_a_coroutine_can_be_awaited_later_or_by_a_task(cluster):
     await task
     assert not cluster.faults.hosts["node-1"].is_on
     cluster.faults.restart("node-1")
+
+
+async def test_mocks_of_the_clusters_methods_are_async(cluster):
+    with mock.patch.object(cluster.client, "list", return_value="listed"):
+        assert await cluster.client.list("pods") == "listed"
+    spy = mock.AsyncMock(wraps=cluster.kubectl.run)
+    assert await spy("create deployment web --image=nginx") == ["deployment.apps/web created"]
+    client = mock.create_autospec(cluster.client)
+    await client.list("pods")
+    client.list.assert_awaited_once()
