@@ -7,6 +7,7 @@ name or a wrong type fails on every cluster.
 from __future__ import annotations
 
 import ast
+import difflib
 import re
 import sys
 from collections import defaultdict
@@ -31,12 +32,10 @@ MISSPELLINGS = re.compile(
     "doesn't have a resource type|no matches for kind|strict decoding error|unknown (field|kind|resource)"
 )
 USAGE_ERRORS = re.compile(r"unknown (command|flag|shorthand flag)|--help' for usage|-h' for help")
-MISSING_VALUE = re.compile(
-    r"'NoneType' (object )?(is not (subscriptable|iterable|a container)|has no len)|non-iterable NoneType"
-    r"|(not supported between|unsupported operand).*'NoneType'"
-)
+MISSING_VALUE = re.compile(r"NoneType(?!.*(not callable|'await'|awaited|context manager))")
 MISSING_ITEM = re.compile("values to unpack|empty|not in list|not found")
-FIELD_NAME = re.compile("[A-Za-z_]+")
+FIELD_NAME = re.compile("[a-z][A-Za-z_]*")
+SECTIONS = ("metadata", "spec", "status")
 ROOT = "object"  # As in `stored.object`.
 ANY_KEY = "*"
 
@@ -110,9 +109,14 @@ def _literal_key(node: ast.Subscript) -> object:
 
 
 def _name_of(node: ast.expr) -> str:
-    """The field that an expression probably stands for: `containers` for `spec["containers"][0]`."""
+    """The field that an expression probably stands for: `containers` for `spec["containers"][0]`; "" if it is unknown.
+
+    Most names of variables prove nothing: `conditions` may be a dict that the test has built.
+    """
     match node:
-        case ast.Subscript(slice=ast.Constant(str(name))) | ast.Attribute(attr=name) | ast.Name(name):
+        case ast.Subscript(slice=ast.Constant(str(name))):
+            return name
+        case ast.Attribute(attr=name) | ast.Name(name) if name in (ROOT, *SECTIONS):
             return name
         case ast.Subscript(slice=ast.Constant(int())):
             return _name_of(node.value)
@@ -120,7 +124,10 @@ def _name_of(node: ast.expr) -> str:
 
 
 def _can_contain(parents: list[str], key: str, definitions: Iterable[Object]) -> bool:
-    """Whether an API object can have this key in a field with one of these names."""
+    """Whether an API object can have this key in a field with one of these names.
+
+    In an unknown place, such as a dict of Pods by their names, only a misspelled field is impossible.
+    """
     custom: Fields = defaultdict(set)
     for definition in definitions:
         for version in definition["spec"]["versions"]:
@@ -129,9 +136,11 @@ def _can_contain(parents: list[str], key: str, definitions: Iterable[Object]) ->
     keys = {each for table in tables for parent in parents for each in table.get(parent, ())}
     if keys:
         return key in keys or ANY_KEY in keys
-    is_object_name = not FIELD_NAME.fullmatch(key)  # As in `pods_per_node["node-1"]`.
-    is_open = any(ANY_KEY in custom.get(name, ()) for name in ("spec", "status"))
-    return is_object_name or is_open or any(key in known for table in tables for known in table.values())
+    if any(ANY_KEY in custom.get(name, ()) for name in SECTIONS) or not FIELD_NAME.fullmatch(key):
+        return True
+    known = {each for table in tables for names in table.values() for each in names}
+    spelling = key.replace("_", "").lower()
+    return key in known or not difflib.get_close_matches(spelling, [each.lower() for each in known], cutoff=0.85)
 
 
 @cache

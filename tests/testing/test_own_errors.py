@@ -10,6 +10,8 @@ from kubesim.testing.own_errors import is_error_in_test, is_mistyped_command
 POD = Stored(1, {"metadata": {"name": "web", "labels": {}}, "spec": {"containers": [{}]}, "status": {}})
 STATUS = POD.object["status"]
 NOTHING = {}
+status = STATUS
+conditions = containers = {}  # By their types and names.
 
 
 class EmptyCluster:
@@ -40,6 +42,8 @@ def error_of(action):
         lambda: POD.object["phase"],
         lambda: POD.object["spec"]["containers"][0]["nodeName"],
         lambda: STATUS["ready_replicas"],
+        lambda: status["Phase"],
+        lambda: NOTHING.get("action")(),
         lambda: len(3),
         lambda: "3" + 1,
         lambda: int("three"),
@@ -62,6 +66,12 @@ def test_an_error_on_every_cluster_is_the_tests_own(action):
         lambda: POD.object["metadata"]["labels"]["tier"],
         lambda: STATUS["podIP"],
         lambda: NOTHING["node-1"],
+        lambda: NOTHING["web"],
+        lambda: conditions["Ready"],
+        lambda: containers["sidecar"],
+        lambda: POD.object["metadata"].get("annotations", {})["team"],
+        lambda: int(STATUS.get("readyReplicas")),
+        lambda: "http://" + STATUS.get("podIP"),
         lambda: NOTHING[POD.name],
         report,
     ],
@@ -70,9 +80,9 @@ def test_a_missing_object_or_field_is_a_finding(action):
     assert not is_error_in_test(error_of(action))
 
 
-@pytest.mark.parametrize("status", [{"properties": {"pages": {}}}, {"x-kubernetes-preserve-unknown-fields": True}])
-def test_a_definition_adds_its_fields(status):
-    definition = {"spec": {"versions": [{"schema": {"openAPIV3Schema": {"properties": {"status": status}}}}]}}
+@pytest.mark.parametrize("schema", [{"properties": {"pages": {}}}, {"x-kubernetes-preserve-unknown-fields": True}])
+def test_a_definition_adds_its_fields(schema):
+    definition = {"spec": {"versions": [{"schema": {"openAPIV3Schema": {"properties": {"status": schema}}}}]}}
     error = error_of(lambda: POD.object["status"]["pages"])
     assert is_error_in_test(error)
     assert not is_error_in_test(error, [definition])
