@@ -129,3 +129,30 @@ def test_a_namespace_is_recorded_until_ctrl_c_and_its_draft_runs(cluster: Served
     assert "a draft with 2 steps" in out
     cluster.kubesim("run", str(cluster.home / "shop"))
     assert ordered_outcome(read_recording(cluster.home / "shop.jsonl")).entries
+
+
+SURGE = """\
+from hypothesis import given, strategies as st
+from kubesim.testing import always
+
+@given(st.just(1))
+async def test_surge(cluster, replicas):
+    always(lambda c: len(c.pods()) <= replicas)
+    await cluster.kubectl.run("create deployment web --image=nginx")
+    await cluster.run_for(2)
+    await cluster.kubectl.run("rollout restart deployment/web")
+    await cluster.run_for(10)
+"""
+
+
+@pytest.mark.full("real-time")
+def test_a_replay_that_misses_the_state_of_a_broken_always_has_no_verdict(cluster: Served, tmp_path: Path) -> None:
+    """Without a scheduler, the cluster cannot reach the state with a ready Pod, whatever the timing is."""
+    (tmp_path / "test_surge.py").write_text(SURGE)
+    command = (sys.executable, "-m", "pytest", "test_surge.py")
+    tested = subprocess.run(command, cwd=tmp_path, env=cluster.environment, capture_output=True, text=True, check=False)
+    assert "saved as a scenario" in tested.stdout
+    cluster.kubesim("start", "-p", "demo")
+    cluster.kubesim("component", "stop", "scheduler", "-p", "demo")
+    done = cluster.try_(*KUBESIM, "replay", str(tmp_path / ".kubesim/test_surge/surge"))
+    assert (done.code, "transient" in done.output) == (2, True), done.output

@@ -405,3 +405,18 @@ def test_the_last_stop_does_not_deny_an_object_that_exists(read, text):
 
 def test_a_value_is_shown_as_in_a_manifest():
     assert list(map(format_value, (None, True, "", "x" * 99))) == ["null", "true", '""', "x" * 60 + "…"]
+
+
+def test_a_run_with_the_default_storage_is_saved_as_a_scenario():
+    spec = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}"
+    Path("pvc.yaml").write_text(f"{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: a}}, spec: {spec}}}")
+
+    async def claim(cluster):
+        await cluster.kubectl("apply -f pvc.yaml")
+        await run_web(cluster)
+        assert cluster.count("pvc", phase="Bound") == 1
+
+    assert "saved as a scenario" in notes_of(claim)
+    saved, result = run_saved(SAVED / "no-pods")
+    assert saved.replay.host_path_storage
+    assert not result.ok
