@@ -30,11 +30,11 @@ class NoTransport:
     connect = request
 
 
-async def run_command(kubectl: Kubectl, line: str) -> bool:
-    """Whether a command succeeds in time. Raises MistakeError if it would fail on every cluster."""
+async def run_command(kubectl: Kubectl, line: str) -> str:
+    """Why a command fails, or "" if it succeeds in time. Raises MistakeError if it would fail on every cluster."""
     try:
-        if await succeeds(kubectl.run(line), f"kubectl {line}"):
-            return True
+        if not (refusal := await refusal_of(kubectl.run(line), f"kubectl {line}")):
+            return ""
         transport = NoTransport()
         offline = Kubectl(Client(transport, "kubectl"), kubectl.folder)
         offline.make_connection = transport.request
@@ -43,16 +43,16 @@ async def run_command(kubectl: Kubectl, line: str) -> bool:
         raise MistakeError(f"kubectl {line}: {error}") from None
     except RequestSentError:
         pass
-    return False
+    return refusal
 
 
-async def succeeds(work: Awaitable[object], what: str) -> bool:
-    """Whether the API server accepts the requests in time."""
+async def refusal_of(work: Awaitable[object], what: str) -> str:
+    """Why the API server does not accept the requests in time; "" if it does."""
     try:
         async with asyncio.timeout(COMMAND_SECONDS_MAX):
             await work
     except (*FAILURES, TimeoutError) as error:
         if MISSPELLINGS.search(str(error)):
             raise MistakeError(f"{what}: {error}") from None
-        return False
-    return True
+        return str(error) or "it timed out"
+    return ""

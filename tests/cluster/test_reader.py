@@ -215,5 +215,19 @@ async def test_a_key_is_completed_as_by_kubectl(cluster):
     await cluster.kubectl("create deployment dns --image=nginx -n kube-system")
     assert {cluster.get("deployments", key).key for key in ("web", "default/web", "deploy/web")} == {"default/web"}
     assert cluster.get("nodes", "default/node-1").key == "node-1"
-    assert cluster.get("deployments", "dns") is None
+    assert cluster.get("deployments", "default/dns") is None
     assert cluster.get("deployments", "kube-system/web") is None
+
+
+async def test_a_name_that_only_another_namespace_has_is_an_error(cluster):
+    await cluster.kubectl("create namespace shop")
+    await cluster.kubectl("create configmap settings -n shop")
+    assert (cluster.get("configmaps", "default/settings"), cluster.get("configmaps", "absent")) == (None, None)
+    with pytest.raises(LookupError, match='write "shop/settings"'):
+        cluster.get("configmaps", "settings")
+
+
+@pytest.mark.parametrize(("holds", "advice"), [(lambda: [False], "`all` or `any`"), (lambda c: c, "takes no argument")])
+async def test_a_condition_of_the_wrong_form_is_an_error(cluster, holds, advice):
+    with pytest.raises(TypeError, match=advice):
+        await cluster.run_until(holds)

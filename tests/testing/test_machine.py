@@ -2,7 +2,7 @@
 
 import subprocess
 import sys
-from contextlib import closing
+from contextlib import closing, nullcontext
 from pathlib import Path
 from typing import ClassVar
 
@@ -305,3 +305,22 @@ def test_shrinking_keeps_the_property_that_the_seed_broke():
 
     with pytest.raises(AssertionError, match=r"large\nit is 3\."):
         Machine.run_seeds([1])
+
+
+@pytest.mark.parametrize("container", ["nginx", "web"])
+def test_a_command_that_never_succeeds_fails_the_test_unless_its_result_is_used(container):
+    @settings(stateful_step_count=5, max_examples=10)
+    class Machine(ClusterMachine):
+        options: ClassVar = {"nodes": 0}
+
+        @rule(tag=st.integers(20, 27))
+        def roll_out(self, tag):
+            self.kubectl("create deployment web --image=nginx")
+            assert not self.kubectl("delete deployment absent")
+            self.kubectl(f"set image deployment/web {container}=nginx:1.{tag}")
+
+    refused = pytest.raises(
+        MistakeError, match=r"test_machine.py:\d+: this command failed in all .*unable to find container"
+    )
+    with refused if container == "web" else nullcontext():
+        Machine.TestCase().runTest()

@@ -12,6 +12,7 @@ from enum import Enum
 import msgspec
 
 from kubesim.lessons.scenario.check import ParsedCheck, World, parse_check
+from kubesim.lessons.scenario.look_alikes import LookAlikes
 from kubesim.lessons.scenario.schema import Expectation
 from kubesim.sim.clock import Calendar
 
@@ -45,6 +46,8 @@ class TrackedExpectation(msgspec.Struct):
     is_of_the_end: bool = False  # Whether the verdict is only decided and reported at the end of the run.
     has_subject: bool = False  # Whether an object that it selects has ever existed.
     paused_until: float = 0  # It is not judged before this time.
+    look_alikes: LookAlikes | None = None
+    advice: str = ""  # About an object that it nearly selects, while it has selected none.
 
     @property
     def text(self) -> str:
@@ -68,6 +71,8 @@ class TrackedExpectation(msgspec.Struct):
     def judge(self, now: float, world: World) -> None:
         """Evaluates the expectation against the current objects."""
         self.has_subject = self.has_subject or self.check.has_subject(world)
+        if not self.has_subject and not self.advice and self.look_alikes is not None:
+            self.advice = self.look_alikes.advice(world)
         if self.verdict is Verdict.FAILED or now < max(self.from_seconds, self.paused_until):
             return
         holds = self.check.holds(world)
@@ -81,11 +86,17 @@ class TrackedExpectation(msgspec.Struct):
         """Whether these objects would settle the verdict at once."""
         return self.kind not in LASTING and self.check.holds(world) != (self.kind == "always")
 
-    def fail_unchecked(self, end: float) -> None:
-        """Fails an expectation whose time window begins after the end of the run."""
+    def fail_if_unchecked(self, end: float) -> bool:
+        """Fails it if its time window begins after the end of the run, or if it was met only by missing its object."""
+        if end < self.from_seconds and self.by_seconds < self.from_seconds:
+            self.seen = "the run ended before `from`, so nothing was checked; lower `from` or raise `until`"
+        elif self.verdict is Verdict.MET and self.advice and not self.has_subject:
+            self.seen = f"it selected no object at any time, so nothing was checked; {self.advice}"
+        else:
+            return False
         self.verdict = Verdict.FAILED
         self.at_seconds = end
-        self.seen = "the run ended before `from`, so nothing was checked; lower `from` or raise `until`"
+        return True
 
     def _after_met(self, holds: bool, now: float) -> Verdict:
         if holds or self.kind not in LASTING:
@@ -136,11 +147,12 @@ def track_expectations(
         TrackedExpectation(
             index,
             expectation.kinds[0],
-            parse_check(expectation.check, clock),
+            check := parse_check(expectation.check, clock),
             expectation.from_,
             until if expectation.by is None else expectation.by,
             expectation.say,
             is_of_the_end=expectation.kinds[0] in LASTING and expectation.by in (None, until),
+            look_alikes=LookAlikes(expectation.check, check),
         )
         for index, expectation in enumerate(expectations)
     ]

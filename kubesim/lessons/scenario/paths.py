@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from kubesim.api.resources import Resource
 from kubesim.api.schema import Schema
 from kubesim.api.schema.allowed_values import allowed_values, impossible_value
-from kubesim.api.schema.condition_types import misspelt_condition
+from kubesim.api.schema.condition_types import misspelt_condition, misspelt_reason
 from kubesim.api.schema.node import ANY, BOOL, INT32, INT64, LIST, MAP, OBJECT, SCHEMA_OR_OTHER, STRING, Node
 from kubesim.history.where import (
     AGES,
@@ -165,6 +165,8 @@ def _problems_with_value(value: Any, field: Field) -> Iterator[str]:
         yield problem
     elif field.names == (*CONDITIONS, "type"):
         yield from filter(None, [misspelt_condition(field.resource.kind, value)])
+    elif field.names[-1:] == ("reason",):
+        yield from filter(None, [misspelt_reason(str(value))])
     elif (allowed := allowed_values(field.resource, field.names)) and value not in allowed:
         yield impossible_value("this field", value, allowed)
 

@@ -60,14 +60,12 @@ class Verdicts:
 
     def report_at_end(self, entry: TrackedExpectation, check: Check, now: float) -> None:
         """Narrates a verdict that the end of the run decides, and warns if the object of `check` never existed."""
-        is_unchecked = now < entry.from_seconds and entry.by_seconds < entry.from_seconds
-        if is_unchecked:
-            entry.fail_unchecked(now)
+        is_unchecked = entry.fail_if_unchecked(now)
         if entry.is_of_the_end or is_unchecked:
             self.report(entry)
         has_namespace = check.namespace not in ("default", "*")
         is_narrowed = entry.check.name or check.selector or has_namespace
-        is_vacuous = check.where and is_narrowed and not entry.has_subject
+        is_vacuous = (check.where or check.count == 0) and is_narrowed and not entry.has_subject
         if entry.verdict is Verdict.MET and is_vacuous and not self._is_changed_lesson:
             what = check.get if entry.check.name else entry.check.resource.kind
             if check.selector:
