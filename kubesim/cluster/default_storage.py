@@ -14,6 +14,7 @@ from kubesim.api.tokens import Trust
 from kubesim.api.wire import ClientCertificate
 from kubesim.apiserver import ApiServer
 from kubesim.apiserver.boot import write_missing
+from kubesim.apiserver.kinds.storage import default_storage_class
 from kubesim.client.client import Client
 from kubesim.client.observer import Change
 from kubesim.cluster.observer import ClusterObserver
@@ -26,7 +27,8 @@ from kubesim.runtime import ContainerRuntime, Disks
 from kubesim.runtime.disks import locate
 from kubesim.sim import Faults, Process, Simulation
 
-DEFAULT_STORAGE_OBJECTS = (*host_path.CLASS_OBJECTS, *host_path.PROVISIONER_PERMISSIONS, *host_path.SHARED_OBJECTS)
+(STORED_CLASS,) = map(default_storage_class, host_path.CLASS_OBJECTS)  # A direct write sets no defaults.
+DEFAULT_STORAGE_OBJECTS = (STORED_CLASS, *host_path.PROVISIONER_PERMISSIONS, *host_path.SHARED_OBJECTS)
 ACCOUNT = ClientCertificate(
     f"system:serviceaccount:{host_path.NAMESPACE}:{STORAGE_PROVISIONER}", ("system:serviceaccounts",)
 )

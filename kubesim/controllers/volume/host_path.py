@@ -41,8 +41,6 @@ CLASS_OBJECTS: tuple[Object, ...] = (
             "labels": LABELS,
         },
         "provisioner": PROVISIONER,
-        "reclaimPolicy": "Delete",
-        "volumeBindingMode": "Immediate",
     },
 )
 

@@ -1,4 +1,4 @@
-"""A sandbox that the browser version of release 0.5.0 has stored, and its download. Never regenerate them."""
+"""What the browser version of earlier releases has stored, and its downloads. Never regenerate them."""
 
 from __future__ import annotations
 
@@ -31,3 +31,9 @@ def test_the_stored_download_of_a_sandbox_replays_with_the_pods_of_kube_proxy() 
     assert len(re.findall("pod/kube-proxy-", replayed.terminal)) == 3
     assert "configmap/mine created" in replayed.terminal
     assert replayed.notes() in ([], [OTHER_BUILD])
+
+
+def test_a_stored_download_with_storage_an_egress_policy_and_many_pods_reaches_the_same_state() -> None:
+    replayed = replay(read_journal(STORED / "0.6.0/claim-without-a-volume.tab.json", None))
+    assert "standard (default)" in replayed.terminal
+    assert replayed.is_same
