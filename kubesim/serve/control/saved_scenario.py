@@ -45,6 +45,7 @@ from kubesim.history.stored_past import StoredHistory
 from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.lessons.scenario import Loaded
+from kubesim.lessons.scenario.defaults import settings_of
 from kubesim.lessons.scenario.earlier_steps import SAVED_TITLE
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.runtime import Registries
@@ -242,7 +243,11 @@ def is_managed_by_a_user(stored: Stored) -> bool:
 
 def section_of(settings: Settings, loaded: Loaded | None) -> tuple[Object, Files]:
     """The cluster section of a saved scenario, except the nodes, and the files that it refers to."""
-    section: Object = {"addons": sorted(settings.addons)} if settings.addons else {}
+    addons = set(settings.addons)
+    if loaded is not None and settings_of(loaded.scenario.spec).default_storage and addons.issuperset(STORAGE_ADDONS):
+        # A listed provisioner would get a Pod, which the default storage does not have.
+        addons -= set(STORAGE_ADDONS).difference(loaded.scenario.spec.cluster.addons)
+    section: Object = {"addons": sorted(addons)} if addons else {}
     if loaded is not None:
         spec = loaded.scenario.spec.cluster
         kubelets = (

@@ -60,3 +60,13 @@ def test_a_restart_keeps_the_storage_as_it_was(fields, before, phase, profile, t
     profile.save(Settings(nodes=("node-1",), scenario=scenario_with(fields, tmp_path)))
     serve(profile, lambda running: running.type(before))
     assert serve(profile, lambda running: running.type(CLAIM)) == phase
+
+
+def test_a_saved_scenario_does_not_list_the_default_storage_beside_an_enabled_addon(profile, tmp_path):
+    profile.save(Settings(nodes=("node-1",), scenario=scenario_with("", tmp_path)))
+
+    async def work(running):
+        await running.ask("POST addons/metallb/enable")
+        return go_yaml.load((await running.ask("POST scenario"))["files"]["scenario.yaml"])["spec"]["cluster"]
+
+    assert serve(profile, work) == {"nodes": 1, "addons": ["metallb"]}
