@@ -12,7 +12,7 @@ from types import FrameType
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.repeating.places import place
 
-REFUSALS_MIN = 10  # Fewer can be chance.
+REFUSALS_MIN = 5  # Fewer can be chance.
 IGNORES_RESULT = ("self.kubectl(", "self.apply(")  # The start of such a line.
 
 Line = tuple[str, int]
