@@ -16,7 +16,7 @@ PUNCTUATION = re.compile(r"[-_.]")
 
 
 class LookAlikes:
-    """Compares names and labels without their case and punctuation, and an omitted namespace with every other."""
+    """Ignores case and punctuation in names, labels and namespaces. An omitted namespace resembles every other."""
 
     def __init__(self, written: Check, check: ParsedCheck) -> None:
         self._check = check
@@ -36,6 +36,8 @@ class LookAlikes:
             found = f"{check.resource.kind} {stored.name}"
             if not is_elsewhere:
                 return f"did you mean {found}{_labels_of(stored) if check.selector else ''}?"
+            if _plain(stored.namespace) == _plain(check.namespace):
+                return f"did you mean the namespace {stored.namespace}?"
             if self._may_mean_any_namespace and not stored.namespace.startswith("kube-"):
                 return f"{found} is in the namespace {stored.namespace}; set `namespace`, even if you mean default"
         return ""

@@ -165,7 +165,7 @@ def _problems_with_value(value: Any, field: Field) -> Iterator[str]:
         yield problem
     elif field.names == (*CONDITIONS, "type"):
         yield from filter(None, [misspelt_condition(field.resource.kind, value)])
-    elif field.names[-1:] == ("reason",):
+    elif field.names[-1:] == ("reason",) and field.names[0] in ("status", "reason"):  # Not a label or a key of `data`.
         yield from filter(None, [misspelt_reason(str(value))])
     elif (allowed := allowed_values(field.resource, field.names)) and value not in allowed:
         yield impossible_value("this field", value, allowed)

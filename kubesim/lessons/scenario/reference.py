@@ -39,7 +39,7 @@ If a built-in lesson has the name of your directory, write `./FOLDER`.
 - Unknown fields are errors, and so is confusing a string with a number or a boolean in a check: a condition's status
   is a string, so write `"False"` with quotes. All errors in a file are reported at once, each with its line.
 - A check that can never match is an error: an unknown field or test, a value that the field cannot have
-  (`status.phase: running`), or a condition in the wrong case (`conditions[ready]`). An absent object is no error.
+  (`status.phase: running`), or a condition in the wrong case (`conditions[ready]`).
   An absent object is no error. But an expectation that never selects an object fails if an object differs from its
   selection only in case, in punctuation, or in a namespace that you have omitted.
 - An omitted count in a workload's `status` equals 0. Two omitted counts do not equal each other, so that a new workload

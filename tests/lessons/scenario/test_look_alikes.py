@@ -30,6 +30,8 @@ def load(expectation, directory):
         ("never: {get: pods, selector: app=MyWeb}", "with the labels app=my-web"),
         ("inTheEnd: {get: configmap/db, count: 0}", "ConfigMap db is in the namespace shop"),
         ("inTheEnd: {get: configmap/db, namespace: default, count: 0}", None),
+        ("never: {get: configmap/db, namespace: sh-op}", "did you mean the namespace shop?"),
+        ("never: {get: configmap/db, namespace: other}", None),
         ("never: {get: node/node-4}", None),
         ("never: {get: pods, selector: app=other, where: {status.phase: Running}}", None),
     ],
@@ -52,3 +54,9 @@ async def test_an_expectation_that_nearly_selects_an_object_fails(expectation, a
 def test_a_condition_or_a_reason_that_cannot_match_is_refused(check, problem, tmp_path):
     with pytest.raises(ScenarioError, match=problem):
         load(f"never: {{get: {check}}}", tmp_path)
+
+
+@pytest.mark.parametrize("path", ["data.reason", "metadata.labels.reason"])
+def test_a_key_named_reason_can_have_any_value(path, tmp_path):
+    loaded = load(f"never: {{get: configmaps, where: {{{path}: error}}}}", tmp_path)
+    assert loaded.scenario.spec.expect[0].check.where == {path: "error"}
