@@ -137,11 +137,13 @@ def scaling_problems(cluster: SimCluster, workload: Workload, replicas: int) -> 
     if (actual := desired_replicas(current(cluster, workload))) != replicas:
         yield Blocked(workload.key, f"its HorizontalPodAutoscaler or owner changed the replicas to {actual}", None)
     owners = [f"{workload.namespace}/{workload.kind}/{workload.name}"]
-    replica_sets = (each for each in cluster.all(REPLICA_SETS) if workload_of(cluster, each) == workload)
+    replica_sets = [each for each in cluster.all(REPLICA_SETS) if workload_of(cluster, each) == workload]
     owners += [f"{each.namespace}/ReplicaSet/{each.name}" for each in replica_sets]
     yield from (Blocked(workload.key, each.why, None) for each in missing_pods(cluster) if each.owner in owners)
     count = sum(pod.owner in owners and not pod.is_leaving for pod in pods_of(cluster))
-    if count != replicas and workload.kind != "StatefulSet":  # Its moves show the Pod that it waits for.
+    sizes = [size for each in replica_sets if (size := desired_replicas(each.object))]
+    expected = sum(sizes) if len(sizes) > 1 else replicas  # An unfinished rollout adds its surge.
+    if count != expected and workload.kind != "StatefulSet":  # Its moves show the Pod that it waits for.
         yield Blocked(workload.key, f"it has {pluralize(count, 'Pod')} at the time limit; increase --for", None)
 
 

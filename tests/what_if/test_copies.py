@@ -129,3 +129,13 @@ async def test_an_image_that_has_run_in_the_original_exists_in_the_copy(tmp_path
     running = pod("web-1", "a") | {"spec": template["spec"] | {"nodeName": "a"}, "status": {"phase": "Running"}}
     copy = copy_of(tmp_path, node("a"), node("b"), workload("ReplicaSet", template=template), running)
     assert (await ask(copy, lambda cluster: drain(cluster, ("a",), 600))).ok
+
+
+async def test_the_surge_of_a_stuck_rollout_does_not_block_scaling(cluster):
+    await cluster.kubectl("create deployment web --image=nginx --replicas=4")
+    await cluster.kubectl("rollout status deployment/web")
+    await cluster.kubectl("set image deployment/web nginx=nginx:1.161")
+    await cluster.run_for(10)
+    answer = await scale(cluster, "deployment/web", 2, "default", 60)
+    assert len(cluster.pods("web")) == 3
+    assert answer.blocked == ()
