@@ -18,6 +18,7 @@ from kubesim.apiserver.kinds.storage import default_storage_class
 from kubesim.client.client import Client
 from kubesim.client.observer import Change
 from kubesim.cluster.observer import ClusterObserver
+from kubesim.cluster.waiting import finish_instant
 from kubesim.containers.environment import Folder
 from kubesim.controllers.program import Program
 from kubesim.controllers.volume import host_path
@@ -62,6 +63,7 @@ async def enable_default_storage(cluster: Cluster) -> None:
     assert cluster.apiserver is not None, "the observer has synced"
     for obj in DEFAULT_STORAGE_OBJECTS:
         await write_missing(cluster.apiserver, resource_of(obj), obj)
+    await finish_instant(cluster.observer)  # They belong to the boot, also if there is no node to wait for.
     share_storage(cluster, True)
     cluster.enabled_addons += STORAGE_ADDONS
 

@@ -15,6 +15,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import Options
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
+from kubesim.defaults import STORAGE_ADDONS
 from kubesim.serve.daemon.control_api import PREFIX, Control
 
 ADMIN = User("kubernetes-admin", (MASTERS,))
@@ -152,10 +153,10 @@ async def test_a_disabled_addon_leaves_nothing_behind(cluster: SimCluster) -> No
     await addons.enable("metrics-server")  # Again: nothing happens.
     await addons.disable("metrics-server")
     await addons.disable("metrics-server")
-    assert kept == [("metrics-server",), ()]
+    assert kept[-2:] == [(*STORAGE_ADDONS, "metrics-server"), STORAGE_ADDONS]
     await cluster.run_for(60)
     assert cluster.all(PODS) == []
-    assert not (await cluster.client.list(API_SERVICES)).items
+    assert cluster.get(API_SERVICES, "v1beta1.metrics.k8s.io") is None
     assert "metrics-server" not in cluster.faults.targets()
     with pytest.raises(NotFoundError):
         await cluster.client.list(NODE_METRICS)

@@ -109,7 +109,7 @@ async def test_a_pvc_without_a_class_gets_a_volume_of_the_default_class(cluster:
     assert await listed(cluster, PERSISTENT_VOLUMES) == []
 
 
-@pytest.mark.cluster(nodes=1)
+@pytest.mark.cluster(nodes=1, default_storage=False)
 async def test_no_volume_is_created_without_a_provisioner(cluster: SimCluster) -> None:
     await enabled(cluster, "default-storageclass")
     await cluster.apply(claim())

@@ -15,7 +15,7 @@ from tests.addons.test_storage import claim, enabled
 from tests.explained import ask
 from tests.serve.control.test_ssh import ssh
 
-pytestmark = pytest.mark.cluster(nodes=2, behavior="plausible")
+pytestmark = pytest.mark.cluster(nodes=2, behavior="plausible", default_storage=False)
 STANDARD = ("default-storageclass", "storage-provisioner")
 PATH = "/tmp/hostpath-provisioner/default/data"
 CLAIMED = {"persistentVolumeClaim": {"claimName": "data"}}

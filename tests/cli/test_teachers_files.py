@@ -89,9 +89,11 @@ def test_the_share_of_a_canary_is_counted() -> None:
     assert "5 of 6 expectations met" in text
 
 
-def test_a_sweep_counts_one_cause_once() -> None:
+def test_a_sweep_counts_one_cause_once(tmp_path: Path) -> None:
     """Failures that differ only in generated names or their order have the same cause."""
-    outcomes = [each for each in play(str(FILES / "leak"), [Planned(seed) for seed in (1, 2, 3, 4)]) if each.failure]
+    text = (FILES / "leak/scenario.yaml").read_text()
+    (tmp_path / "scenario.yaml").write_text(text.replace("count: {min: 3}", "count: {min: 4}"))
+    outcomes = [each for each in play(str(tmp_path), [Planned(seed) for seed in (1, 2, 3, 4)]) if each.failure]
     assert len({outcome.failure for outcome in outcomes}) > 1
     assert len({outcome.cause for outcome in outcomes}) == 1
 

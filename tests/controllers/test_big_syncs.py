@@ -32,7 +32,7 @@ def status(cluster, resource):
 
 async def test_a_daemon_set_batches_status_updates_for_many_pods() -> None:
     """One sync per Pod would make the work quadratic in the number of nodes."""
-    async with SimCluster(PODS, behavior="hollow") as cluster:
+    async with SimCluster(PODS, behavior="hollow", rate_limits=False) as cluster:
         await cluster.run_for(1)
         writes = await start(cluster, DAEMON_SETS)
         assert status(cluster, DAEMON_SETS)["numberReady"] == PODS
@@ -41,7 +41,7 @@ async def test_a_daemon_set_batches_status_updates_for_many_pods() -> None:
 
 @pytest.mark.slow
 async def test_a_parallel_stateful_set_batches_status_updates_for_many_pods() -> None:
-    async with SimCluster(4, behavior="hollow") as cluster:
+    async with SimCluster(4, behavior="hollow", rate_limits=False) as cluster:
         writes = await start(cluster, STATEFUL_SETS, replicas=PODS, podManagementPolicy="Parallel")
         assert status(cluster, STATEFUL_SETS)["readyReplicas"] == PODS
         assert writes[STATEFUL_SETS] < PODS // 5
@@ -52,7 +52,7 @@ async def test_a_new_volume_does_not_cause_a_scheduling_attempt_for_every_waitin
     """A new volume requeues all of them, but while many Pods back off, an early attempt takes a millisecond."""
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}
     templates = [{"metadata": {"name": "data"}, "spec": claim}]
-    async with SimCluster(4, behavior="hollow") as cluster:
+    async with SimCluster(4, behavior="hollow", rate_limits=False) as cluster:
         addons, records = Addons(cluster), []
         await addons.enable("storage-provisioner")
         await addons.enable("default-storageclass")
@@ -67,7 +67,7 @@ async def test_a_new_volume_does_not_cause_a_scheduling_attempt_for_every_waitin
 @pytest.mark.slow
 async def test_a_pdb_batches_status_updates_for_many_pods() -> None:
     """The final count is still correct, because a change during the pause triggers one more sync."""
-    async with SimCluster(4, behavior="hollow") as cluster:
+    async with SimCluster(4, behavior="hollow", rate_limits=False) as cluster:
         await cluster.kubectl.run("create pdb web --selector=app=web --min-available=1")
         writes = await start(cluster, DEPLOYMENTS, replicas=PODS)
         assert status(cluster, POD_DISRUPTION_BUDGETS)["currentHealthy"] == PODS
@@ -76,7 +76,7 @@ async def test_a_pdb_batches_status_updates_for_many_pods() -> None:
 
 @pytest.mark.slow
 async def test_large_endpoints_are_written_at_most_once_per_sync_duration() -> None:
-    async with SimCluster(4) as cluster:
+    async with SimCluster(4, rate_limits=False) as cluster:
         await cluster.kubectl.run("create service clusterip web --tcp=80")
         times = []
         cluster.observer.listen(lambda change: change.resource == ENDPOINTS and times.append(change.time_ns))

@@ -53,17 +53,17 @@ def test_only_a_small_new_cluster_waits_for_the_probes_of_its_control_plane(tmp_
 def test_an_existing_cluster_keeps_its_settings(tmp_path: Path) -> None:
     """A later version must not add new defaults to a stored cluster."""
     profile = Profile(tmp_path, "old")
-    profile.save(Settings())
+    profile.save(Settings(strict_images=False))
     settings = chosen_settings(profile, {"nodes": None, "without": None})
     assert (settings.addons, settings.strict_images, settings.kube_proxy_pods) == ((), False, False)
     assert not settings.complete_manifests
 
 
-def test_strict_images_is_the_default_for_a_new_cluster_without_a_scenario(tmp_path: Path) -> None:
+def test_strict_images_is_the_default_for_every_new_cluster(tmp_path: Path) -> None:
     new, lesson = (Profile(tmp_path, name) for name in ("new", "lesson"))
     assert chosen_settings(new, {"nodes": None, "without": None}).strict_images
     described = {"nodes": None, "without": None, "scenario": "/lesson", "names": ("node-1",)}
-    assert not chosen_settings(lesson, described).strict_images
+    assert chosen_settings(lesson, described).strict_images
 
 
 @pytest.mark.parametrize("more", [{}, {"addons": list(STORAGE[:2]), "strict_images": True, "control_plane_pods": True}])

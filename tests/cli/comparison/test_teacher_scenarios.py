@@ -34,7 +34,7 @@ FAULTS = {
         result("controllers.replica_cache.Replica.seconds_until_available", lambda s: None if s is None else s - 4),
         "the last old Pod is deleted",
     ),
-    "statefulset-ordered-scaling": (returns("kubelet.container_killer.pre_stop_of", None), "two Pods remain"),
+    "statefulset-ordered-scaling": (returns("kubelet.container.container_killer.pre_stop_of", None), "two Pods remain"),
     "drain-with-pdb": (result("kubelet.prober.prober_manager.probes_of", probing_later), "node-1 is empty"),
     "kubelet-outage-recovery": (flag(GRACE, "60s"), "marked as not ready"),
     "statefulset-force-delete": (

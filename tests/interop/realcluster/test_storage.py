@@ -43,6 +43,7 @@ async def test_the_volumes_of_other_namespaces_are_hidden(cluster) -> None:
     assert [each.name for each in (await renamed.list(PERSISTENT_VOLUMES)).items] == ["pvc-1", "static"]
 
 
+@pytest.mark.cluster(default_storage=False)
 async def test_a_cluster_without_the_class_standard_is_told_how_to_get_it(cluster) -> None:
     (need,) = await storage_needed(cluster.client)
     assert "default-storageclass" in need

@@ -229,7 +229,13 @@ async def test_each_start_of_a_missing_program_is_a_failed_run(cluster, live):
     assert [each["brief"] for each in lane["spans"] if each["kind"] == "wait"] == ["10 s", "20 s"]
 
 
-@pytest.mark.parametrize("image", ["Nginx", "app:1 --image-pull-policy=Never"])
+@pytest.mark.parametrize(
+    "image",
+    [
+        """a --overrides='{"spec": {"containers": [{"name": "a", "image": "Nginx"}]}}'""",
+        "team/app:1 --image-pull-policy=Never",
+    ],
+)
 def test_a_lane_shows_that_an_image_cannot_be_pulled_even_without_an_attempt(stops, image):
     (stop,) = stops((f"run a --image={image}", {"figure": "kubelet"}))
     assert [each.brief for each in final_state(stop).groups[-1].lanes[0].spans] == ["no image"]

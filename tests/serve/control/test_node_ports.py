@@ -94,11 +94,11 @@ async def test_a_port_follows_its_service(cluster: SimCluster) -> None:
 async def test_curl_sees_which_image_is_not_simulated(cluster: SimCluster) -> None:
     number = free_node_port()
     await deploy(cluster, number)
-    await change(cluster, "set image deployment/web nginx=shop:2")
+    await change(cluster, "set image deployment/web nginx=team/shop:2")
     async with following(cluster):
         name, notice = (await get(cluster, number)).decode().partition("\r\n\r\n")[2].splitlines()
     assert name.startswith("web-")
-    assert "the image shop:2 is not simulated" in notice
+    assert "the image team/shop:2 is not simulated" in notice
 
 
 async def test_a_connection_that_the_first_node_cannot_serve_is_reset(cluster: SimCluster) -> None:
