@@ -28,7 +28,13 @@ TESTING = (
     "availability.drain", "availability.crash", "availability.zone_loss", "checked_cluster", "executable",
     "ClusterMachine", "WholeClusterMachine",
 )  # fmt: skip
-INTERNAL = ("Faults.resolve", "Faults.switch_single_etcd", "Kubectl.check", "Kubectl.complete")
+INTERNAL = (
+    "Faults.resolve",
+    "Faults.switch_single_etcd",
+    "Kubectl.check",
+    "Kubectl.complete",
+    "NodeConfig.reported_pressures",
+)
 WITHOUT_MEMBERS = ("WholeClusterMachine",)  # Its rules are private, and its base class is listed.
 SECTIONS = {
     "A simulated cluster": ("kubesim.cluster.SimCluster", "kubesim.kubelet.NodeConfig", "kubesim.sim.run"),
