@@ -84,7 +84,7 @@ def test_exercises_in_third_party_formats_start_fail_are_solved_and_pass(
     monkeypatch.chdir(tmp_path)
     code, told = student.exercise("start", "bakery")
     assert code == 2
-    assert "runs scripts on this machine, with your permissions: setup.sh, verify.sh, cleanup.sh" in told
+    assert "runs scripts on this machine, with your permissions: setup.sh, verify.sh and cleanup.sh" in told
     student.start("bakery")
     assert student.check() == [False, False, False]
     student.kubectl("set", "image", "-n", "bakery", "deployment/oven", "oven=nginx:1.27")
