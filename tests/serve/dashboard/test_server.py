@@ -97,7 +97,8 @@ async def test_the_page_and_its_modules_are_served_and_nothing_else(cluster: Sim
         for path, framing in (("", "DENY"), ("dashboard.html", "SAMEORIGIN")):
             async with browser.session.get(browser.base + path) as response:
                 assert response.headers["X-Frame-Options"] == framing
-        assert [(await browser.get(path))[0] for path in ("live/live.js", "details/run.js", "style.css")] == [200, 200, 200]
+        for path in ("live/live.js", "details/run.js", "style.css"):
+            assert (await browser.get(path))[0] == 200
         for path in ("index.html", "page.py", "%2e%2e/report.py", "..%2freport.js", "nothing.js"):
             assert (await browser.get(path))[0] == 404
 
