@@ -12,6 +12,7 @@ from __future__ import annotations
 import itertools
 import os
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from pathlib import Path
 
@@ -86,6 +87,7 @@ class Kubectl:
         self.folder = folder or Path()
         self.config = own_config(namespace)
         self.earlier_rules = EarlierRule.NONE
+        self.around_command: Callable[[], AbstractContextManager[None]] = nullcontext  # A test limits its latencies.
         self.make_connection: ConnectionFactory | None = client.make_connection
         if self.make_connection is None and hasattr(client.transport, "access"):
             self.make_connection = partial(_remote_connection, client)
@@ -212,7 +214,8 @@ async def _carry_out(session: Session) -> int:
     outer = USER_COMMAND.get()
     USER_COMMAND.set(UserCommand(" ".join(("kubectl", *command.verb.path)), f"{os.getpid()}-{next(_SESSIONS)}"))
     try:
-        code: int | None = await function_of(function)(session)
+        with session.program.around_command():
+            code: int | None = await function_of(function)(session)
     finally:
         USER_COMMAND.set(outer)
         await session.way.close()

@@ -11,9 +11,9 @@ from kubesim.api.stored import Stored
 from kubesim.api.wire import Request, Response
 from kubesim.client.observer import is_heartbeat
 from kubesim.cluster import SimCluster
-from kubesim.cluster.waiting import HEARTBEAT_REQUESTS
 from kubesim.history.recording import Change
 from kubesim.sim import NANOSECONDS_PER_SECOND
+from kubesim.sim.trace import HEARTBEAT_REQUESTS
 from kubesim.testing.errors import BrokenInvariantError
 from kubesim.testing.final_state import difference
 

@@ -19,6 +19,11 @@ def cluster_options(item: pytest.Item) -> dict[str, Any]:
     return {"seed": SEED, **marker.kwargs, **swept()}
 
 
+def searches_races(item: pytest.Item) -> bool:
+    """Whether the closest `cluster` marker lacks `races=False`."""
+    return bool(item.get_closest_marker("cluster", pytest.mark.cluster.mark).kwargs.get("races", True))
+
+
 def names_world(item: pytest.Item) -> bool:
     """Whether a test's fixtures include `cluster` or `sim` of kubesim's plugin, before it runs."""
     return "_kubesim_world" in getattr(item, "fixturenames", ())

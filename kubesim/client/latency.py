@@ -1,0 +1,41 @@
+"""Applies the exact latencies of `sim.network.latencies` to a component's watch events and writes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.api.wire import BOOKMARK, Request, WatchEvent
+from kubesim.sim import Simulation
+from kubesim.sim.latencies import WRITES, Subject
+from kubesim.sim.trace import HEARTBEAT_REQUESTS
+
+PROMPT_WRITES = ("leases", "nodes", "events")  # Heartbeats, and what no component waits for.
+
+
+async def hold_write(sim: Simulation, source: str, request: Request) -> None:
+    """Waits as long as a write of `source` takes."""
+    if request.resource.plural not in PROMPT_WRITES:
+        await sim.network.latencies.hold((source, WRITES), sim.loop.now_ns, sim.trace.now_ns)
+
+
+async def hold_events(sim: Simulation, subject: Subject, events: Sequence[WatchEvent]) -> int:
+    """Waits until the first event is due, and returns how many are due then.
+
+    An event is due a fixed time after its write, so the delays of one watch do not add up.
+    """
+    latencies = sim.network.latencies
+    if (written_ns := _written_ns(sim, events[0])) is not None:
+        await latencies.hold(subject, written_ns, sim.trace.now_ns)
+    for count, event in enumerate(events[1:], 1):
+        written_ns = _written_ns(sim, event)
+        if written_ns is not None and latencies.due_ns(subject, written_ns) > sim.loop.now_ns:
+            return count
+    return len(events)
+
+
+def _written_ns(sim: Simulation, event: WatchEvent) -> int | None:
+    """The time of an event's write; None if the event is never late."""
+    origin = sim.trace.origins.get(event.stored.revision)
+    if event.type == BOOKMARK or origin is None or origin.request.endswith(HEARTBEAT_REQUESTS):
+        return None
+    return origin.time_ns

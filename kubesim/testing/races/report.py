@@ -1,0 +1,52 @@
+"""Says in a failure which messages were late, and whether the test may only have waited too briefly."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from traceback import walk_tb
+
+from kubesim.api.resources import find_resource
+from kubesim.client.observer import Observer
+from kubesim.sim.latencies import WRITES, Delay, Subject
+from kubesim.testing.races.lost_time import LOST_SECONDS_MAX
+from kubesim.testing.tested_cluster import TestedCluster
+
+RACE = "This example fails in a race:"
+SLOW = "This example fails with a delay:"
+RELATIVE = "Everything else took no time, so a real cluster may need a longer delay."
+TOO_SHORT = "The cluster was still changing when the test failed, so the wait may be too short."
+
+
+def describe_race(delays: Mapping[Subject, Delay], *, may_be_slow: bool) -> str:
+    """The note for a failure with these delays."""
+    lines = [f"  {describe_delay(subject, delay)}" for subject, delay in sorted(delays.items())]
+    return "\n".join([SLOW if may_be_slow else RACE, *lines, TOO_SHORT if may_be_slow else RELATIVE])
+
+
+def describe_delay(subject: Subject, delay: Delay) -> str:
+    """`controller-manager saw changes to Pods 0.01 s late`."""
+    name, what = subject
+    amount = f"{'up to ' if delay.shortest_ns < delay.longest_ns else ''}{delay.longest_ns / 1e9:.3g} s"
+    if not delay.longest_ns:
+        amount = ""
+    if what == WRITES:
+        return f"each write of {name} took {amount}" if amount else f"a write of {name} had not arrived yet"
+    if (resource := find_resource(what)) is not None:
+        what = resource.kind[:-1] + resource.plural[len(resource.kind) - 1 :]  # NetworkPolicies
+    return f"{name} saw changes to {what} {amount} late" if amount else f"{name} had not yet seen a change to {what}"
+
+
+async def may_be_slow(cluster: TestedCluster, error: BaseException) -> bool:
+    """Whether the test has failed directly after a wait, before the cluster had caught up. This advances the time."""
+    trace = cluster.sim.trace
+    last_change = trace.last_change
+    now_ns = cluster.sim.clock.now_ns()
+    is_at_change = any(frame.f_code is Observer.flush.__code__ for frame, _ in walk_tb(error.__traceback__))
+    has_acted = any(each.time_ns == now_ns and cluster.is_user_write(each) for each in trace.origins.values())
+    if is_at_change or has_acted:
+        return False
+    is_holding = cluster.sim.network.latencies.is_holding
+    cluster.lost_time.stop()
+    await asyncio.sleep(min(LOST_SECONDS_MAX, cluster.lost_time.total_ns / 1e9))
+    return is_holding or trace.last_change is not last_change
