@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api.wire import BOOKMARK, Request, WatchEvent
+from kubesim.client.delay_tracing import traced_events, traced_write
 from kubesim.sim import Simulation
 from kubesim.sim.latencies import WRITES, Subject
 from kubesim.sim.trace import HEARTBEAT_REQUESTS
@@ -14,8 +15,10 @@ PROMPT_WRITES = ("leases", "nodes", "events")  # Heartbeats, and what no compone
 
 async def hold_write(sim: Simulation, source: str, request: Request) -> None:
     """Waits as long as a write of `source` takes."""
-    if request.resource.plural not in PROMPT_WRITES:
-        await sim.network.latencies.hold((source, WRITES), sim.loop.now_ns, sim.trace.now_ns)
+    latencies = sim.network.latencies
+    if (source, WRITES) in latencies.seconds and request.resource.plural not in PROMPT_WRITES:
+        with traced_write(sim.trace, source, request):
+            await latencies.hold((source, WRITES), sim.loop.now_ns, sim.trace.now_ns)
 
 
 async def hold_events(sim: Simulation, subject: Subject, events: Sequence[WatchEvent]) -> int:
@@ -24,8 +27,10 @@ async def hold_events(sim: Simulation, subject: Subject, events: Sequence[WatchE
     An event is due a fixed time after its write, so the delays of one watch do not add up.
     """
     latencies = sim.network.latencies
-    if (written_ns := _written_ns(sim, events[0])) is not None:
-        await latencies.hold(subject, written_ns, sim.trace.now_ns)
+    written_ns = _written_ns(sim, events[0])
+    if written_ns is not None and latencies.due_ns(subject, written_ns) > sim.loop.now_ns:
+        with traced_events(sim.trace, subject, events):
+            await latencies.hold(subject, written_ns, sim.trace.now_ns)
     for count, event in enumerate(events[1:], 1):
         written_ns = _written_ns(sim, event)
         if written_ns is not None and latencies.due_ns(subject, written_ns) > sim.loop.now_ns:
