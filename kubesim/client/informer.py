@@ -274,14 +274,20 @@ class Informers:
                 self._running[selection].cancel()
                 self._start(selection, informer, self._tasks, resumes=informer.synced)
 
-    async def run(self) -> None:
-        """Runs all informers, including those created later, until cancelled."""
+    def copy_from(self, other: Informers) -> None:
+        """Fills the caches from the same informers of `other`, in place of a list."""
+        for selection, source in other.all():
+            if source.synced and selection in self._informers:
+                self._informers[selection].replace(source.list(), source.revision)
+
+    async def run(self, *, resumes: bool = False) -> None:
+        """Runs all informers, also later ones, until cancelled. With `resumes`, a filled cache needs no list."""
         assert self._tasks is None, "these informers are already running"
         async with Tasks(f"informers/{self._client.name}") as tasks:
             self._tasks = tasks
             try:
                 for selection, informer in self._informers.items():
-                    self._start(selection, informer, tasks)
+                    self._start(selection, informer, tasks, resumes=resumes and informer.synced)
                 await self._sim.loop.create_future()
             finally:
                 self._tasks = None

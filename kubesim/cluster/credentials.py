@@ -1,4 +1,4 @@
-"""The credentials of the cluster's administrator and of its controllers."""
+"""The credentials of the cluster's administrator, of its controllers and of its Pod network."""
 
 from __future__ import annotations
 
@@ -15,3 +15,8 @@ def controller_credential(name: str) -> ClientCertificate:
     if not name or name in WITHOUT_SERVICE_ACCOUNT:
         return ClientCertificate("system:kube-controller-manager")
     return ClientCertificate(f"system:serviceaccount:kube-system:{SHARED_ACCOUNTS.get(name, name)}")
+
+
+def network_credential(name: str) -> ClientCertificate:
+    """That of a policy agent, or of another client of the Pod network."""
+    return ADMIN if name.startswith("network-policy") else ClientCertificate("system:kube-proxy")

@@ -23,6 +23,7 @@ Skip at first:
     ipvs*.py, nftables*.py                the other two proxy modes
     iptables_rule.py, iptables_table.py   printing and evaluating iptables rules
     feed.py, table.py, rules.py           sharing and caching between nodes
+    late_nodes.py                         the watches of a node whose events are late
     outside.py, tunnel.py                 clients outside the cluster
     apiserver_port.py, health.py          HTTP endpoints that Pods and load balancers can reach
     dns_query.py, names_fallback.py       DNS queries, and name resolution without CoreDNS

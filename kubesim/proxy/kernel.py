@@ -104,6 +104,9 @@ class Kernel:
         self.routes = shared.routes
         self.config = shared.config
         self.memory = ConnectionState()
+        self.policies = shared.policies
+        self.feed: ServiceFeed | None = None  # The source of the rules, while kube-proxy updates them.
+        self.on_feed_changed: Callable[[], None] = lambda: None
         self.has_kube_proxy = False  # Whether the kube-proxy process is running.
         # When kube-proxy stopped updating the rules, or None if they are current.
         self.frozen_seconds: float | None = None
@@ -114,7 +117,6 @@ class Kernel:
         self._tracing = sim.chance.stream(f"kernel/{name}/tracing")
         self._shared = shared
         self._table = Table()
-        self._feed: ServiceFeed | None = None
         self._zone = ""  # The node's zone when the rules were frozen.
         sim.network.attach(kernel_of(name), name, self.handle)
 
@@ -123,35 +125,42 @@ class Kernel:
     @property
     def table(self) -> Table:
         """The Services that this node has rules for."""
-        return self._feed.current() if self._feed is not None else self._table
+        return self.feed.current() if self.feed is not None else self._table
 
     @property
     def is_current(self) -> bool:
         """Whether kube-proxy keeps the rules up to date."""
-        return self._feed is not None
+        return self.feed is not None
+
+    @property
+    def is_late(self) -> bool:
+        """Whether kube-proxy has its own watches, because a fault delays their events."""
+        return self.feed is not None and not self.feed.is_shared
 
     def rules(self, mode: str = "") -> NodeRules:
         """The node's rules. With `mode`, the rules that kube-proxy would generate in that mode."""
         from kubesim.proxy.rules import NodeRules
 
         config = self.config if not mode else msgspec.structs.replace(self.config, mode=mode)
-        zone = self._feed.zone_of(self.name) if self._feed is not None else self._zone
+        zone = self.feed.zone_of(self.name) if self.feed is not None else self._zone
         return NodeRules(self.table, ProxyNode(self.name, self.address, zone), config)
 
     def follow(self, feed: ServiceFeed) -> None:
-        """Uses the shared table from now on, because kube-proxy is connected."""
-        self._feed = feed
+        """Uses the table of `feed` from now on, because kube-proxy is connected."""
+        self.feed = feed
         self.frozen_seconds = None
-        self._shared.rules_reporter.report_node(self.name, None)
+        self._shared.rules_reporter.report_feed(self.name, feed)
+        self.on_feed_changed()
 
     def freeze(self) -> None:
         """Freezes the rules, because kube-proxy is disconnected or has crashed."""
-        if self._feed is not None:
-            self._table = self._feed.copy()
-            self._zone = self._feed.zone_of(self.name)
-            self._feed = None
+        if self.feed is not None:
+            self._table = self.feed.copy()
+            self._zone = self.feed.zone_of(self.name)
+            self.feed = None
             self.frozen_seconds = self._sim.clock.now()
-            self._shared.rules_reporter.report_node(self.name, self._table)
+            self._shared.rules_reporter.report_frozen(self.name, self._table)
+            self.on_feed_changed()
 
     def detach(self) -> None:
         """Removes the node from the network."""
@@ -160,11 +169,12 @@ class Kernel:
 
     def power_off(self) -> None:
         """Clears all rules and connection state."""
-        self._feed = None
+        self.feed = None
         self._table = Table()
         self.memory.forget()
         self.frozen_seconds = None
-        self._shared.rules_reporter.report_node(self.name, self._table)
+        self._shared.rules_reporter.report_frozen(self.name, self._table)
+        self.on_feed_changed()
 
     # -- packets --------------------------------------------------------------------------------------
 
@@ -261,7 +271,7 @@ class Kernel:
             return self.failed(connection, outcome, AT_SERVICE, self._failure_reason(verdict), hops)
         if not connection.arrived:
             to = (verdict.address, verdict.port, connection.protocol)
-            if why := self._shared.policies.denial_reason(EGRESS, connection.source, *to):
+            if why := self.policies.denial_reason(EGRESS, connection.source, *to):
                 denied = msgspec.structs.replace(connection, destination=verdict.address, port=verdict.port)
                 return self.failed(denied, LOST, AT_EGRESS_POLICY, why, hops)
         forwarded = msgspec.structs.replace(
@@ -354,7 +364,7 @@ class Kernel:
         if client == self.address:
             return ""
         to = (connection.destination, connection.port, connection.protocol)
-        return self._shared.policies.denial_reason(INGRESS, client, *to)
+        return self.policies.denial_reason(INGRESS, client, *to)
 
     async def _forward(self, connection: Connection, node: str) -> Reply:
         network = self._sim.network

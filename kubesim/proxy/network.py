@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 
 from kubesim.api.tokens import Trust
 from kubesim.client.client import Client
@@ -11,6 +12,7 @@ from kubesim.proxy.attempt_log import AttemptLog
 from kubesim.proxy.config import ProxyConfig
 from kubesim.proxy.feed import ServiceFeed
 from kubesim.proxy.kernel import Kernel, Resolver
+from kubesim.proxy.late_nodes import LateNodes
 from kubesim.proxy.names_fallback import TableResolver
 from kubesim.proxy.outside import Outside
 from kubesim.proxy.policy_agent import PolicyAgent
@@ -18,10 +20,12 @@ from kubesim.proxy.proxier import KubeProxy
 from kubesim.proxy.reporter import RulesReporter, TrafficReporter
 from kubesim.proxy.routes import Routes
 from kubesim.sim import Process, Simulation
+from kubesim.sim.fault_targets import KUBE_PROXY, POLICY_AGENT
+from kubesim.sim.faults import remove_endpoint
 
 
 class PodNetwork:
-    """The network of one cluster. `client` is kube-proxy's API client, and `agent` is the CNI plugin's.
+    """The network of one cluster. `connect` creates the API client for an endpoint, such as a kube-proxy.
 
     `trust` holds the cluster's CA. `resolver` resolves names for Pods; the dns addon replaces it.
     """
@@ -29,22 +33,23 @@ class PodNetwork:
     def __init__(
         self,
         sim: Simulation,
-        client: Client,
-        agent: Client,
+        connect: Callable[[str], Client],
         config: ProxyConfig | None = None,
         trust: Trust | None = None,
     ) -> None:
+        client = connect(KUBE_PROXY)
         self.config = config or ProxyConfig()
         self.routes = Routes()
         self.feed = ServiceFeed(sim, client, self.config)
-        self.policies = PolicyAgent(sim, agent)
+        self.policies = PolicyAgent(sim, connect(POLICY_AGENT))
         self.kernels: dict[str, Kernel] = {}
+        self.late_nodes = LateNodes(sim, connect, self.kernels, self.feed, self.policies)
         self.table_resolver = TableResolver(self.feed, self.policies)
         self.resolver: Resolver = self.table_resolver
         self.dns_outlives_control_plane = True
         self._sim = sim
         self._client = client
-        self.apiserver = client.make_connection  # For programs in Pods, which send their own tokens.
+        self.apiserver = connect("pods").make_connection  # For programs in Pods, which send their own tokens.
         self.trust = trust
         self.has_node_ports_on_host = False  # Whether the user's machine has them on 127.0.0.1.
         self.attempts = AttemptLog(sim)
@@ -70,9 +75,11 @@ class PodNetwork:
             loop.create_task(self.feed.run(), name="kube-proxy"),
             loop.create_task(self.policies.run(), name="network-policy"),
         ]
+        self.late_nodes.start()
 
     def stop(self) -> None:
         """Stops the watches."""
+        self.late_nodes.stop()
         for watching in self._watching:
             watching.cancel()
 
@@ -83,11 +90,14 @@ class PodNetwork:
         """Adds a node and returns the factory for its kube-proxy. `sim` is the node's view of the simulation."""
         self.routes.add(name, address, pod_cidr)
         kernel = self.kernels[name] = Kernel(sim, name, address, self)
+        kernel.on_feed_changed = partial(self.late_nodes.update, name)
+        self._sim.network.attach(f"{POLICY_AGENT}/{name}", name)
         self._sim.faults.hosts[name].on_power_off.append(kernel.power_off)
         return lambda: KubeProxy(sim, self._client, self.feed, kernel)
 
     def remove_machine(self, name: str) -> None:
         """Removes a node permanently."""
+        remove_endpoint(self._sim.faults, self._sim.network, f"{POLICY_AGENT}/{name}")
         self.routes.remove(name)
         self.kernels.pop(name).detach()
         self.rules_reporter.remove_node(name)

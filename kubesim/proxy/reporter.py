@@ -56,6 +56,7 @@ class RulesReporter:
         self._timer: asyncio.TimerHandle | None = None
         self._own: dict[str, Object] = {}  # The Services of each node that does not use the shared table.
         self._stale: dict[str, dict[str, None]] = {}  # Those of them that differ from it.
+        self._late: dict[str, ServiceFeed] = {}  # By node. They are in `_own` only while their tables differ.
         feed.on_change = self._service_changed
 
     def report_all(self, own_tables: Mapping[str, Table]) -> None:
@@ -64,11 +65,37 @@ class RulesReporter:
             self._sim.trace.emit(PROXY_RULES, services=describe_table(self._feed.current()), complete=True)
             self._own = {}
             for node, table in own_tables.items():
-                self.report_node(node, table)
+                self._report_node(node, table)
+            self._report_late_nodes()
             for key in self._feed.pending:
                 self._service_changed(key)
+            if self._late:
+                self._report_soon()
 
-    def report_node(self, node: str, table: Table | None) -> None:
+    def report_feed(self, node: str, feed: ServiceFeed) -> None:
+        """Reports that a node follows the shared feed or its own."""
+        if feed is self._feed:
+            if self._late.pop(node, None) is None or node in self._own:
+                self._report_node(node, None)
+        else:
+            self._late[node] = feed
+            feed.on_change = self._late_service_changed
+
+    def report_frozen(self, node: str, table: Table) -> None:
+        """Reports that a node keeps `table`."""
+        self._late.pop(node, None)
+        self._report_node(node, table)
+
+    def _report_late_nodes(self) -> None:
+        for node, feed in self._late.items():
+            services = describe_table(feed.current())
+            if services == describe_table(self._feed.current()):
+                if node in self._own:
+                    self._report_node(node, None)
+            elif services != self._own.get(node):
+                self._report_node(node, feed.current())
+
+    def _report_node(self, node: str, table: Table | None) -> None:
         """Reports that a node keeps `table`, or with None that it uses the shared table again."""
         self._own.pop(node, None)
         was_stale = self._stale.pop(node, {}) if table is None else {}
@@ -86,6 +113,7 @@ class RulesReporter:
         """Stops comparing the table of a node that has left the cluster."""
         self._own.pop(node, None)
         self._stale.pop(node, None)
+        self._late.pop(node, None)
 
     def _report_stale(self, changed: Object) -> None:
         """Reports the running nodes that have missed a change of a Service for the first time."""
@@ -100,13 +128,24 @@ class RulesReporter:
     def _service_changed(self, key: str) -> None:
         if PROXY_RULES in self._sim.trace.details and is_users_service(key):
             self._changed[key] = None
-            if self._timer is None:
-                self._timer = self._sim.loop.call_later(BATCH_SECONDS, self._report_changes)
+            if self._timer is None or self._late:
+                self._report_soon()
+
+    def _late_service_changed(self, key: str) -> None:
+        if PROXY_RULES in self._sim.trace.details and is_users_service(key):
+            self._report_soon()
+
+    def _report_soon(self) -> None:
+        """Replaces the timer, which may be waiting for the sync of another feed."""
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = self._sim.loop.call_later(BATCH_SECONDS, self._report_changes)
 
     def _report_changes(self) -> None:
         """Reports the synced changes, and waits for the next sync for the others."""
         self._timer = None
         table = self._feed.current()
+        self._report_late_nodes()
         synced = [key for key in self._changed if key not in self._feed.pending]
         self._changed = {key: None for key in self._changed if key in self._feed.pending}
         if synced:
@@ -114,10 +153,12 @@ class RulesReporter:
             self._sim.trace.emit(PROXY_RULES, services=services)
             if PROXY_STALE in self._sim.trace.details:
                 self._report_stale(services)
+        waiting = [feed for feed in self._late.values() if feed.pending]
         if self._changed:
-            self._timer = self._sim.loop.call_later(
-                self._feed.seconds_until_sync() + BATCH_SECONDS, self._report_changes
-            )
+            waiting.append(self._feed)
+        if waiting:
+            seconds = min(feed.seconds_until_sync() for feed in waiting)
+            self._timer = self._sim.loop.call_later(seconds + BATCH_SECONDS, self._report_changes)
 
 
 def is_users_service(key: str) -> bool:

@@ -36,6 +36,10 @@ def node_network(past: History, namespace: str) -> Iterator[Finding]:
     yield from _finding(past, stopped, f"kube-proxy is not running on {{}}. {STALE_RULES}")
     cut_off = {name: faults.against_connection(f"kube-proxy/{name}") for name in nodes}
     yield from _finding(past, cut_off, f"kube-proxy on {{}} gets no updates from the API server. {STALE_RULES}")
+    late = {name: delays_of(past, f"kube-proxy/{name}") for name in nodes}
+    yield from _finding(past, late, "kube-proxy on {} receives watch events late, so its rules can be out of date.")
+    late = {name: delays_of(past, f"network-policy/{name}") for name in nodes if past.living("NetworkPolicy")}
+    yield from _finding(past, late, "Changes to NetworkPolicies take effect late on {}.")
     used = {field(pod.object, "spec.nodeName") for pod in pods}
     nodes.sort(key=lambda name: name not in used)
     pairs = [pair for pair in combinations(nodes[:LINKED_NODES_MAX], 2) if pair[0] in used]
@@ -44,6 +48,11 @@ def node_network(past: History, namespace: str) -> Iterator[Finding]:
     yield from _finding(past, cut, "The network is partitioned, so Pods cannot connect {}.")
     if impaired := [name for name, ends in links.items() if faults.between(*ends) and not cut[name]]:
         yield Finding(f"A fault delays or drops the traffic {join_names(impaired)}.", may_be_intended=True)
+
+
+def delays_of(past: History, watcher: str) -> list[Record]:
+    """The faults that delay the watch events of a kube-proxy or a policy agent."""
+    return [*past.active_faults.of("lag", watcher), *past.active_faults.latencies(watcher)]
 
 
 def unready_proxy_pod(past: History, node: str) -> Stored | None:

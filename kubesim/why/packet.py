@@ -155,8 +155,10 @@ def _kernel(cluster: ObservedCluster, node: str) -> Kernel:
 
 
 def _with_age(cluster: ObservedCluster, hop: Hop) -> Hop:
-    """Adds the age of the rules to a hop if kube-proxy no longer updates them."""
+    """Adds the age of the rules to a hop if kube-proxy no longer updates them, or says that it does so late."""
     kernel = cluster.pod_network.kernels.get(hop.at)
+    if hop.kind == "rules" and kernel is not None and kernel.is_late:
+        return msgspec.structs.replace(hop, text=f"{hop.text}  ({hop.at}'s kube-proxy receives its watch events late)")
     if hop.kind != "rules" or kernel is None or kernel.frozen_seconds is None:
         return hop
     age = cluster.sim.clock.now() - kernel.frozen_seconds

@@ -51,6 +51,8 @@ def rules(node: str, mode: str | None, service: str, profile_name: str, home: Pa
         click.echo(
             f"# stale: kube-proxy ({answer['kubeProxy']}) has received no update for {answer['staleSeconds']:g} s"
         )
+    if answer.get("isLate"):
+        click.echo("# late: a fault delays the watch events of this kube-proxy")
     click.echo("\n".join(answer["rules"]))
 
 

@@ -57,5 +57,7 @@ def _stale_rule(cluster: SimCluster, reply: Reply, node: str) -> str:
         cause = f"{node}'s kube-proxy still has a rule for the Pod {key}, which is {state}"
         if kernel.frozen_seconds is not None:
             cause += f"; its rules have not been updated for {cluster.sim.clock.now() - kernel.frozen_seconds:.0f} s"
+        elif kernel.is_late:
+            cause += "; it receives its watch events late"
         return cause
     return ""

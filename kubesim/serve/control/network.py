@@ -36,6 +36,7 @@ def proxy_rules(cluster: SimCluster, body: Object) -> Object:
         "kubeProxy": process.state.value if process is not None else "absent",
         "revision": rules.table.revision,
         "staleSeconds": None if kernel.frozen_seconds is None else round(now - kernel.frozen_seconds, 3),
+        "isLate": kernel.is_late,
         "services": [_service(rules.categories(entry, port), port) for entry, port in ports],
         "rules": list(rules.text(service)),
     }

@@ -167,6 +167,8 @@ def check_proxies(cluster: SimCluster) -> Iterator[tuple[str, str, str]]:
         table = kernel.table
         if not is_connected(cluster, node) or any(table is other for other in known):
             continue
+        if cluster.pod_network.late_nodes.is_late(f"kube-proxy/{node}"):
+            continue
         known.append(table)
         for text in list(differences(cluster, table))[:PROXIES_SHOWN_MAX]:
             yield CURRENT, f"kube-proxy/{node}", text

@@ -15,7 +15,7 @@ from kubesim.sim import Record, subject_name
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.attempts.case import Case, Cause, named, target_pod, target_service
 from kubesim.why.fault_text import fault_statement
-from kubesim.why.node_network import unready_proxy_pod
+from kubesim.why.node_network import delays_of, unready_proxy_pod
 from kubesim.why.observations import selected_pods
 from kubesim.why.outages import node_outage, outage
 from kubesim.why.overload import current_overloads, overload_at, overload_root
@@ -161,7 +161,8 @@ def _stale_endpoint(past: History, case: Case, service: Stored) -> Cause:
 
 def _outdated_rules(past: History, node: str, text: str) -> Cause:
     """Adds why the rules of a node do not follow the Services. Otherwise they were only late."""
-    if (down := outage(past, f"kube-proxy/{node}")) is None:
+    process = f"kube-proxy/{node}"
+    if (down := outage(past, process) or fault_statement(past, delays_of(past, process))) is None:
         return Cause(text, persists=False)
     if (pod := unready_proxy_pod(past, node)) is not None:
         return Cause(f"{text} Its kube-proxy is not running.", blocked=pod)

@@ -1,0 +1,129 @@
+"""Gives a node its own watches while a fault delays the events for its kube-proxy or its policy agent.
+
+Those faults are `late_events`, and `slow` or `drop` on a link that names the kube-proxy.
+
+Other nodes share one `ServiceFeed` and one `PolicyAgent`. A late node gets a copy, whose watches continue at the same
+revisions from the endpoint `kube-proxy/NODE` or `network-policy/NODE`. So its connection delays the events, as for any
+other client, and none is lost. When the fault ends, the node catches up by using the shared state again.
+
+Upstream has no counterpart: there, every node always has its own watches.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from contextvars import copy_context
+
+from kubesim.client.client import Client
+from kubesim.proxy.feed import ServiceFeed
+from kubesim.proxy.kernel import Kernel
+from kubesim.proxy.policy_agent import PolicyAgent
+from kubesim.proxy.reporter import BATCH_SECONDS
+from kubesim.sim import Simulation
+from kubesim.sim.fault_targets import KUBE_PROXY, POLICY_AGENT
+
+
+class LateNodes:
+    """Moves nodes between the shared watches and their own. `connect` creates the client for an endpoint."""
+
+    def __init__(
+        self,
+        sim: Simulation,
+        connect: Callable[[str], Client],
+        kernels: Mapping[str, Kernel],
+        feed: ServiceFeed,
+        policies: PolicyAgent,
+    ) -> None:
+        self._sim = sim
+        self._connect = connect
+        self._kernels = kernels
+        self._feed = feed
+        self._policies = policies
+        self._watching: dict[str, asyncio.Task[None]] = {}  # By endpoint.
+        self._next_sync: asyncio.TimerHandle | None = None
+        self._context = copy_context()  # The watches must not belong to the process that happens to inject the fault.
+        self._unsubscribe: Callable[[], None] | None = None
+
+    def start(self) -> None:
+        """Follows the faults of the network."""
+        self._unsubscribe = self._sim.network.subscribe(self._update_all)
+        self._update_all()
+
+    def stop(self) -> None:
+        """Stops all watches."""
+        if self._unsubscribe is not None:
+            self._unsubscribe()
+            self._unsubscribe = None
+        if self._next_sync is not None:
+            self._next_sync.cancel()
+        for endpoint in list(self._watching):
+            self._stop_watching(endpoint)
+
+    def update(self, node: str) -> None:
+        """Switches a node after a change of its faults, or when its kube-proxy has connected or disconnected."""
+        if self._unsubscribe is None:
+            return
+        if (kernel := self._kernels.get(node)) is None:
+            return
+        self._update_proxy(kernel, f"{KUBE_PROXY}/{node}")
+        self._update_agent(kernel, f"{POLICY_AGENT}/{node}")
+
+    def is_late(self, endpoint: str) -> bool:
+        """Whether a fault delays the watch events for the running kube-proxy or policy agent at `endpoint`."""
+        late = self._late_names()
+        return (endpoint in late or endpoint.partition("/")[2] in late) and not self._sim.network.is_down(endpoint)
+
+    def _late_names(self) -> list[str]:
+        network = self._sim.network
+        names = [name for name, _ in network.latencies.seconds]
+        for (source, target), link in network.links().items():
+            is_slow = link.latency_seconds or link.loss
+            if link.lag_seconds or (is_slow and target.startswith(KUBE_PROXY)):
+                names.append(target)
+            if is_slow and source.startswith(KUBE_PROXY):
+                names.append(source)
+        return names
+
+    def _update_all(self) -> None:
+        names = (*self._watching, *self._late_names())
+        for node in dict.fromkeys(name.rpartition("/")[2] for name in names):
+            self.update(node)
+
+    def _update_proxy(self, kernel: Kernel, endpoint: str) -> None:
+        if kernel.feed is None or kernel.feed is self._feed:
+            self._stop_watching(endpoint)
+        if kernel.feed is self._feed and self.is_late(endpoint):
+            own = self._feed.fork(self._connect(endpoint))
+            self._watch(endpoint, own)
+            kernel.follow(own)
+        elif endpoint in self._watching and not self.is_late(endpoint) and not self._sim.network.is_down(endpoint):
+            self._catch_up(kernel)
+
+    def _catch_up(self, kernel: Kernel) -> None:
+        """Returns to the shared table. While that waits for a sync, the node's own table may be ahead of it."""
+        self._feed.current()
+        if not self._feed.pending:
+            kernel.follow(self._feed)
+        elif self._next_sync is None:
+            self._next_sync = self._sim.loop.call_later(self._feed.seconds_until_sync() + BATCH_SECONDS, self._synced)
+
+    def _synced(self) -> None:
+        self._next_sync = None
+        self._update_all()
+
+    def _update_agent(self, kernel: Kernel, endpoint: str) -> None:
+        if not self.is_late(endpoint):
+            self._stop_watching(endpoint)
+            kernel.policies = self._policies
+        elif endpoint not in self._watching:
+            kernel.policies = self._policies.fork(self._connect(endpoint))
+            self._watch(endpoint, kernel.policies)
+
+    def _watch(self, endpoint: str, watcher: ServiceFeed | PolicyAgent) -> None:
+        work = watcher.informers.run(resumes=True)
+        self._watching[endpoint] = self._sim.loop.create_task(work, name=endpoint, context=self._context.copy())
+
+    def _stop_watching(self, endpoint: str) -> None:
+        if (task := self._watching.pop(endpoint, None)) is not None:
+            task.cancel()
