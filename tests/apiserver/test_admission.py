@@ -91,6 +91,32 @@ async def test_a_pod_is_rejected_until_its_service_account_exists(sim: Simulatio
             await api.create(PODS, generated)
 
 
+@pytest.mark.parametrize(("account", "intervals"), [("default", 9), ("other", 0)])
+async def test_only_the_default_service_account_is_looked_up_ten_times(
+    sim: Simulation, boot: Any, account: str, intervals: int
+) -> None:
+    async with boot(sim) as api:
+        began = sim.clock.now()
+        with pytest.raises(ForbiddenError):
+            await api.create(PODS, pod_body(serviceAccountName=account))
+        assert 0.1 * intervals <= sim.clock.now() - began <= 0.199 * intervals
+
+
+async def test_a_pod_waits_for_the_default_service_account_of_a_new_namespace(cluster: Any) -> None:
+    cluster.faults.late_events("controller-manager", 0.5, only="namespaces")
+    began = cluster.sim.clock.now()
+    await cluster.kubectl("create namespace shop")
+    await cluster.kubectl("run web -n shop --image=nginx")
+    assert 0.5 <= cluster.sim.clock.now() - began < 0.7
+
+
+async def test_a_pod_in_a_new_namespace_does_not_wait_for_a_prompt_controller(cluster: Any) -> None:
+    began = cluster.sim.clock.now()
+    await cluster.client.create("namespaces", {"metadata": {"name": "shop"}})
+    await cluster.kubectl("run web -n shop --image=nginx")
+    assert cluster.sim.clock.now() == began
+
+
 async def test_a_pod_gets_a_service_account_and_a_projected_token(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
         await api.account()

@@ -104,6 +104,17 @@ class AdmissionChain:
             return self._webhook_result(context, obj, old)
         return obj
 
+    async def mutate_again(self, context: RequestContext, obj: Object) -> Object:
+        """Repeats `mutate` for a new object that was rejected. A plugin that still rejects it may wait once."""
+        try:
+            return self.mutate(context, obj, None)
+        except ApiError:
+            rejection = context.rejection
+            plugin = next((each for each in self._plugins if rejection and each.name == rejection.plugin), None)
+            if plugin is None or not await plugin.wait_for_dependency(Attributes(context, obj, None)):
+                raise
+        return self.mutate(context, obj, None)
+
     def _webhook_result(self, context: RequestContext, obj: Object, old: Object) -> Object:
         """Returns the cached result of the mutating webhooks for this update.
 

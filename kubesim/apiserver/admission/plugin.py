@@ -155,6 +155,10 @@ class AdmissionPlugin:
         """Returns the mutated object (upstream: Admit). Nested values are shared: copy them to change them."""
         return attributes.obj
 
+    async def wait_for_dependency(self, _attributes: Attributes, /) -> bool:
+        """After `mutate` has rejected a new object: waits for what it lacks, and returns whether that has appeared."""
+        return False
+
     def validate(self, attributes: Attributes) -> None:
         """Raises an ApiError if the object may not be stored."""
 

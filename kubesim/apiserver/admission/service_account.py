@@ -1,15 +1,17 @@
 """ServiceAccount: assigns a ServiceAccount to every Pod, and mounts its token.
 
-A Pod without a serviceAccountName gets `default`. The Pod is rejected until that ServiceAccount exists, which is why
-the first Pods in a new namespace may fail briefly. Unless automounting is off, the Pod gets a projected volume with a
-token, the cluster's CA certificate and the namespace name, mounted into its containers. A ServiceAccount can restrict
-its Pods to the Secrets that it lists.
-Upstream: plugin/pkg/admission/serviceaccount. Left out: waiting up to two seconds for the ServiceAccount `default`.
+A Pod without a serviceAccountName gets `default`. A controller creates that ServiceAccount in each new namespace, so
+the plugin waits for it for one to two seconds before it rejects the Pod. Unless automounting is off, the Pod gets a
+projected volume with a token, the cluster's CA certificate and the namespace name, mounted into its containers. A
+ServiceAccount can restrict its Pods to the Secrets that it lists.
+Upstream: plugin/pkg/admission/serviceaccount. Left out: waiting when an ephemeral container is added.
 """
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -31,6 +33,8 @@ from kubesim.flags.values import TRUE
 from kubesim.sim import Effect, Rule
 
 DEFAULT_ACCOUNT = "default"
+DEFAULT_ACCOUNT_ATTEMPTS = 10
+RETRY_MILLISECONDS = range(100, 200)  # One request uses the same interval for all its attempts.
 MOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"
 VOLUME_PREFIX = "kube-api-access-"
 CONTAINER_LISTS = ("initContainers", "containers")
@@ -68,7 +72,7 @@ class ServiceAccount(AdmissionPlugin):
         if MIRROR_POD in (obj["metadata"].get("annotations") or {}):
             _check_mirror(attributes)
             return obj
-        name = spec.get("serviceAccountName") or spec.get("serviceAccount") or DEFAULT_ACCOUNT
+        name = _account_name(spec)
         account = self._get_service_account(attributes, name)
         for problem in limit_secret_references(spec, account.object, CONTAINER_LISTS):
             raise attributes.refuse(problem)
@@ -78,6 +82,20 @@ class ServiceAccount(AdmissionPlugin):
         if _should_automount(spec, account.object):
             changes |= _mount_token(spec, VOLUME_PREFIX + context.sim.chance.name_suffix())
         return with_fields(obj, changes, "spec")
+
+    async def wait_for_dependency(self, attributes: Attributes, /) -> bool:
+        """Waits for the ServiceAccount `default`, if the Pod needs it. Any other is looked up only once."""
+        context = attributes.context
+        find = partial(self.lookup, SERVICE_ACCOUNTS, DEFAULT_ACCOUNT, context.request.namespace)
+        is_mirror = MIRROR_POD in (attributes.obj["metadata"].get("annotations") or {})
+        if is_mirror or _account_name(attributes.obj.get("spec") or {}) != DEFAULT_ACCOUNT or find() is not None:
+            return False
+        retry_seconds = context.sim.chance.stream("service-account-admission").choice(RETRY_MILLISECONDS) / 1000
+        for _ in range(DEFAULT_ACCOUNT_ATTEMPTS - 1):
+            await asyncio.sleep(retry_seconds)
+            if find() is not None:
+                return True
+        return False
 
     def _check_ephemeral_containers(self, attributes: Attributes, spec: Object) -> None:
         if not spec.get("serviceAccountName"):
@@ -100,6 +118,10 @@ class ServiceAccount(AdmissionPlugin):
                 Explanation(MISSING(account=name), (f"ServiceAccount {namespace}/{name}",)),
             )
         return account
+
+
+def _account_name(spec: Object) -> str:
+    return str(spec.get("serviceAccountName") or spec.get("serviceAccount") or DEFAULT_ACCOUNT)
 
 
 def _check_mirror(attributes: Attributes) -> None:

@@ -109,7 +109,7 @@ async def _run_mutating_admission(registry: Registry, context: RequestContext, o
     except ApiError:
         # Plugins read from caches, which may lack a namespace or ServiceAccount that another server just created.
         await registry.catch_up()
-        obj = registry.admission.mutate(context, obj, None)
+        obj = await registry.admission.mutate_again(context, obj)
     obj = await registry.admission.call_mutating_webhooks(context, obj, None)
     if obj["metadata"] is not metadata:
         ensure_namespace_matches_request(registry.resource, obj["metadata"], context.request.namespace)
