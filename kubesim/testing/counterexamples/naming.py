@@ -18,6 +18,7 @@ from kubesim.testing.errors import BROKEN_INVARIANTS, BrokenInvariantError
 
 NAME_CHARACTERS_MAX = 80
 COLOURS = re.compile(r"\x1b\[[\d;]*m")
+SAVED = "kubesim_counterexamples"  # An attribute of a test's function: the failures that its search has named.
 
 
 class Failure(NamedTuple):

@@ -36,12 +36,14 @@ class LostTime:
 
     def start(self, timing: Timing) -> None:
         """Injects the latencies."""
-        self._timing = timing
-        self._sim.network.latencies.on_holding = self._count
-        self._allow(LOST_SECONDS_MAX)
+        if timing:
+            self._timing = timing
+            self._sim.network.latencies.on_holding = self._count
+            self._allow(LOST_SECONDS_MAX)
 
     def stop(self) -> None:
-        """Ends the latencies for the rest of the test."""
+        """Ends the latencies for the rest of the test, and brings `total_ns` up to date."""
+        self._count()
         self._switch(is_late=False)
         self._timing = {}
 

@@ -34,12 +34,13 @@ def subjects_of(cluster: SimCluster) -> set[Subject]:
     nodes = [node.name for node in cluster.nodes]
     processes = set(cluster.faults.targets()).difference(f"kubelet/{node}" for node in nodes[NODES_MAX:])
     subjects: set[Subject] = set()
-    for name, kind in cluster.sim.network.latencies.watches:
+    latencies = cluster.sim.network.latencies
+    for name, kind in latencies.watches:
         if kind in kinds and name in SHARED_WATCHERS:
             subjects.update((f"{name}/{node}", kind) for node in nodes[:NODES_MAX])
         elif kind in kinds and name in processes and name.partition("/")[0] not in SHARED_WATCHERS:
             subjects.update([(name, kind), (name, WRITES)])
-    return subjects
+    return subjects.difference(latencies.delays_until(cluster.sim.clock.now_ns()))  # The test's own faults stay.
 
 
 def levels_of(subject: Subject) -> tuple[float, ...]:
