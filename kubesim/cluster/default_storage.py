@@ -16,8 +16,7 @@ from kubesim.apiserver import ApiServer
 from kubesim.apiserver.boot import write_missing
 from kubesim.apiserver.kinds.storage import default_storage_class
 from kubesim.client.client import Client
-from kubesim.client.observer import Change
-from kubesim.cluster.observer import ClusterObserver
+from kubesim.client.observer import Change, Observer
 from kubesim.cluster.waiting import finish_instant
 from kubesim.containers.environment import Folder
 from kubesim.controllers.program import Program
@@ -41,7 +40,7 @@ class Cluster(Protocol):
     sim: Simulation
     faults: Faults
     trust: Trust
-    observer: ClusterObserver
+    observer: Observer
     nodes: tuple[NodeConfig, ...]
     runtimes: dict[str, ContainerRuntime]
     network_disks: Disks

@@ -12,7 +12,7 @@ import math
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import accumulate, count
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
@@ -78,7 +78,7 @@ def run_trial(loaded: Loaded, case: Case, durations_seconds: Sequence[int], numb
     """
     nodes = nodes_of(loaded.scenario)
     names = {node.name: nodes[(index + number) % len(nodes)].name for index, node in enumerate(nodes)}
-    options: dict[str, object] = {"nodes": [replace(node, name=names[node.name]) for node in nodes]}
+    options: dict[str, Any] = {"nodes": [replace(node, name=names[node.name]) for node in nodes]}
     if number:
         options["without"] = ["leader-election"]
 
