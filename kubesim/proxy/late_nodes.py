@@ -41,6 +41,7 @@ class LateNodes:
         self._feed = feed
         self._policies = policies
         self._watching: dict[str, asyncio.Task[None]] = {}  # By endpoint.
+        self._late: dict[str, None] = {}  # The hosts and endpoints that those faults name.
         self._next_sync: asyncio.TimerHandle | None = None
         self._context = copy_context()  # The watches must not belong to the process that happens to inject the fault.
         self._unsubscribe: Callable[[], None] | None = None
@@ -71,7 +72,7 @@ class LateNodes:
 
     def is_late(self, endpoint: str) -> bool:
         """Whether a fault delays the watch events for the running kube-proxy or policy agent at `endpoint`."""
-        late = self._late_names()
+        late = self._late
         return (endpoint in late or endpoint.partition("/")[2] in late) and not self._sim.network.is_down(endpoint)
 
     def _late_names(self) -> list[str]:
@@ -86,7 +87,8 @@ class LateNodes:
         return names
 
     def _update_all(self) -> None:
-        names = (*self._watching, *self._late_names())
+        self._late = dict.fromkeys(self._late_names())
+        names = (*self._watching, *self._late)
         for node in dict.fromkeys(name.rpartition("/")[2] for name in names):
             self.update(node)
 

@@ -40,7 +40,7 @@ from kubesim.interop.realcluster.storage import REPLACED_ADDONS
 from kubesim.kubectl import parse_command
 from kubesim.kubectl.command import Command
 from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.load import node_names
+from kubesim.lessons.scenario.nodes import node_names
 from kubesim.lessons.scenario.schema import Step
 from kubesim.phrases import pluralize
 from kubesim.presentation.picture.entries import total_requests

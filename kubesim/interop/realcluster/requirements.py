@@ -18,7 +18,7 @@ from kubesim.kubectl.command import Command
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.load import node_names
+from kubesim.lessons.scenario.nodes import node_names
 from kubesim.lessons.scenario.schema import Check
 from kubesim.presentation.picture.entries import total_requests
 

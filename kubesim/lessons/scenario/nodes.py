@@ -115,3 +115,11 @@ def node_config(node: NodeSpec, cluster: ClusterSpec, folder: Path | None = None
         max_parallel_image_pulls=node.parallel_pulls,
         configuration=configuration(node.kubelet or cluster.kubelet, folder),
     )
+
+
+def node_names(scenario: Scenario) -> list[str]:
+    """The names of the cluster's nodes."""
+    nodes = scenario.spec.cluster.nodes
+    if isinstance(nodes, int):
+        return [f"node-{number}" for number in range(1, nodes + 1)]
+    return [node.name for node in nodes]

@@ -9,6 +9,7 @@ from kubesim.cluster import CONTROL_PLANE, SimCluster
 from kubesim.etcd.balancer import Balancer
 from kubesim.serve.control.components import switch
 from kubesim.sim import Host, State
+from kubesim.sim.faults import all_targets, replaying
 from kubesim.sim.network import ANY, Link
 
 VERBS = {State.STOPPED: "stop", State.CRASHED: "crash"}
@@ -25,6 +26,8 @@ def active_faults(cluster: SimCluster) -> list[Object]:
         found += [{"fill": name} for name, disk in disks.items() if disk.is_full]
     elif network.is_down(cluster.etcd.name):
         found.append({"stop": SINGLE_ETCD})
+    for (name, only), seconds in network.latencies.seconds.items():
+        found.append({"lateEvents": name, "seconds": seconds, "only": only})
     links = network.links()
     for (source, target), link in links.items():
         if source == ANY and link.lag_seconds:
@@ -90,5 +93,6 @@ async def inject_again(cluster: SimCluster, fault: Object) -> None:
 
     if fault == {"stop": SINGLE_ETCD}:
         await switch(cluster, None, SINGLE_ETCD, "stop", {})
-    elif set(targets_of(fault)) <= set(cluster.faults.targets()):
-        await cause_fault(cluster, fault)
+    elif set(targets_of(fault)) <= all_targets(cluster.faults).of("late_events" if "lateEvents" in fault else "crash"):
+        with replaying(cluster.faults):
+            await cause_fault(cluster, fault)

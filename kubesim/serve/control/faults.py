@@ -27,6 +27,8 @@ async def cause_fault(cluster: SimCluster, body: Body) -> dict[str, Any]:
         await inject(cluster, fault_of(body))
     except UnknownTargetError as error:
         raise NotFoundError(str(error)) from None
+    except ValueError as error:
+        raise BadRequestError(str(error)) from None
     return {"fault": dict(body)}
 
 

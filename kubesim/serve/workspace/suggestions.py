@@ -102,6 +102,11 @@ def repairs(cluster: SimCluster) -> Iterator[Object]:
         for process in host.processes.values():
             if not process.is_running:
                 yield {"label": f"Start {process.name}", "fault": {"restart": process.name}}
+    for name, only in cluster.sim.network.latencies.seconds:
+        yield {
+            "label": f"End the delay of {only} for {name}",
+            "fault": {"lateEvents": name, "seconds": 0, "only": only},
+        }
     pairs = set()
     for (source, target), link in cluster.sim.network.links().items():
         if link.lag_seconds:

@@ -55,6 +55,8 @@ def is_delayed_cache(cluster: SimCluster, violation: Violation) -> bool:
     """Whether `late_events` explains a stale cache. Leases are renewed even in a settled cluster."""
     if violation.invariant != CACHE_MATCHES:
         return False
+    if any(name == violation.about for name, _ in cluster.sim.network.latencies.seconds):
+        return True
     hosts = cluster.faults.hosts.values()
     names = [violation.about, *(host.name for host in hosts if violation.about in host.processes)]
     return any(link.lag_seconds for (_, target), link in cluster.sim.network.links().items() if target in names)

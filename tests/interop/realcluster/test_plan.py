@@ -11,7 +11,7 @@ from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.plan import Plan, PlannedStep, check_command, make_plan, why_not_replayable
 from kubesim.kubectl import parse_command
 from kubesim.lessons.scenario import library, load_scenario
-from kubesim.lessons.scenario.load import node_names
+from kubesim.lessons.scenario.nodes import node_names
 
 REPLAYABLE = [name for name, path in library().items() if load_scenario(path).scenario.spec.replayable]
 

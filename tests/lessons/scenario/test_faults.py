@@ -4,9 +4,12 @@ import json
 
 import pytest
 
+from kubesim.api.consent import TRUSTED
 from kubesim.cluster import SimCluster
+from kubesim.lessons.scenario.fault_checks import targets
 from kubesim.lessons.scenario.faults import inject, inject_in_step
-from kubesim.lessons.scenario.load import load_scenario, targets
+from kubesim.lessons.scenario.load import ScenarioError, load_scenario
+from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import FAULT_VERBS, Fault
 from kubesim.sim import UnknownTargetError
 
@@ -51,6 +54,58 @@ def write_scenario(directory, **spec):
         json.dumps(head | {"spec": {"title": "Test", "until": 60, "steps": [{"kubectl": "get nodes"}]} | spec})
     )
     return file
+
+
+async def play(loaded):
+    played = ScenarioRun(loaded, lambda _: None)
+    async with played.cluster:
+        await played.play()
+        return played.cluster.sim.network
+
+
+async def test_a_stored_scenario_whose_fault_has_no_effect_runs_with_a_warning(tmp_path):
+    faults = [{"lateEvents": "apiserver", "seconds": 1}, {"pause": "runtime/node-1"}, {"hold": ["scheduler", "node-1"]}]
+    warnings = []
+    file = write_scenario(tmp_path, steps=[{"fault": fault} for fault in faults])
+    network = await play(load_scenario(file, consent=TRUSTED._replace(warn=warnings.append)))
+    assert len(warnings) == 3
+    assert 'steps.0.fault.lateEvents: this fault has no effect on "apiserver"' in warnings[0]
+    assert len(network.links()) == 5
+
+
+async def test_a_step_can_delay_a_component_or_a_kind_that_comes_later(tmp_path):
+    names = {"kind": "Widget", "plural": "widgets"}
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    definition = {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": "widgets.example.com"},
+        "spec": {"group": "example.com", "scope": "Cluster", "names": names, "versions": [version]},
+    }
+    (tmp_path / "crd.yaml").write_text(json.dumps(definition))
+    subjects = [
+        ("storage-provisioner", "persistentvolumeclaims"),
+        ("metrics-server", "nodes"),
+        ("dns", "services"),
+        ("kubelet/node-9", "writes"),
+        ("network-policy/node-1", "pods"),
+        ("controller-manager", "widgets"),
+    ]
+    steps = [{"fault": {"lateEvents": name, "seconds": 1, "only": only}} for name, only in subjects]
+    cluster = {"addons": ["dns", "cluster-autoscaler"]}
+    file = write_scenario(tmp_path, cluster=cluster, steps=[*steps, {"kubectl": "apply -f crd.yaml"}])
+    assert list((await play(load_scenario(file))).latencies.seconds) == subjects
+
+
+def test_a_wrong_only_is_an_error_of_the_scenario(tmp_path):
+    for fault, message in (
+        ({"crash": "scheduler", "only": "pods"}, "applies only to lateEvents"),
+        ({"lateEvents": "scheduler", "seconds": 1, "only": "widgets"}, "the plural of a kind"),
+        ({"lateEvents": "node-1", "seconds": 1, "only": "pods"}, "is a host"),
+        ({"lateEvents": "dns", "seconds": 1, "only": "pods"}, "unknown fault target"),
+    ):
+        with pytest.raises(ScenarioError, match=message):
+            load_scenario(write_scenario(tmp_path, steps=[{"fault": fault}]))
 
 
 @pytest.mark.parametrize(("members", "servers"), [(1, 1), (3, 2)])

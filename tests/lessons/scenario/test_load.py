@@ -9,7 +9,7 @@ import pytest
 from kubesim.api.consent import TRUSTED
 from kubesim.kubectl.command import split
 from kubesim.lessons.scenario import ScenarioError, load_scenario
-from kubesim.lessons.scenario.load import node_names
+from kubesim.lessons.scenario.nodes import node_names
 from kubesim.lessons.scenario.placeholders import unfilled_placeholders
 from tests.rows import assert_for_each
 

@@ -66,6 +66,7 @@ def test_after_try_it_yourself_the_lesson_neither_changes_nor_pauses_the_cluster
         ({"stop": "scheduler"}, "Start scheduler"),
         ({"partition": ["etcd-2", "etcd-0"]}, "Repair the link from etcd-2 to etcd-0"),
         ({"lateEvents": "scheduler", "seconds": 5}, "End the delay of watch events for scheduler"),
+        ({"lateEvents": "scheduler", "seconds": 5, "only": "pods"}, "End the delay of pods for scheduler"),
         ({"fill": "etcd-0"}, "Free the disk of etcd-0"),
     ],
 )

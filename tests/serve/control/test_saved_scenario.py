@@ -200,7 +200,11 @@ async def saved_spec(cluster: SimCluster, **made_of: Any) -> Any:
 
 async def test_late_events_are_saved(cluster: SimCluster) -> None:
     cluster.faults.late_events("scheduler", 2)
-    assert (await saved_spec(cluster))["steps"][0]["fault"] == {"lateEvents": "scheduler", "seconds": 2}
+    cluster.faults.late_events("kube-proxy/node-1", 1, only="services")
+    assert [step["fault"] for step in (await saved_spec(cluster))["steps"]] == [
+        {"lateEvents": "scheduler", "seconds": 2},
+        {"lateEvents": "kube-proxy/node-1", "seconds": 1, "only": "services"},
+    ]
 
 
 async def test_objects_that_resemble_built_in_ones_are_saved(cluster: SimCluster) -> None:

@@ -256,6 +256,8 @@ def test_a_practice_keeps_its_part_and_its_faults_even_without_a_quorum(profile)
         {"crash": "scheduler"},
         {"skew": "node-1", "seconds": 5},
         {"fill": "etcd-2"},
+        {"lateEvents": "scheduler", "seconds": 0.5, "only": "pods"},
+        {"lateEvents": "network-policy/node-1", "seconds": 1, "only": "networkpolicies"},
         {"partition": ["node-1", "control-plane"]},
         {"slow": ["apiserver", "scheduler"], "oneWay": True, "latency": 2},
         {"pause": "controller-manager"},

@@ -76,7 +76,13 @@ def of_nodes(cluster: SimCluster) -> Faults:
 def of_node_processes(cluster: SimCluster) -> Faults:
     """A kubelet, a container runtime or a kube-proxy fails."""
     names = (f"{process}/{node}" for process in ("kubelet", "runtime", "kube-proxy") for node in cluster.runtimes)
-    return outages(installed(cluster, *names))
+    return outages(installed(cluster, *names)).map(lambda faults: list(map(with_effect, faults)))
+
+
+def with_effect(fault: Fault) -> Fault:
+    """A container runtime sends no messages that a pause could hold, so it is stopped instead."""
+    is_runtime = str(fault.arguments[0]).startswith("runtime/")
+    return fault._replace(verb="stop") if fault.verb == "pause" and is_runtime else fault
 
 
 def of_control_plane(cluster: SimCluster) -> Faults:
