@@ -6,8 +6,9 @@ import asyncio
 from collections.abc import Mapping
 from traceback import walk_tb
 
-from kubesim.api.resources import find_resource
 from kubesim.client.observer import Observer
+from kubesim.history.narration.latencies import format_delay, kind_of_plural
+from kubesim.history.narration.words import plural_of
 from kubesim.sim.latencies import WRITES, Delay, Subject
 from kubesim.testing.races.lost_time import LOST_SECONDS_MAX
 from kubesim.testing.tested_cluster import TestedCluster
@@ -15,26 +16,25 @@ from kubesim.testing.tested_cluster import TestedCluster
 RACE = "This example fails in a race:"
 SLOW = "This example fails with a delay:"
 RELATIVE = "Everything else took no time, so a real cluster may need a longer delay."
-TOO_SHORT = "The cluster was still changing when the test failed, so the wait may be too short."
+TOO_SHORT = "The cluster was still changing. If the property needs time to become true, the wait may be too short."
 
 
 def describe_race(delays: Mapping[Subject, Delay], *, may_be_slow: bool) -> str:
     """The note for a failure with these delays."""
     lines = [f"  {describe_delay(subject, delay)}" for subject, delay in sorted(delays.items())]
-    return "\n".join([SLOW if may_be_slow else RACE, *lines, TOO_SHORT if may_be_slow else RELATIVE])
+    return "\n".join([SLOW, *lines, RELATIVE, TOO_SHORT] if may_be_slow else [RACE, *lines, RELATIVE])
 
 
 def describe_delay(subject: Subject, delay: Delay) -> str:
     """`controller-manager saw changes to Pods 0.01 s late`."""
     name, what = subject
-    amount = f"{'up to ' if delay.shortest_ns < delay.longest_ns else ''}{delay.longest_ns / 1e9:.3g} s"
-    if not delay.longest_ns:
-        amount = ""
+    amount = f"{'up to ' if delay.shortest_ns < delay.longest_ns else ''}{format_delay(delay.longest_ns / 1e9)}"
     if what == WRITES:
-        return f"each write of {name} took {amount}" if amount else f"a write of {name} had not arrived yet"
-    if (resource := find_resource(what)) is not None:
-        what = resource.kind[:-1] + resource.plural[len(resource.kind) - 1 :]  # NetworkPolicies
-    return f"{name} saw changes to {what} {amount} late" if amount else f"{name} had not yet seen a change to {what}"
+        return f"each write of {name} took {amount}" if delay.has_arrived else f"a write of {name} had not arrived yet"
+    kinds = plural_of(kind) if (kind := kind_of_plural(what)) else what
+    if not delay.has_arrived:
+        return f"{name} had not yet seen a change to {kinds}"
+    return f"{name} saw changes to {kinds} {amount} late"
 
 
 async def may_be_slow(cluster: TestedCluster, error: BaseException) -> bool:
