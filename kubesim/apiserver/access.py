@@ -17,6 +17,7 @@ Upstream: k8s.io/apiserver/pkg/{authentication,authorization}, pkg/kubeapiserver
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import cache
 from typing import NamedTuple, Protocol
 
 import msgspec
@@ -263,6 +264,7 @@ class RequestContext:
         return self.request.user_agent or self.user.name
 
 
+@cache
 def system_node_rules() -> tuple[PolicyRule, ...]:
     """The rules of the ClusterRole system:node in the bootstrap policy, even if the object has been changed."""
     role = next(obj for _, obj in bootstrap_objects() if obj["metadata"]["name"] == "system:node")

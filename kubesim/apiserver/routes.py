@@ -5,6 +5,9 @@ Upstream builds the same table in k8s.io/apiserver/pkg/endpoints/installer.go.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from functools import lru_cache
+
 from kubesim.api.resources import Resource
 from kubesim.apiserver.registry.create import create
 from kubesim.apiserver.registry.delete import delete, delete_collection
@@ -63,7 +66,8 @@ def connector_of(resource: Resource, subresource: str) -> Connector | None:
     return None if resource.group else CONNECTORS.get((resource.plural, subresource))
 
 
-def routes_of(resource: Resource) -> dict[RouteKey, Handler]:
+@lru_cache(256)  # Every API server installs the same built-in resources.
+def routes_of(resource: Resource) -> Mapping[RouteKey, Handler]:
     """Returns the handlers of a resource for all verbs except watch."""
     routes: dict[RouteKey, Handler] = {
         (resource.group, resource.plural, "", verb): handler for verb, handler in MAIN.items() if verb in resource.verbs

@@ -66,6 +66,8 @@ class ClusterRoleAggregationController(Controller):
 
 def selectors_of(role: Stored) -> Sequence[LabelSelector]:
     """Returns the selectors of a ClusterRole's `aggregationRule`."""
+    if "aggregationRule" not in role.object:
+        return ()  # Most roles. This is called for each of them whenever one changes.
     rule = role.view(ClusterRole).aggregation_rule
     return rule.cluster_role_selectors if rule else ()
 
