@@ -291,6 +291,7 @@ class Informers:
                 await self._sim.loop.create_future()
             finally:
                 self._tasks = None
+                self._running.clear()  # A cancelled task keeps all of its frames.
 
     async def wait_synced(self) -> None:
         """Waits until the caches of all informers created so far have synced. Upstream: WaitForCacheSync."""

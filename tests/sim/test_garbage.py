@@ -24,8 +24,10 @@ print(sum(each() is not None for each in clusters))
 """
 
 
-@pytest.mark.parametrize("switch", ["enable", "disable"], ids=["in a program", "in the command line"])
-def test_a_process_does_not_keep_all_finished_runs(switch):
+@pytest.mark.parametrize(
+    ("switch", "kept_max"), [("enable", 1), ("disable", RUNS / 4)], ids=["in a program", "in the command line"]
+)
+def test_a_process_does_not_keep_all_finished_runs(switch, kept_max):
     program = PROGRAM.format(switch=switch, runs=RUNS)
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
-    assert int(result.stdout) < RUNS / 4
+    assert int(result.stdout) <= kept_max
