@@ -52,6 +52,7 @@ def definition() -> Object:
 KIND = crd(definition())
 
 
+@pytest.mark.cluster(races=False)
 @settings(max_examples=15)
 @given(objects=KIND.strategy(max_size=3))
 async def test_the_api_server_accepts_every_generated_object(cluster: SimCluster, objects: list[Object]) -> None:
