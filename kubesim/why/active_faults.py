@@ -44,6 +44,7 @@ class ActiveFaults:
         self._stopped: dict[str, Record] = {}  # By host or process.
         self._states: dict[tuple[str, str], Record] = {}  # By verb, and host or process.
         self._links: dict[tuple[str, str, str], Record] = {}  # By verb, source and target.
+        self._latencies: dict[tuple[str, str], Record] = {}  # By process, and the one watch or its writes.
         self._wiped: dict[str, Record] = {}  # By host. Its member needs a quorum of the others to rejoin.
         for fault in faults:
             if fault.event == RESTORED:
@@ -71,6 +72,8 @@ class ActiveFaults:
         elif verb == "wipe":
             self._states.pop(("corrupt", name), None)
             self._wiped[name] = fault
+        elif "only" in fault.fields:
+            self._latencies[name, fault.fields["only"]] = fault
         elif verb in ("skew", "lag") and abs(amount_of(fault)) < NOTICEABLE_SECONDS:
             self._states.pop((verb, name), None)
         else:
@@ -161,6 +164,11 @@ class ActiveFaults:
             found += [fault for fault in links if not _is_cut(fault)]
             found += self.of("lag", server)
         return found
+
+    def latencies(self, client: str) -> list[Record]:
+        """The faults that delay one of a client's watches, or its writes. They never delay a heartbeat."""
+        found = (fault for (name, _), fault in self._latencies.items() if name == client)
+        return [fault for fault in found if amount_of(fault) >= NOTICEABLE_SECONDS]
 
     def failovers(self, client: str) -> list[Record]:
         """The faults of redundant parts, which delay a client only until it has switched to another one."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from kubesim.history.narration.latencies import describe_latency
 from kubesim.history.narration.words import describe_fault
 from kubesim.phrases import format_duration
 from kubesim.sim import Record
@@ -17,6 +18,7 @@ PROCESSES = {
     "kubelet": "The kubelet of",
     "runtime": "The container runtime of",
     "kube-proxy": "The kube-proxy of",
+    "network-policy": "The NetworkPolicy agent of",
     "etcd": "The etcd member",
     "disk": "The disk of",
     "apiserver": "The API server on",
@@ -80,6 +82,9 @@ def _describe(past: History, fault: Record) -> str:
             return f"The network {describe_link(fault)} began to drop {amount:.0%} of the messages {ago}."
         case "slow":
             return f"The network {describe_link(fault)} became slow {ago}: each message takes {seconds}."
+        case "lag" if "only" in fault.fields:
+            sentence = describe_latency(_in_sentence(describe_target(past, name)), fault.fields["only"], amount)
+            return f"{sentence[0].upper()}{sentence[1:]}."
         case "lag":
             return f"The watch events for {name} arrive up to {seconds} late."
         case "skew":
@@ -89,6 +94,10 @@ def _describe(past: History, fault: Record) -> str:
         case "wipe":
             return f"The disk of {name} was wiped {ago}, so that member needs a quorum to rejoin."
     return f"{describe_target(past, name)} {describe_fault(fault.fields['verb'])} {ago}."
+
+
+def _in_sentence(target: str) -> str:
+    return f"the {target.removeprefix('The ')}" if target.startswith("The ") else target
 
 
 def remedy_for(past: History, fault: Record) -> str:
@@ -105,6 +114,8 @@ def remedy_for(past: History, fault: Record) -> str:
             return f"Resume {name}: `fault: {{resume: {name}}}`."
         case "skew":
             return f"Correct the clock: `fault: {{skew: {name}, seconds: 0}}`. A wait that has begun can still last."
+        case "lag" if "only" in fault.fields:
+            return f"End the delay: `fault: {{lateEvents: {name}, seconds: 0, only: {fault.fields['only']}}}`."
         case "lag":
             return f"End the delay: `fault: {{lateEvents: {name}, seconds: 0}}`. Earlier events still arrive late."
         case "corrupt" | "wipe":

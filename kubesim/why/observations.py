@@ -16,7 +16,10 @@ from kubesim.api.scheduling import CPU, pod_requests
 from kubesim.api.services import TERMINAL_PHASES, pod_labels, selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
+from kubesim.history.narration.latencies import kind_of_plural
 from kubesim.phrases import join_names, pluralize
+from kubesim.sim import Record
+from kubesim.sim.latencies import WRITES
 from kubesim.why.active_faults import amount_of
 from kubesim.why.fault_text import fault_statement
 from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, api_outage, disturbance, node_outage, outage, process_of
@@ -98,8 +101,20 @@ def _delay(past: History, stored: Stored, process: str) -> Statement | None:
     last = past.written(stored.revision) if past.faults else None
     if last is None or past.now_ns - last.time_ns < REACTION_NS:
         return None
-    found = disturbance(past, process)
+    latencies = [each for each in past.active_faults.latencies(process) if _is_delayed_by(past, stored, each)]
+    found = disturbance(past, process) or fault_statement(past, latencies)
     return found and replace(found, depth=ROOT_CAUSE)
+
+
+def _is_delayed_by(past: History, stored: Stored, latency: Record) -> bool:
+    """Whether a late watch still holds back a change to an object or to one that it controls. Any write can be slow."""
+    if latency.fields["only"] == WRITES:
+        return True
+    kind = kind_of_plural(latency.fields["only"])
+    owned = [each for each in past.living_in(kind, stored.namespace) if is_controlled_by(past, each, stored)]
+    writes = (past.written(each.revision) for each in (stored, *owned) if each.object["kind"] == kind)
+    since_ns = max(latency.time_ns, past.now_ns - round(amount_of(latency) * 1e9) + 1)
+    return any(each is not None and each.time_ns >= since_ns for each in writes)
 
 
 def _obstacles_of_attempts(past: History, standing: Standing) -> Iterator[Statement]:

@@ -255,6 +255,7 @@ class Line(NamedTuple):
     rule: str = ""  # The rule of the decision that `because` describes.
     obvious: bool = False  # Whether `because` adds no information, so that the printed narration omits it.
     until: float = 0.0  # For a recovery of traffic: when its client stops sending.
+    only: str = ""  # For a fault that delays one watch or the writes of its target: `pods`, `writes`.
 
     def as_row(self) -> dict[str, Any]:
         """Returns the line as a recording stores it: without empty fields, and without causes (changes have them)."""

@@ -23,6 +23,7 @@ from kubesim.flags.history import flags_at, recorded_flags
 from kubesim.history.narration.causes import EVICTING, MEMORY_MAX, MONITOR, RecentChanges, is_command
 from kubesim.history.narration.events import TYPE_OF_STYLE, Fact, Line, What, values
 from kubesim.history.narration.formats import clock
+from kubesim.history.narration.latencies import latency_line
 from kubesim.history.narration.line_grouping import Group, LineGrouping
 from kubesim.history.narration.obvious_causes import ObviousCauses
 from kubesim.history.narration.words import format_line, headline, subject
@@ -337,6 +338,8 @@ def fault_line(fault: Record) -> Line:
     fields = dict(fault.fields)
     verb = fields.pop("verb")
     target = fields.pop("name")
+    if only := fields.get("only"):
+        return latency_line(fault.time_ns / 1e9, target, only, fields.get("seconds", 0))
     peer = fields.pop("target", "")
     link = {"to" if fields.pop("one_way", False) else "peer": peer}
     how = ", ".join(f"{key.replace('_', ' ')}: {value}" for key, value in fields.items() if value)

@@ -29,7 +29,7 @@ from kubesim.sim.clock import parse_timestamp_ns
 FAULT = "fault"
 STEP = "step"
 PROGRAM = "program"  # What a user's program printed or did: its `name`, the `text` and the `style` of the line.
-FAULT_DETAILS = ("one_way", "oneWay", "seconds", "latency", "probability")
+FAULT_DETAILS = ("one_way", "oneWay", "seconds", "latency", "probability", "only")
 BREAKS = ("stop", "crash", "pause")  # The verbs of the faults after which a process does not run.
 RECOVERIES = ("restart", "resume")
 REPAIRS = (*RECOVERIES, "start", "repair", "release", "free")

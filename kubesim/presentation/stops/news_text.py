@@ -19,6 +19,7 @@ from kubesim.presentation.stops.news import News
 from kubesim.presentation.stops.selection import StopSpec
 from kubesim.presentation.stops.sentences import SentenceError, code_span, escape_markdown, fill_markdown
 from kubesim.sim import DecisionRecord, Effect
+from kubesim.sim.latencies import WRITES
 
 SAY_WORDS = 15  # The sentences after this many words become the note.
 FAULTS_MAX = 3
@@ -179,7 +180,10 @@ SENTENCES = {
     ),
 }
 
-AGENTS = {"kubelet": "the kubelet", "kube-proxy": "kube-proxy", "runtime": "the container runtime"}
+AGENTS = {
+    "kubelet": "the kubelet", "kube-proxy": "kube-proxy", "runtime": "the container runtime",
+    "network-policy": "the NetworkPolicy agent",
+}  # fmt: skip
 ACTORS = {
     "apiserver": "the API server", "kubectl": "a user", "you": "a user", "scheduler": "the scheduler",
     "controller-manager": "the controller manager", "cluster-autoscaler": "the cluster-autoscaler",
@@ -233,6 +237,8 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
     errors = [line.text.removeprefix(REFUSED) for line in lines if line.text.startswith(REFUSED)]
     if faults:
         title = FAULT_TITLES.get(faults[-1].verb, "Fault" if faults[-1].verb else faults[-1].actor.capitalize())
+        if faults[-1].only == WRITES:
+            title = "Slow writes"
         if len({line.verb for line in faults}) > 1:
             title = "Faults"
         told = [_of_fault(line) for line in faults[:FAULTS_MAX]]
@@ -300,7 +306,7 @@ def app_of(pod: str) -> str:
 
 
 def _capitalized(text: str) -> str:
-    return text[0].upper() + text[1:] if text.startswith(("the ", "a ")) else text
+    return text[0].upper() + text[1:] if text.startswith(("the ", "a ", "each ")) else text
 
 
 def _of_decisions(news: News, now: float) -> str:
@@ -446,6 +452,8 @@ def _of_line(line: Line, news: News) -> tuple[str, str]:
 def _of_fault(line: Line) -> str:
     if line.text.startswith("skipped "):
         return f"The {line.actor} action is {escape_markdown(line.text)}."
+    if line.only:
+        return _capitalized(escape_markdown(line.text.replace(line.target, describe_actor(line.target), 1) + "."))
     ends = values(verb=line.verb, target=describe_actor(line.target), peer=describe_actor(line.peer))
     text = headline(Fact(What.FAULT, ends)) or f"kubesim injects the fault {code_span(line.text)}."
     return _capitalized(text) if line.verb else f"The {line.actor} changes: {code_span(line.text)}."
