@@ -138,7 +138,8 @@ def end_of_failure(counterexample: Counterexample, reads: Reads, description: st
 def reads_of(counterexample: Counterexample) -> Reads:
     """What the test read before it failed."""
     claim = f"{counterexample.property}\n{counterexample.message}"
-    return Reads(tuple(counterexample.read_objects), tuple(counterexample.read_fields), claim)
+    objects = tuple(counterexample.read_objects)
+    return Reads(objects, tuple(counterexample.read_fields), claim, delays=tuple(counterexample.delays))
 
 
 def pytest_command(counterexample: Counterexample, *options: str) -> str:

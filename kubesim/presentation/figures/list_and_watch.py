@@ -14,17 +14,19 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import BOOKMARK, DELETED
 from kubesim.apiserver.kubectl_tracer import KUBECTL
 from kubesim.apiserver.request_progress import REQUEST
+from kubesim.client.delay_tracing import DELAY_BEGAN, DELAY_ENDED
 from kubesim.client.reflector_tracing import LIST, WATCH, WATCH_ENDED, WATCH_EVENT
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
 from kubesim.history.recording.moments import Write
-from kubesim.phrases import pluralize
+from kubesim.phrases import join_names, pluralize
 from kubesim.presentation.figures.client_cache import CONTROLLER_MANAGER, ClientCache, KubectlCache
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
+from kubesim.presentation.figures.late_watches import LATE_WATCH, Difference, LateWatches, difference_of, selects
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.targets import PANELS
-from kubesim.presentation.picture.entries import is_of_system
+from kubesim.presentation.picture.entries import is_of_system, short
 from kubesim.presentation.picture.etcd import RESTORED, SAVED
 from kubesim.sim import Record
 
@@ -44,12 +46,22 @@ class Slot(View, frozen=True):
     is_stale: bool
 
 
+class ObjectSlot(View, frozen=True):
+    """An object of another kind, which a late watch delivers."""
+
+    kind: str
+    name: str
+    is_stored: bool
+    is_cached: bool
+    is_stale: bool
+
+
 class HistoryEntry(View, frozen=True):
-    """One change of a Pod."""
+    """One change of a Pod, or of the object of an `ObjectSlot`."""
 
     revision: int
     type: str
-    pod: PodView
+    pod: PodView | None
 
 
 class Snapshot(View, frozen=True):
@@ -67,7 +79,7 @@ class ListAndWatch(View, frozen=True):
 
     client: str
     is_running: bool
-    watch: str  # See `ClientCache.watch`; also `partitioned`, or `closed` for kubectl.
+    watch: str  # See `ClientCache.watch`; also `partitioned`, `late`, or `closed` for kubectl.
     slots: list[Slot | None]
     stored_count: int
     cached_count: int
@@ -79,16 +91,19 @@ class ListAndWatch(View, frozen=True):
     snapshot: Snapshot | None = None
     is_list_known: bool = True  # False if kubectl's watch continues a list from before the figure was opened.
     begins_at_opening: bool = False  # Whether `changes` starts when a page opened the figure.
+    other: ObjectSlot | None = None  # It replaces the Pods.
+    difference: Difference | None = None  # Of the first object, if a late watch has left it stale.
 
 
 class ListAndWatchFigure(Figure):
     """Shows the Pod cache of the controller manager, or of the scheduler if the latest of their faults named it.
 
-    In a running cluster, it changes to kubectl when a user lists or watches Pods.
+    In a running cluster, it changes to kubectl when a user lists or watches Pods. With LATE_WATCH, it shows a few
+    objects of any kind in the cache of any client.
     """
 
     name = "list-and-watch"
-    events = (LIST, WATCH, WATCH_EVENT, WATCH_ENDED, SAVED, RESTORED)
+    events = (LIST, WATCH, WATCH_EVENT, WATCH_ENDED, SAVED, RESTORED, DELAY_BEGAN, DELAY_ENDED)
     marks = ("server", "cache", "watch", "history")
     panels = (*PANELS, "snapshot")
 
@@ -96,6 +111,7 @@ class ListAndWatchFigure(Figure):
         super().__init__(cluster)
         self._caches = {client: ClientCache(cluster, client, "Pod") for client in CLIENTS}
         self._kubectl = self._caches[KUBECTL] = KubectlCache(cluster)
+        self._late = LateWatches(cluster)
         self._client = CONTROLLER_MANAGER
         self._has_records = False
         self._first_change_seconds: float | None = None
@@ -117,13 +133,14 @@ class ListAndWatchFigure(Figure):
     def observe(self, moment: Moment) -> None:
         source = moment.source
         self._is_new_request = False
+        self._late.observe(moment)
         for cache in self._caches.values():
             cache.observe(moment)
         if isinstance(source, Record) and source.event in (SAVED, RESTORED):
             self._follow_snapshot(source)
         elif isinstance(source, Record) and source.event == REQUEST:
             self._follow_request(source.fields)
-        elif isinstance(source, Record) and source.event in self.events:
+        elif isinstance(source, Record) and source.event in (LIST, WATCH, WATCH_EVENT, WATCH_ENDED):
             self._has_records = True
             if self._restored is not None and source.event == LIST and self._cache.is_own(source):
                 self._revision = max(self._revision, source.fields["revision"])
@@ -199,6 +216,9 @@ class ListAndWatchFigure(Figure):
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
         record = moment.source
         cache = self._cache
+        if LATE_WATCH in focus.shown:
+            writes = self._late.delivered(focus.actor, focus.objects, record) if isinstance(record, Record) else ()
+            return [self._event_message(each.change.verb, key_of(each), each.change.revision) for each in writes]
         if not isinstance(record, Record) or not cache.is_own(record):
             return ()
         fields = record.fields
@@ -213,9 +233,12 @@ class ListAndWatchFigure(Figure):
         if record.event == WATCH_ENDED and fields["code"] == HTTPStatus.GONE:
             return (Message("response", "error", "410 Gone"),)
         if record.event == WATCH_EVENT and (fields["type"] == BOOKMARK or not is_of_system(cache.key)):
-            event = f"{fields['type']} {self.cluster.letter_of(cache.key)}".strip()
-            return (Message("event", "watch", f"{event}, {fields['revision']}"),)
+            return (self._event_message(fields["type"], cache.key, fields["revision"]),)
         return ()
+
+    def _event_message(self, type_: str, key: str, revision: int) -> Message:
+        event = f"{type_} {self.cluster.letter_of(key)}".strip()
+        return Message("event", "watch", f"{event}, {revision}")
 
     @override
     def state_before_messages(self, focus: Focus) -> ListAndWatch | None:
@@ -253,6 +276,8 @@ class ListAndWatchFigure(Figure):
 
     @override
     def state(self, focus: Focus) -> ListAndWatch:
+        if LATE_WATCH in focus.shown:
+            return self._state_of_late_watch(focus.actor, focus.objects)
         cluster = self.cluster
         cache = self._cache
         stored = self._stored_pods()
@@ -285,8 +310,53 @@ class ListAndWatchFigure(Figure):
             focus.is_live and self._restored is None,
         )
 
+    def _state_of_late_watch(self, client: str, keys: tuple[str, ...]) -> ListAndWatch:
+        """Its counts and resourceVersions are those of these objects, because the watch may select only a few."""
+        cluster = self.cluster
+        stored = {key: obj for key in keys if (obj := cluster.get(key))}
+        cached = {key: obj for key in keys if (obj := self._late.cached(client, key))}
+        writes = self._late.writes_to(keys)
+        missed = self._late.missed(client, keys)
+        received = [each for each in writes if selects(client, each.change.object) and each not in missed]
+        stale = list(map(key_of, missed))
+        first = keys[0]
+        is_pod = kind_of(first) == "Pod"
+
+        def view(key: str, obj: Object | None) -> PodView | None:
+            return cluster.pod_view(key, obj) if obj and is_pod else None
+
+        pods = sorted(keys, key=lambda key: (key != first, key)) if is_pod else []
+        changes = [each for each in writes if not each.change.initial][-CHANGES_MAX:]
+        return ListAndWatch(
+            CLIENTS.get(client, client),
+            is_running=True,
+            watch="late" if missed else "open",
+            slots=[Slot(view(key, stored.get(key)), view(key, cached.get(key)), key in stale) for key in pods],
+            stored_count=len(stored),
+            cached_count=len(cached),
+            revision=max((each.change.revision for each in writes), default=None),
+            cache_revision=max((each.change.revision for each in received), default=None),
+            changes=[
+                HistoryEntry(each.change.revision, each.change.verb, view(key_of(each), each.change.object))
+                for each in changes
+            ],
+            other=None
+            if is_pod
+            else ObjectSlot(kind_of(first), short(first), first in stored, first in cached, bool(stale)),
+            difference=difference_of(stored[first], cached[first]) if first in stored and first in cached else None,
+        )
+
+    def _describe_late_watch(self, focus: Focus) -> str:
+        missed = dict.fromkeys(map(key_of, self._late.missed(focus.actor, focus.objects)))
+        names = join_names(
+            f"{kind_of(key)} {self.cluster.letter_of(key) or short(key)}" for key in missed or focus.objects
+        )
+        return f"The cache of {focus.actor} is {'out of date' if missed else 'up to date'} for {names}."
+
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
+        if LATE_WATCH in focus.shown:
+            return ("cache",)
         return (
             (focus.mark,) if focus.mark else [key for key in focus.objects if self.cluster.letter_of(key)] or ("cache",)
         )
@@ -304,6 +374,8 @@ class ListAndWatchFigure(Figure):
 
     @override
     def describe(self, state: ListAndWatch, focus: Focus) -> str:
+        if LATE_WATCH in focus.shown:
+            return self._describe_late_watch(focus)
         slots = list(filter(None, state.slots))
 
         def contents(views: Sequence[PodView | None], count: int, revision: int | None) -> str:

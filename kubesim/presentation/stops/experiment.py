@@ -46,7 +46,7 @@ class ExperimentOutline(msgspec.Struct, frozen=True):
     def with_figure(self, spec: StopSpec, step: int) -> StopSpec:
         """Gives an automatic stop the figure of its step, or of the latest step that has one."""
         figure = next(filter(None, reversed(self.figures[: step + 1])), spec.figure)
-        return msgspec.structs.replace(spec, figure=figure, show=self.shown)
+        return msgspec.structs.replace(spec, figure=figure, show=self.shown or spec.show)
 
     def title_of(self, spec: StopSpec, seconds: float) -> str:
         """The title of a `say`: the label of the mark at its time, or else its first sentence if that is short."""

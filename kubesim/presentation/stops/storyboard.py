@@ -30,6 +30,7 @@ from kubesim.presentation.past.recorded import Interval, PastFrame, RecordedPast
 from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
+from kubesim.presentation.stops.counterexample.race_moments import race_moments
 from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE, READING_COMMANDS, Reads
 from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
 from kubesim.presentation.stops.figure_choice import choose_figure, figure_that_draws
@@ -236,14 +237,14 @@ class Storyboard:
         from kubesim.presentation.stops.counterexample.choice import CounterexampleStops  # It imports `why`.
 
         self._rows = None
-        moments = self._order.take()
+        reads = Reads(is_reached=False)
+        with suppress(KeyError, msgspec.ValidationError):  # An error has ended the run.
+            reads = msgspec.convert(next((row for row in reversed(rows) if "end" in row), {})["reads"], Reads)
+        moments = race_moments(self._order, rows, reads)
         self._unobserved = list(moments)
         self._moments = moments if self._draws else []
         self._count = len(moments)
         self._recorded = {each.source.event for each in moments if isinstance(each.source, Record)}
-        reads = Reads(is_reached=False)
-        with suppress(KeyError, msgspec.ValidationError):  # An error has ended the run.
-            reads = msgspec.convert(rows[-1]["reads"], Reads)
         stops = self._stops_of(CounterexampleStops(rows, moments, reads, self._seconds).cues(self._last_stop))
         self._last_stop = None
         for index, stop in enumerate(stops):

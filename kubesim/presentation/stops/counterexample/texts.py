@@ -18,6 +18,7 @@ from kubesim.presentation.stops.news_text import SENTENCE_END
 from kubesim.presentation.stops.selection import StopSpec
 from kubesim.presentation.stops.sentences import CODE_SPAN, escape_markdown
 
+CAUSE_TITLE = "Why this happens"
 NOTE_WORDS_MAX = 90
 SAY_WORDS_MAX = 90
 QUOTED_COMMANDS_MAX = 2  # The page also lists them, with their output.
@@ -29,7 +30,7 @@ def spec_of_action(episode: Episode, relevance: Relevance) -> StopSpec:
     spec = episode.cue.spec
     if len(episode.commands) > QUOTED_COMMANDS_MAX and spec.title.startswith("kubectl"):
         spec = replace(spec, title="Commands", say=f"You run {len(episode.commands)} kubectl commands.")
-    return replace(spec, note=f"{spec.note} {_as_markdown(describe_edits(episode, relevance))}".strip())
+    return replace(spec, note=f"{spec.note} {as_markdown(describe_edits(episode, relevance))}".strip())
 
 
 def spec_of_news(episode: Episode, placement: Placement) -> StopSpec:
@@ -68,6 +69,14 @@ def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
     said = max(n for n in range(1, len(sentences) + 1) if n == 1 or _count_words(sentences[:n]) <= SAY_WORDS_MAX)
     say = sentences[:said]
     note = _essential(sentences[said:], relevance)
+    add_reasons(say, note, others, relevance)
+    if first.remedy and "`kubesim " not in first.remedy:  # The test's cluster is not served.
+        note += ["Possible fix:", first.remedy]  # It is never shortened, because any of its sentences can be the fix.
+    return StopSpec(CAUSE_TITLE, as_markdown(say), as_markdown(note))
+
+
+def add_reasons(say: list[str], note: list[str], others: Sequence[Reason], relevance: Relevance) -> None:
+    """Appends the results and the other reasons that have room."""
     for reason in others:
         main, *rest = SENTENCE_END.split(reason.text)
         if reason.is_result:
@@ -81,9 +90,6 @@ def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
             say += ["As a result:", *more]
         elif _count_words(note + more) <= NOTE_WORDS_MAX:
             note += ["As a result:" if reason.is_result else "Also:", *more]
-    if first.remedy and "`kubesim " not in first.remedy:  # The test's cluster is not served.
-        note += ["Possible fix:", first.remedy]  # It is never shortened, because any of its sentences can be the fix.
-    return StopSpec("Why this happens", _as_markdown(say), _as_markdown(note))
 
 
 def _essential(sentences: Iterable[str], relevance: Relevance) -> list[str]:
@@ -95,7 +101,7 @@ def _count_words(sentences: Iterable[str]) -> int:
     return len(" ".join(sentences).split())
 
 
-def _as_markdown(sentences: Iterable[str]) -> str:
+def as_markdown(sentences: Iterable[str]) -> str:
     """Escapes plain text that can have `code`."""
     parts = CODE_SPAN.split(" ".join(" ".join(sentences).split()))
     return "".join(part if index % 2 else escape_markdown(part) for index, part in enumerate(parts))

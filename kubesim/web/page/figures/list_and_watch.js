@@ -3,6 +3,7 @@
 
 /** @import { Pod, Point, Scene } from "./types.js" */
 
+import { lateDetails } from "./list_and_watch_late.js";
 import { snapshotBars } from "./list_and_watch_snapshot.js";
 import { box, card, END, group, label, MIDDLE, NARROW_WIDTH, OFF, path, text, title, WIDE } from "./shapes.js";
 import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./symbols.js";
@@ -11,17 +12,19 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./symbols.js";
  * @typedef {object} State
  * @property {string} client
  * @property {boolean} isRunning
- * @property {"" | "open" | "broken" | "expired" | "partitioned" | "closed"} watch
+ * @property {"" | "open" | "broken" | "expired" | "partitioned" | "closed" | "late"} watch
  * @property {({stored: Pod | null, cached: Pod | null, isStale: boolean} | null)[]} slots
  * @property {number} storedCount
  * @property {number} cachedCount
  * @property {number | null} revision
  * @property {number | null} cacheRevision
- * @property {{revision: number, type: string, pod: Pod}[]} changes
+ * @property {{revision: number, type: string, pod: Pod | null}[]} changes
  * @property {false} [isInformer]
  * @property {false} [isRecorded]
  * @property {false} [isListKnown]
  * @property {true} [beginsAtOpening]
+ * @property {{kind: string, name: string, isStored: boolean, isCached: boolean, isStale: boolean}} [other]
+ * @property {{name: string, stored: string, cached: string}} [difference] Of the first Pod, or of `other`.
  * @property {import("./list_and_watch_snapshot.js").Snapshot} [snapshot]
  */
 /** @typedef {[x: number, y: number, width: number, height: number]} Area */
@@ -39,6 +42,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./symbols.js";
  */
 
 const DIGITS_MAX = 6;
+const WORKING_WATCHES = ["open", "closed", "late"];
 
 /** @type {Layout} */
 // biome-ignore format: A table.
@@ -95,17 +99,20 @@ const WATCH_CAPTIONS = {
   expired: "expired",
   partitioned: "no messages",
   closed: "watch closed",
+  late: "events are late",
 };
 
 /** @param {State} state @param {Scene} scene */
 export function drawListAndWatch(state, scene) {
   const layout = scene.isNarrow ? NARROW_LAYOUT : WIDE_LAYOUT;
   const { width, height, routes } = layout;
-  const sent = scene.messages.filter(({ route }) => route !== "event" || ["open", "closed"].includes(state.watch));
-  const contents = state.isInformer === false ? "The Pods it received" : "Its cache of the Pods";
+  const sent = scene.messages.filter(({ route }) => route !== "event" || WORKING_WATCHES.includes(state.watch));
+  const objects = state.other?.kind ?? "Pods";
+  const contents =
+    state.isInformer === false ? "The Pods it received" : `Its cache${state.other ? "" : " of the Pods"}`;
   const shapes = [
     connection(state, layout),
-    side("server", ["API server", "The stored Pods"], state, layout),
+    side("server", ["API server", `The stored ${objects}`], state, layout),
     side("cache", [state.client, state.isRunning ? contents : "stopped"], state, layout),
     box("history", ...layout.areas.history, { part: "history" }),
     state.snapshot
@@ -120,7 +127,7 @@ export function drawListAndWatch(state, scene) {
 function connection({ watch }, { areas, font, isNarrow }) {
   if (!watch) return box("watch", ...areas.watch, { fill: "none", stroke: "none", radius: 0, part: "watch" });
   const [x, y, width, height] = areas.watch;
-  const isOpen = watch === "open";
+  const isOpen = watch === "open" || watch === "late";
   const hasFailed = !isOpen && watch !== "closed";
   const outline = hasFailed ? OFF : { fill: isOpen ? "tint" : "none", stroke: isOpen ? "accent" : "wire", weight: 1 };
   const words = { size: font, bold: true, colour: isOpen ? "accent" : hasFailed ? "failed" : "quiet" };
@@ -141,7 +148,7 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
   const stored = Math.max(state.revision ?? 0, state.snapshot?.missedWrite ?? 0) || null;
   const [count, revision] = isCache ? [state.cachedCount, state.cacheRevision] : [state.storedCount, stored];
   const views = state.slots.map((slot) => slot?.[isCache ? "cached" : "stored"]);
-  const hidden = count - views.filter(Boolean).length;
+  const hidden = state.other ? 0 : count - views.filter(Boolean).length;
   const right = x + width - padding;
   const pods = state.slots.map((slot, index) => {
     const centreX = x + grid.x + (index % grid.perRow) * grid.step;
@@ -156,7 +163,7 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
       isStale && badge(`stale ${index}`, centreX + half - 2, centreY - half + 2, "stale", isNarrow ? 0.8 : 1.15),
     ];
   });
-  const isEmpty = !count && !isOff && !state.slots.some((slot) => isCache && slot?.isStale);
+  const isEmpty = !count && !state.other && !isOff && !state.slots.some((slot) => isCache && slot?.isStale);
   const isUnknown = isCache && state.isRecorded === false;
   const placeholder = isUnknown || (isCache && state.isListKnown === false) ? "not recorded" : "empty";
   const isLong = String(revision).length > DIGITS_MAX;
@@ -167,20 +174,26 @@ function side(part, [name, about], state, { areas, pods: grid, font, padding, is
   };
   return [
     box(part, x, y, width, height, { ...(isOff && OFF), part }),
-    title(x + padding, y + (isNarrow ? 17 : 32), name, { size: font + (isNarrow ? 1 : 3) }),
+    title(x + padding, y + (isNarrow ? 17 : 32), name, {
+      size: font + (isNarrow ? 1 : 3),
+      fit: isNarrow ? 220 : width - 2 * padding,
+    }),
     text(x + padding, y + (isNarrow ? 37 : 60), hidden ? `${count} Pods, ${hidden} not shown` : about, {
       size: font,
       bold: isOff,
       colour: isOff ? "failed" : "quiet",
+      fit: isNarrow ? 260 : width - 2 * padding,
     }),
     pods,
+    group(`${part} details`, x, y, lateDetails(state, isCache, isNarrow)),
     isEmpty &&
       label(x + width / 2, y + (isNarrow ? grid.y : 184), placeholder, {
         size: font + 3,
         ...MIDDLE,
       }),
     !isOff &&
-      !isUnknown && [
+      !isUnknown &&
+      (revision !== null || state.watch !== "late") && [
         isNarrow
           ? label(right, y + 17, "resourceVersion", { size: font, ...END })
           : label(x + padding, y + 314, "resourceVersion"),
@@ -217,11 +230,11 @@ function history(state, { areas, cells, font, padding, isNarrow }) {
       shown.length === 0 &&
       label(x + padding, y + cells.y + font, "None since this figure was opened", { size: font }),
     shown.map(({ revision, type, pod: view }, index) =>
-      group(`change ${revision} ${type} ${view.key}`, middle(index), y + cells.y, [
+      group(`change ${revision} ${type} ${view?.key}`, middle(index), y + cells.y, [
         card("cell", 3 - step / 2, 0, step - 6, cells.height),
         title(0, cells.height * 0.17, lastDigits(revision), { size: font + 2, fit: step - 12, ...MIDDLE }),
         label(0, cells.height * 0.39, type, { size: isNarrow ? font : 16, ...MIDDLE }),
-        pod("pod", 0, cells.height * 0.75, view, { size: cells.pod }),
+        view && pod("pod", 0, cells.height * 0.75, view, { size: cells.pod }),
       ]),
     ),
     cacheRevision !== null &&

@@ -1,0 +1,162 @@
+"""The words about a delayed message: a stop at its moment, and the first reason for the failure.
+
+They do not call the failure a race, because a wait of the test may merely be too short.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubesim.api.meta import field
+from kubesim.api.wire import ADDED, DELETED
+from kubesim.history.decision_text import short_name
+from kubesim.history.narration.latencies import format_delay
+from kubesim.history.narration.words import plural_of
+from kubesim.history.recording.moments import Write
+from kubesim.phrases import join_names
+from kubesim.presentation.figures.cluster_state import key_of
+from kubesim.presentation.figures.late_watches import UNSET, cached_before, difference_of
+from kubesim.presentation.stops.counterexample.delays import Delay, Event, is_by_test
+from kubesim.presentation.stops.counterexample.reads import format_value
+from kubesim.presentation.stops.news_text import describe_actor
+from kubesim.sim import Record
+from kubesim.sim.latencies import WRITES
+
+OTHERS_MAX = 2
+NOT_ARRIVED = "had not arrived when the test failed"
+TENSES = {"create": "created", "delete": "deleted", "bind": "bound", "update": "updated"}
+
+
+def describe_moment(delay: Delay, first_missed: Write | None) -> tuple[str, list[str], list[str]]:
+    """The title, the sentences and the note of its stop. `first_missed` is the first write that a cache lacks."""
+    sequel = [f"Meanwhile, {each}." for each in _describe_event(delay.meanwhile, is_past=False)]
+    late = f"is {format_delay(delay.seconds)} late" if delay.has_arrived else "does not arrive before the test fails"
+    late += ", because kubesim delays it."
+    if first_missed is None or delay.write is None:
+        return "A slow write", [f"The {_name_request(delay)} is under way."], [f"It {late}", *sequel]
+    staleness = _describe_staleness(delay.component, delay.write, first_missed, is_past=False)
+    say = f"The cache of {_name(delay.component)} {staleness}."
+    return "A stale cache", [say], [f"The watch event {late}", *sequel]
+
+
+def describe_cause(delays: Sequence[Delay], first_missed: Write | None) -> list[str]:
+    """The first delay in full, and a few others briefly."""
+    first, *others = delays
+    if first_missed is None or first.write is None:
+        sentences = [f"The {_describe_briefly(first)}."]
+    else:
+        staleness = _describe_staleness(first.component, first.write, first_missed, is_past=True)
+        arrival = f"arrived {format_delay(first.seconds)} late" if first.has_arrived else NOT_ARRIVED
+        sentences = [f"The cache of {_name(first.component)} was stale: it {staleness}.", f"The watch event {arrival}."]
+    sentences += [f"Meanwhile, {each}." for each in _describe_event(first.meanwhile, is_past=True)]
+    sentences += [f"Also, the {_describe_briefly(each)}." for each in others[:OTHERS_MAX]]
+    return [*sentences, "Further messages were late too."] if others[OTHERS_MAX:] else sentences
+
+
+def describe_origin(delays: Sequence[Delay]) -> str:
+    """Says what the numbers mean."""
+    injected, needed = ("this delay", "a longer one") if len(delays) == 1 else ("these delays", "longer ones")
+    return (
+        f"kubesim injected {injected}. Its watches and requests normally take no time, so a real cluster may need "
+        f"{needed}."
+    )
+
+
+def _describe_briefly(delay: Delay) -> str:
+    seconds = format_delay(delay.seconds)
+    if delay.only == WRITES or delay.write is None:
+        return f"{_name_request(delay)} {f'took {seconds}' if delay.has_arrived else NOT_ARRIVED}"
+    client = _name(delay.component)
+    outcome = f"reached {client} {seconds} late" if delay.has_arrived else f"to {client} {NOT_ARRIVED}"
+    return f"watch event for {short_name(key_of(delay.write))} {outcome}"
+
+
+def _name_request(delay: Delay) -> str:
+    if delay.write is None:
+        return f"request {_code(delay.request)} of {_name(delay.component)}"
+    return f"request of {_writer(delay.write)} to {_describe_writes([delay.write])}"
+
+
+def _describe_staleness(client: str, write: Write, first_missed: Write, *, is_past: bool) -> str:
+    """What a cache shows of an object, beside what `write` has stored."""
+    name = short_name(key_of(write))
+    has, shows, does = ("had", "showed", "did") if is_past else ("has", "shows", "does")
+    if (old := cached_before(client, first_missed)) is None:
+        creator = "that component" if first_missed.origin.by == client else _writer(first_missed)
+        origin = "bound to that node" if first_missed.change.old else "created"
+        return f"{does} not have {name} yet, which {creator} {has} {origin}"
+    if write.change.verb == DELETED:
+        return f"still {has} {name}, which the API server {has} removed"
+    difference = difference_of(write.change.object, old)
+    if difference is None:
+        return f"still {has} an earlier version of {name}"
+    if difference.name == "deletionTimestamp":
+        return f"{does} not show yet that {_writer(write)} {has} deleted {name}"
+    if difference.cached == UNSET:
+        return f"still {shows} {name} without {_name_value(difference.name, difference.stored)}"
+    stored = "no such field" if difference.stored == UNSET else _code(format_value(difference.stored))
+    cached = _name_value(difference.name, difference.cached)
+    return f"still {shows} {name} with {cached}, while the API server {has} {stored}"
+
+
+def _name_value(name: str, value: str) -> str:
+    """`spec.replicas: 2` as code, or the label `app: web`."""
+    kind, _, key = name.partition(" ")
+    if kind in ("label", "annotation", "condition"):
+        return f"the {kind} {_code(f'{key}: {format_value(value)}')}"
+    return _code(f"{name}: {format_value(value)}")
+
+
+def _describe_event(event: Event, *, is_past: bool) -> list[str]:
+    """A clause, unless nothing has happened."""
+    if event.request is not None:
+        return [_describe_request(event.request, is_past=is_past)]
+    if not event.writes:
+        return []
+    verb, _, rest = _describe_writes(event.writes).partition(" ")
+    return [f"{_writer(event.writes[0])} {TENSES[verb] if is_past else f'{verb}s'} {rest}"]
+
+
+def _describe_request(record: Record, *, is_past: bool) -> str:
+    path = record.fields["hops"]
+    request = f"a request from {path['node']} to {_code(path.get('host', ''))}"
+    pod = f"Pod {path['pod'].rpartition('/')[2]}" if path.get("pod") else ""
+    if not path.get("has_failed"):
+        return f"{request} {'reached' if is_past else 'reaches'} {pod or 'its target'}"
+    target = f" at {_code(path['target'])}" if path.get("target", path.get("host")) != path.get("host") else ""
+    return f"{request} {'failed' if is_past else 'fails'}{f' at {pod}' if pod else target} ({path.get('status')})"
+
+
+def _describe_writes(writes: Sequence[Write]) -> str:
+    """`delete Pods a and b`: the writes that are like the first."""
+    first = writes[0]
+    alike = [each for each in writes if (_verb_of(each), each.change.kind) == (_verb_of(first), first.change.kind)]
+    names = list(dict.fromkeys(each.change.new.name for each in alike))
+    objects = f"{first.change.kind if len(names) == 1 else plural_of(first.change.kind)} {join_names(names)}"
+    if _verb_of(first) == "bind":
+        nodes = dict.fromkeys(field(each.change.object, "spec.nodeName") for each in alike)
+        return f"bind {objects} to {join_names(nodes)}"
+    return f"{_verb_of(first)} {'the status of ' if first.origin.request.endswith('/status') else ''}{objects}"
+
+
+def _verb_of(write: Write) -> str:
+    request = write.origin.request
+    if request.endswith("/binding"):
+        return "bind"
+    if write.change.verb == DELETED or request.startswith("delete") or request.endswith("/eviction"):
+        return "delete"
+    return "create" if write.change.verb == ADDED else "update"
+
+
+def _writer(write: Write) -> str:
+    return "the test" if is_by_test(write) else _name(write.origin.by)
+
+
+def _name(actor: str) -> str:
+    """A component that kubesim does not know can have any name, such as `workers`."""
+    name = describe_actor(actor)
+    return f"the component {name}" if name == actor else name
+
+
+def _code(text: str) -> str:
+    return f"`{text.replace('`', '')}`"

@@ -1,0 +1,272 @@
+"""Finds, for each latency that the search for races has injected, the delayed message that best explains the failure.
+
+A latency delays many messages. The recording shows which of them were under way when something else happened, but not
+which one broke the property. So the choice is a heuristic, and its texts state only these facts.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator, Sequence
+from enum import IntEnum
+from itertools import chain
+from operator import attrgetter
+from typing import NamedTuple
+
+from kubesim.api.meta import field
+from kubesim.api.traffic import PROGRAM_REQUEST
+from kubesim.client.delay_tracing import DELAY_BEGAN, DELAY_ENDED
+from kubesim.history.moment_order import Moment
+from kubesim.history.recording.moments import Write
+from kubesim.presentation.figures.cluster_state import key_of
+from kubesim.presentation.figures.late_watches import selects
+from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, component_of
+from kubesim.presentation.picture.entries import is_of_system
+from kubesim.presentation.stops.counterexample.relevance import Relevance
+from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
+from kubesim.sim import Record
+from kubesim.sim.latencies import WRITES
+
+RECONCILE_PAUSE_SECONDS_MAX = 1.0  # Between two writes with the same causes, for example because of a rate limit.
+NETWORK_AGENTS = ("kube-proxy", "network-policy")
+
+
+class Weight(IntEnum):
+    """How much it says that something has happened during a delay."""
+
+    NOTHING = 0
+    STATUS = 1  # A status update.
+    OTHER = 2  # Any other write that can matter, or a request that kube-proxy has routed well.
+    ACTION = 3  # A write of the component with the stale cache, or one of the test that overtakes a slow write.
+
+
+class Event(NamedTuple):
+    """The writes of one reconcile, or a Pod's request. `place` is the index of the moment at which it began."""
+
+    place: int
+    weight: Weight = Weight.NOTHING
+    writes: Sequence[Write] = ()
+    request: Record | None = None
+
+
+class Delay(NamedTuple):
+    """A write that a component has received late, or one of its own that was slow."""
+
+    component: str
+    only: str
+    write: Write | None  # A slow write has none if it has not arrived, or the API server has refused it.
+    began: int  # The index of the moment since which it was under way.
+    ended: int  # The index of its arrival, or else the number of moments.
+    seconds: float  # Until its arrival, or else until the end.
+    has_arrived: bool
+    request: str = ""  # Of a slow write: `create pods/binding`.
+    meanwhile: Event = Event(0)
+
+
+class Hold(NamedTuple):
+    """A `delay_began` and its `delay_ended`, by their indexes."""
+
+    record: Record
+    began: int
+    ended: int
+
+
+class Delays:
+    """The delays among the `moments` of a run that ends at the time `end`. `race_moments` has arranged them."""
+
+    def __init__(self, moments: Sequence[Moment], relevance: Relevance, end: float) -> None:
+        self._moments = moments
+        self._relevance = relevance
+        self._end = end
+        self._holds = _holds_of(moments)
+        writes = ((index, each.source) for index, each in enumerate(moments) if isinstance(each.source, Write))
+        self._writes = {
+            index: each for index, each in writes if not each.change.initial and each.change.kind != "Event"
+        }
+        self._slow = dict(self._match_slow_writes())  # By the index of the write.
+        self._last_edit = max((index for index, each in self._writes.items() if is_by_test(each)), default=0)
+
+    def best(self) -> list[Delay]:
+        """One for each latency that has delayed anything. Late watches come first."""
+        found = []
+        for subject in self._relevance.reads.delays:
+            component, _, only = subject.partition(" ")
+            delays = list(self._slow_writes(component) if only == WRITES else self._late_events(component, only))
+            events = sorted(self._events(component, only), key=lambda each: each.place)
+            paired = (delay._replace(meanwhile=event) for delay in delays for event in _during(delay, events))
+            if best := max(chain(delays, paired), key=self._rank, default=None):
+                found.append(_with_similar_events(best, events))
+        return sorted(found, key=lambda each: (each.only != WRITES, self._rank(each)), reverse=True)
+
+    def watched_by(self, delay: Delay) -> set[str]:
+        """The objects that a late watch is known to select. Use it only for membership tests."""
+        return self._watched(self._holds_of(delay.component, delay.only))
+
+    def first_missed(self, delay: Delay, index: int) -> Write | None:
+        """The earliest write to the object of a late event that is still under way after a moment."""
+        if delay.only == WRITES or delay.write is None:
+            return None
+        late = (each.write for each in self._late_events(delay.component, delay.only) if each.ended > index)
+        return next((each for each in late if each and key_of(each) == key_of(delay.write)), delay.write)
+
+    def _rank(self, delay: Delay) -> tuple[float, ...]:
+        """A component that acts before it has seen the test's change is the clearest sign. Next is the last phase."""
+        event = delay.meanwhile
+        write = delay.write
+        by_test = write is not None and is_by_test(write)
+        is_notable = event.weight > Weight.STATUS
+        acted_on = max((self._relevance.of_object(key_of(each)) for each in event.writes), default=0)
+        return (
+            write is None or not is_of_system(key_of(write)),
+            by_test and event.weight is Weight.ACTION,
+            delay.ended > self._last_edit,
+            event.weight if is_notable else 0,
+            acted_on if is_notable else 0,
+            by_test,
+            not delay.has_arrived,
+            write is not None and not _is_status(write),
+            round(delay.seconds, 3),
+            event.weight,
+            event.place,
+            -delay.began,
+        )
+
+    def _holds_of(self, component: str, only: str) -> list[Hold]:
+        return [
+            each for each in self._holds if (each.record.fields["by"], each.record.fields["only"]) == (component, only)
+        ]
+
+    def _watched(self, holds: Sequence[Hold]) -> set[str]:
+        revisions = {revision for each in holds for revision in each.record.fields["revisions"]}
+        return {key_of(each) for each in self._writes.values() if each.change.revision in revisions}
+
+    def _late_events(self, component: str, only: str) -> Iterator[Delay]:
+        """A write arrives when no event up to it is held back any more."""
+        holds = self._holds_of(component, only)
+        watched = self._watched(holds)
+        for index, write in self._writes.items():
+            if key_of(write) in watched and selects(component, write.change.object):
+                ended = max((each.ended for each in holds if each.began < index < each.ended), default=0)
+                yield from self._delay(component, only, write, index, ended) if ended else ()
+
+    def _slow_writes(self, component: str) -> Iterator[Delay]:
+        stored = {hold.began: self._writes[index] for index, hold in self._slow.items()}
+        for hold in self._holds_of(component, WRITES):
+            for delay in self._delay(component, WRITES, stored.get(hold.began), hold.began, hold.ended):
+                yield delay._replace(request=hold.record.fields["request"])
+
+    def _delay(self, component: str, only: str, write: Write | None, began: int, ended: int) -> Iterator[Delay]:
+        has_arrived = ended < len(self._moments)
+        seconds = (self._moments[ended].seconds if has_arrived else self._end) - self._moments[began].seconds
+        if seconds > SAME_INSTANT_SECONDS or not has_arrived:
+            yield Delay(component, only, write, began, ended, seconds, has_arrived)
+
+    def _match_slow_writes(self) -> Iterator[tuple[int, Hold]]:
+        """A write is stored in the instant in which its delay ends, unless the API server refuses it."""
+        arrivals: dict[tuple[float, str], list[Hold]] = {}
+        for hold in self._holds:
+            if "request" in hold.record.fields and hold.ended < len(self._moments):
+                arrivals.setdefault((self._moments[hold.ended].seconds, hold.record.fields["request"]), []).append(hold)
+        for index, write in self._writes.items():
+            holds = arrivals.get((self._moments[index].seconds, write.origin.request), [])
+            for hold in holds:
+                fields = hold.record.fields
+                if _is_of(write, fields["by"]) and fields["name"] in ("", write.change.new.name):
+                    holds.remove(hold)
+                    yield index, hold
+                    break
+
+    def _events(self, component: str, only: str) -> Iterator[Event]:
+        """What a stale cache can affect, or what can overtake a slow write."""
+        program, _, node = component.partition("/")
+        if program in NETWORK_AGENTS and only != WRITES:
+            yield from self._requests(program, node)
+        readers = self._readers(only)
+        for place, writes in self._reconciles():
+            first = writes[0]
+            actions = [each for each in writes if not _is_status(each)]
+            if is_by_test(first):
+                yield Event(place, Weight.ACTION if only == WRITES else Weight.OTHER, writes)
+            elif only == WRITES:
+                yield from [Event(place, Weight.OTHER, actions)] if actions and not _is_of(first, component) else ()
+            elif _is_of(first, component) and (component != CONTROLLER_MANAGER or first.origin.by in readers):
+                yield Event(place, Weight.ACTION if actions else Weight.STATUS, actions or writes)
+
+    def _readers(self, plural: str) -> set[str]:
+        """The writers that have reacted to a change of some kind. Use it only for membership tests."""
+        writes = self._writes.values()
+        revisions = {each.change.revision for each in writes if each.change.resource.plural == plural}
+        return {each.origin.by for each in writes if not revisions.isdisjoint(each.origin.causes)}
+
+    def _reconciles(self) -> list[tuple[int, list[Write]]]:
+        """A component reads its cache before it sends the first write."""
+        found: list[tuple[int, list[Write]]] = []
+        latest: dict[object, list[Write]] = {}
+        for index, write in self._writes.items():
+            sent = self._slow[index].began if index in self._slow else index
+            writes = latest.get((write.origin.by, write.origin.causes))
+            pause_seconds_max = RECONCILE_PAUSE_SECONDS_MAX if write.origin.causes else SAME_INSTANT_SECONDS
+            if writes and self._moments[sent].seconds - writes[-1].time_ns / 1e9 <= pause_seconds_max:
+                writes.append(write)
+            elif not is_of_system(key_of(write)):
+                writes = latest[write.origin.by, write.origin.causes] = [write]
+                found.append((sent, writes))
+        return found
+
+    def _requests(self, program: str, node: str) -> Iterator[Event]:
+        """kube-proxy routes the requests from its node to a Service. The policy agent also checks those to its node."""
+        pods = {
+            each.change.new.key for each in self._writes.values() if field(each.change.object, "spec.nodeName") == node
+        }
+        for index, moment in enumerate(self._moments):
+            if isinstance(record := moment.source, Record) and record.event == PROGRAM_REQUEST:
+                path = record.fields["hops"]
+                is_from_node = node == (path.get("entry") or path.get("node"))
+                if program == "kube-proxy" and is_from_node and path.get("port"):
+                    yield Event(index, Weight.ACTION if path.get("has_failed") else Weight.OTHER, request=record)
+                elif program != "kube-proxy" and path.get("port") and (is_from_node or path.get("pod") in pods):
+                    yield Event(index, Weight.ACTION, request=record)
+
+
+def _holds_of(moments: Sequence[Moment]) -> list[Hold]:
+    holds: list[Hold] = []
+    unfinished: dict[str, list[int]] = {}  # Places in `holds`, by the fields of the record.
+    for index, moment in enumerate(moments):
+        if isinstance(record := moment.source, Record) and record.event == DELAY_BEGAN:
+            unfinished.setdefault(str(record.fields), []).append(len(holds))
+            holds.append(Hold(record, index, len(moments)))
+        elif isinstance(record, Record) and record.event == DELAY_ENDED and unfinished.get(str(record.fields)):
+            place = unfinished[str(record.fields)].pop(0)
+            holds[place] = holds[place]._replace(ended=index)
+    return holds
+
+
+def _during(delay: Delay, events: Sequence[Event]) -> Sequence[Event]:
+    """Those of the sorted events that began during a delay."""
+    place = attrgetter("place")
+    return events[bisect_right(events, delay.began, key=place) : bisect_left(events, delay.ended, key=place)]
+
+
+def _with_similar_events(delay: Delay, events: Sequence[Event]) -> Delay:
+    """Adds the same requests of the same writer, such as the bindings of other Pods."""
+
+    def requests_of(event: Event) -> list[tuple[str, str]]:
+        return [(each.origin.by, each.origin.request) for each in event.writes[:1]]
+
+    if not delay.meanwhile.writes:
+        return delay
+    similar = [each for each in _during(delay, events) if requests_of(each) == requests_of(delay.meanwhile)]
+    return delay._replace(meanwhile=similar[0]._replace(writes=[write for each in similar for write in each.writes]))
+
+
+def is_by_test(write: Write) -> bool:
+    """Whether the test has made a write, and not a component that it has added."""
+    return write.origin.by == "kubectl"
+
+
+def _is_of(write: Write, component: str) -> bool:
+    return component in (write.origin.by, component_of(write.origin.by))
+
+
+def _is_status(write: Write) -> bool:
+    return write.origin.request.endswith("/status")

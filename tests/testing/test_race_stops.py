@@ -1,0 +1,275 @@
+"""The stops of a counterexample that needs a delay show the stale cache or the slow write, and state only facts."""
+
+import asyncio
+import io
+from pathlib import Path
+
+import pytest
+from hypothesis import Phase, example, given, settings
+from hypothesis import strategies as st
+
+from kubesim.api.resources import CONFIG_MAPS, PODS
+from kubesim.client.informer import Informers
+from kubesim.history.recording import decode_lines, read_recording
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.presentation.figures.late_watches import Difference
+from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.sim import Tasks, run
+from kubesim.testing.world import World
+
+SAVED = Path(".kubesim/test_race_stops/belief")
+MANAGER = "controller-manager"
+NODES = ("node-1", "node-2", "node-3")
+COST = "controller.kubernetes.io/pod-deletion-cost"
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def fail_with(timing, body):
+    """Returns the notes of the failure, whose counterexample is saved."""
+
+    @settings(phases=[Phase.explicit], deadline=None)
+    @example(None)
+    @given(st.none())
+    def belief(_):
+        world = World({"seed": 7, "timing": timing})
+        try:
+            world.run(body(world.cluster))
+        except AssertionError as error:
+            world.explain(error)
+            raise
+        finally:
+            world.close()
+
+    with pytest.raises(AssertionError, match="counterexample is saved") as failure:
+        belief()
+    return "\n".join(failure.value.__notes__)
+
+
+def stops_after(timing, body, *, is_scenario=True):
+    notes = fail_with(timing, body)
+    assert (SAVED / "scenario.yaml").exists() == is_scenario, notes
+    if is_scenario:
+        recording = io.BytesIO()
+        run(lambda: run_scenario(load_scenario(SAVED / "scenario.yaml"), lambda _: None, trace_to=recording))
+        rows = decode_lines(recording.getvalue().splitlines())
+    else:
+        rows = read_recording(SAVED / "recording.jsonl.gz")
+    stops, _ = stops_of(rows)
+    assert [stop.words.title for stop in stops[-2:]] == ["Why this happens", "The property is broken"]
+    assert not any("race" in text_of(stop).split() for stop in stops)
+    return stops
+
+
+def text_of(stop):
+    return f"{stop.words.say} {stop.words.note}"
+
+
+def titled(stops, title):
+    (stop,) = (each for each in stops if each.words.title == title)
+    return stop
+
+
+def client(url):
+    script = f"while true; do wget -q -T 1 -O /dev/null {url} && echo ok || echo lost; sleep 0.1; done"
+    container = {"name": "client", "image": "busybox:1.36", "command": ["sh", "-c", script]}
+    metadata = {"name": "client", "labels": {"app": "client"}}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": [container]}}
+
+
+async def annotate_and_scale_down(cluster):
+    await cluster.kubectl("create deployment web --image=nginx:1.27 --replicas=2")
+    await cluster.run_for(20)
+    victim = cluster.pods()[1].name
+    await cluster.kubectl(f"annotate pod {victim} {COST}=-100")
+    await cluster.kubectl("scale deployment/web --replicas=1")
+    await cluster.run_for(20)
+    assert victim not in [pod.name for pod in cluster.pods()]
+
+
+def test_a_stop_shows_the_stale_cache_beside_the_store_and_the_cause_begins_with_it():
+    stops = stops_after({(MANAGER, "pods"): 0.01}, annotate_and_scale_down)
+    titles = [stop.words.title for stop in stops]
+    assert titles[:4] == ["kubectl create", "kubectl annotate", "A stale cache", "Pod deletion"]
+    state = stops[2].frames[-1].state
+    assert (stops[2].figure, state.client, state.watch) == ("list-and-watch", "Controller manager", "late")
+    assert [(slot.stored.letter, slot.is_stale) for slot in state.slots] == [("B", True), ("A", False)]
+    assert state.difference == Difference(f"annotation {COST}", "-100", "(unset)")
+    assert stops[-2].words.say == (
+        f"The cache of the controller manager was stale: it still showed Pod B without the annotation `{COST}: -100`. "
+        "The watch event arrived 0.01 s late. Meanwhile, the ReplicaSet controller deleted Pod A."
+    )
+    assert "a real cluster may need a longer one" in stops[-2].words.note
+    assert "the UID broke a tie" in stops[3].words.say
+
+
+def test_a_delay_that_the_test_has_injected_itself_is_an_action_and_not_the_cause():
+    async def body(cluster):
+        cluster.faults.late_events("scheduler", 1, only="pods")
+        await cluster.kubectl("create deployment web --image=nginx:missing")
+        await cluster.run_for(20)
+        assert cluster.count("pods", ready=True) == 1
+
+    stops = stops_after({}, body)
+    assert stops[0].words.say == "The scheduler receives watch events for Pods 1 s late."
+    assert "nginx:missing" in stops[-2].words.say
+    assert not any("late" in text_of(stop).split() or "stale" in text_of(stop) for stop in stops[1:])
+
+
+async def three_short_waits(cluster):
+    for name in ("a", "b", "c"):
+        await cluster.kubectl(f"create deployment {name} --image=nginx:1.27")
+        await cluster.run_for(1)
+    assert cluster.count("pods", ready=True) == 4
+
+
+def test_a_fault_that_the_limit_ends_replays_and_its_stops_have_only_the_applied_delay():
+    stops = stops_after({(MANAGER, "deployments"): 1}, three_short_waits)
+    faults = [step.fault.seconds for step in load_scenario(SAVED / "scenario.yaml").scenario.spec.steps if step.fault]
+    assert faults == [1, 0, 1, 0, 1, 0, 1]
+    assert not any(line.verb for stop in stops for line in stop.lines)
+    assert "did not have Deployment c yet" in stops[-2].words.say
+    assert "arrived 0.25 s late" in stops[-2].words.say
+    other = titled(stops, "A stale cache").frames[-1].state.other
+    assert (other.kind, other.name, other.is_stored, other.is_cached) == ("Deployment", "c", True, False)
+
+
+def test_the_story_has_only_the_start_and_the_last_end_of_a_repeated_fault():
+    notes = fail_with({(MANAGER, "deployments"): 1}, three_short_waits)
+    assert [" ".join(line.split()) for line in notes.splitlines() if " fault " in line] == [
+        "0:00.000 fault controller-manager receives watch events for Deployments 1 s late",
+        "0:02.250 fault controller-manager receives watch events for Deployments on time again",
+    ]
+
+
+def test_an_event_that_is_still_held_back_has_no_number():
+    async def body(cluster):
+        await cluster.kubectl("run web --image=nginx:1.27")
+        await cluster.run_for(10)
+        await cluster.kubectl("delete pod web --wait=false")
+        await cluster.run_for(0.5)
+        assert not cluster.count("pods")
+
+    stops = stops_after({(f"kubelet/{node}", "pods"): 1 for node in NODES}, body)
+    assert stops[-2].words.say == (
+        "The cache of the kubelet on node-2 was stale: it did not show yet that the test had deleted Pod A. "
+        "The watch event had not arrived when the test failed."
+    )
+
+
+def test_all_bindings_with_a_stale_node_are_named():
+    async def body(cluster):
+        await cluster.kubectl("cordon node-2")
+        await cluster.kubectl("create deployment web --image=nginx:1.27 --replicas=3")
+        await cluster.run_for(20)
+        assert "node-2" not in [pod.object["spec"]["nodeName"] for pod in cluster.pods()]
+
+    say = stops_after({("scheduler", "nodes"): 0.01}, body)[-2].words.say
+    assert "Node node-2 without `spec.unschedulable: true`" in say
+    assert "the scheduler bound Pods A, B and C to node-2, node-3 and node-1" in say
+
+
+def test_a_late_kube_proxy_is_shown_with_the_request_that_fails():
+    async def body(cluster):
+        await cluster.kubectl("create deployment web --image=nginx:1.27 --replicas=2")
+        await cluster.kubectl("expose deployment web --port=80")
+        await cluster.run_for(20)
+        await cluster.apply(client("http://web"))
+        await cluster.run_for(10)
+        await cluster.kubectl("scale deployment/web --replicas=1")
+        await cluster.run_for(10)
+        assert "lost" not in await cluster.client.logs("client")
+
+    stops = stops_after({(f"kube-proxy/{node}", "endpointslices"): 1 for node in NODES}, body)
+    say = stops[-2].words.say
+    assert say.startswith("The cache of kube-proxy on node-1 was stale: it still showed EndpointSlice web-")
+    assert "Meanwhile, a request from node-1 to `web` failed" in say
+    assert titled(stops, "A stale cache").frames[-1].state.difference.name == "ready endpoints"
+
+
+def test_a_late_policy_agent_is_shown_with_a_kind_that_only_the_appendix_has():
+    async def body(cluster):
+        await cluster.kubectl("run web --image=nginx:1.27")
+        await cluster.run_for(10)
+        spec = {"podSelector": {"matchLabels": {"app": "client"}}, "policyTypes": ["Egress"]}
+        policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "deny"}}
+        await cluster.apply(policy | {"spec": spec}, client(f"http://{cluster.pods()[0].object['status']['podIP']}"))
+        await cluster.run_for(10)
+        assert "ok" not in await cluster.client.logs("client")
+
+    stops = stops_after({("network-policy/node-3", "networkpolicies"): 1}, body)
+    say = stops[-2].words.say
+    assert say.startswith(
+        "The cache of the NetworkPolicy agent on node-3 was stale: it did not have NetworkPolicy deny"
+    )
+    assert say.endswith("reached Pod A.")
+    assert titled(stops, "A stale cache").frames[-1].state.other.is_stale
+
+
+class Workers:
+    """Creates a Pod at each change of a ConfigMap, unless its cache has one."""
+
+    def __init__(self, sim, client):
+        self.client = client
+        self.informers = Informers(sim, client)
+        self.pods = self.informers.of(PODS, namespace="default")
+        self.queue = asyncio.Queue()
+        pools = self.informers.of(CONFIG_MAPS, label_selector="pool")
+        pools.add_handler(on_add=self.queue.put_nowait, on_update=lambda _, new: self.queue.put_nowait(new))
+
+    async def run(self):
+        async with Tasks("workers") as tasks:
+            tasks.spawn(self.informers.run(), "informers")
+            while await self.queue.get():
+                if not len(self.pods):
+                    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"generateName": "pool-"}}
+                    spec = {"containers": [{"name": "worker", "image": "nginx:1.27"}]}
+                    await self.client.create(PODS, pod | {"spec": spec}, "default")
+
+
+def test_the_recording_of_a_custom_controller_shows_that_its_cache_lacks_its_own_write():
+    async def body(cluster):
+        cluster.add("workers", lambda client: Workers(cluster.sim, client))
+        await cluster.run_for(1)
+        await cluster.kubectl("create configmap pool")
+        await cluster.kubectl("label configmap pool pool=a")
+        await cluster.run_for(0.5)
+        await cluster.kubectl("label configmap pool team=a")
+        await cluster.run_for(2)
+        assert cluster.count("pods") == 1
+
+    stops = stops_after({("workers", "pods"): 1}, body, is_scenario=False)
+    assert stops[-2].words.say == (
+        "The cache of the component workers was stale: it did not have Pod A yet, which that component had created. "
+        "The watch event arrived 1 s late. Meanwhile, the component workers created Pod B."
+    )
+    slot, *_ = titled(stops, "A stale cache").frames[-1].state.slots
+    assert (slot.stored.letter, slot.cached) == ("A", None)
+
+
+def test_a_slow_write_is_shown_with_the_command_that_overtakes_it():
+    async def body(cluster):
+        await cluster.kubectl("run web --image=nginx:1.27")
+        await cluster.run_for(0.005)
+        await cluster.kubectl("cordon node-2")
+        await cluster.run_for(10)
+        assert cluster.pods()[0].object["spec"]["nodeName"] != "node-2"
+
+    stops = stops_after({("scheduler", "writes"): 0.05}, body)
+    assert titled(stops, "A slow write").seconds == 0.005
+    assert stops[-2].words.say == (
+        "The request of the scheduler to bind Pod A to node-2 took 0.05 s. Meanwhile, the test updated Node node-2."
+    )
+
+
+def test_a_write_that_has_not_arrived_is_named_by_its_request():
+    async def body(cluster):
+        await cluster.kubectl("run web --image=nginx:1.27")
+        await cluster.run_for(0.005)
+        assert cluster.pods()[0].object["spec"].get("nodeName")
+
+    say = stops_after({("scheduler", "writes"): 0.05}, body)[-2].words.say
+    assert say == "The request `create pods/binding` of the scheduler had not arrived when the test failed."
