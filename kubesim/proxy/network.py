@@ -47,6 +47,7 @@ class PodNetwork:
         self.table_resolver = TableResolver(self.feed, self.policies)
         self.resolver: Resolver = self.table_resolver
         self.dns_outlives_control_plane = True
+        self.has_late_nodes = True
         self._sim = sim
         self._client = client
         self.apiserver = connect("pods").make_connection  # For programs in Pods, which send their own tokens.
@@ -75,7 +76,8 @@ class PodNetwork:
             loop.create_task(self.feed.run(), name="kube-proxy"),
             loop.create_task(self.policies.run(), name="network-policy"),
         ]
-        self.late_nodes.start()
+        if self.has_late_nodes:
+            self.late_nodes.start()
 
     def stop(self) -> None:
         """Stops the watches."""

@@ -17,7 +17,7 @@ Timing = Mapping[Subject, float]  # In seconds. Everything else is on time.
 
 WATCH_SECONDS = (0.01, 0.1, 1)
 WRITE_SECONDS = (0.01, 0.05)  # 0.05 s is the rate limit of 20 requests per second.
-LEVEL_PROBABILITY = 1 / 9  # Of each of these values in a mixture, so most messages are on time.
+MIXTURE_ODDS = 9  # Each of these values has a chance of one in nine, so most messages are on time.
 SINGLES_MAX = 20
 MIXTURES_MAX = 20
 NODES_MAX = 10
@@ -67,6 +67,6 @@ def _singles(subjects: list[Subject], count_max: int) -> list[Timing]:
 
 
 def _mixture(subjects: list[Subject], seed: int, number: int) -> Timing:
-    random = Chance(seed).stream(f"timing/{number}")
-    levels = {subject: int(random.random() / LEVEL_PROBABILITY) for subject in subjects}
+    stream = Chance(seed).stream(f"timing/{number}")
+    levels = {subject: stream.randrange(MIXTURE_ODDS) for subject in subjects}
     return {each: levels_of(each)[level] for each, level in levels.items() if level < len(levels_of(each))}
