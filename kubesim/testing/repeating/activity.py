@@ -40,6 +40,7 @@ class Activity:
         self._began = self._clock.now()
         self._changed_at = -math.inf
         self._written_at = -math.inf
+        self._is_refused = False
         self._changed = asyncio.Event()
         observer.listen(self._see, needs_heartbeats=False)
 
@@ -53,9 +54,10 @@ class Activity:
         """The images that a kubelet could not pull, also when it tried again."""
         return list(dict.fromkeys(image for _, _, image in self._failed_pulls))
 
-    def note_write(self) -> None:
+    def note_write(self, *, is_refused: bool) -> None:
         """Called after each write of the test."""
         self._written_at = self._clock.now()
+        self._is_refused = is_refused
 
     async def catch_up(self) -> None:
         """Lets the controllers react to the test's last write. Those of kubesim need no time for that."""
@@ -72,7 +74,8 @@ class Activity:
         busy_pods = sum(
             _is_busy(pod.object) for pod in self._observer.latest.get("Pod", {}).values() if is_cached(PODS, pod)
         )
-        return Ending(seconds, is_early, await self._changes_within(WATCH_SECONDS), busy_pods)
+        is_refused = is_early and self._is_refused
+        return Ending(seconds, is_early, await self._changes_within(WATCH_SECONDS), busy_pods, is_refused)
 
     async def _changes_within(self, seconds: float) -> bool:
         self._changed.clear()

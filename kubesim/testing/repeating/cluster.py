@@ -186,13 +186,13 @@ class PortableFaults:
     """The methods of `Faults` for which a driver can have commands, and `late_events`."""
 
     def __init__(self, backing: Backing) -> None:
-        self.delay_events: Callable[[str, float], None] | None = None  # Only a simulated cluster has it.
+        self.delay_events: Callable[..., None] | None = None  # Only a simulated cluster has it.
         self._backing = backing
 
-    def late_events(self, name: str, seconds: float) -> None:
+    def late_events(self, name: str, seconds: float, *, only: str = "") -> None:
         """Does nothing on a real cluster, whose watch events have their natural delays."""
         if self.delay_events is not None:
-            self.delay_events(name, seconds)
+            self.delay_events(name, seconds, only=only)
 
     lag = late_events
 

@@ -16,6 +16,7 @@ from hypothesis.strategies import DataObject
 
 from kubesim.cluster import SimCluster
 from kubesim.private_names.hypothesis import as_given_test, choices_so_far, replaying
+from kubesim.testing.races.timings import Timing
 from kubesim.testing.repeating.activity import Activity
 from kubesim.testing.world import World
 
@@ -103,10 +104,11 @@ def drawn_arguments(item: pytest.Function, arguments: Mapping[str, Any]) -> dict
 
 
 class Recorded(NamedTuple):
-    """An example, and the seed with which it ran."""
+    """An example, and the seed and the timing with which it ran."""
 
     example: Example
     seed: int
+    timing: Timing
 
 
 class Recorder:
@@ -114,7 +116,7 @@ class Recorder:
 
     def __init__(self, item: pytest.Function, real_nodes: int) -> None:
         self.machine: type | None = None
-        self.busiest: Recorded | None = None  # Of the examples that pass.
+        self.busiest: Recorded | None = None  # Of the examples that pass with ideal timing.
         self.has_cluster = False
         self.has_uncopied_arguments = False
         self._item = item
@@ -134,7 +136,11 @@ class Recorder:
         """A world that reports its example when it ends."""
         self.has_cluster = True
         self.machine = machine
-        return RecordedWorld(options, lambda: Recorded(self._example(machine), options["seed"]), self._note_pass)
+
+        def recorded() -> Recorded:
+            return Recorded(self._example(machine), options["seed"], options.get("timing", {}))
+
+        return RecordedWorld(options, recorded, self._note_pass)
 
     def _example(self, machine: type | None) -> Example:
         choices = choices_so_far() if currently_in_test_context() else ()
@@ -144,7 +150,7 @@ class Recorder:
 
     def _note_pass(self, recorded: Recorded, nodes: int, activity: Activity) -> None:
         rank = (nodes == self._real_nodes, activity.seconds <= SHORT_SECONDS, activity.changes)
-        if rank > self._rank:
+        if rank > self._rank and not recorded.timing:
             self._rank = rank
             self.busiest = recorded
 

@@ -23,6 +23,7 @@ from kubesim.kubelet import NodeConfig
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import Fault, Scenario
 from kubesim.phrases import pluralize
+from kubesim.sim.latencies import Subject
 from kubesim.testing.counterexamples.scenario import (
     InexpressibleError,
     NoScenarioError,
@@ -49,6 +50,7 @@ class Needs:
         self.insufficient: set[str] = set()
         self.has_cron_jobs = False
         self.pulled_images: set[str] = set()
+        self.subjects: set[Subject] = set()
         self._images: dict[str, None] = {}
         self._cluster: Object = {}
         self._milli_cpu_per_node = 0  # Only if the Pods fill the nodes.
@@ -58,7 +60,7 @@ class Needs:
     def add(self, rehearsal: Rehearsal) -> None:
         """Adds a finished run, or raises RealClusterError. The first run must have the test's own nodes."""
         activity = rehearsal.activity
-        if not rehearsal.loads:
+        if not rehearsal.setting.loads:
             self._add_cluster(rehearsal)
         elif activity.insufficient:
             raise RealClusterError(f"the real nodes have too little free {min(activity.insufficient)} for its Pods")
@@ -69,6 +71,7 @@ class Needs:
         self.insufficient |= activity.insufficient
         self.has_cron_jobs |= activity.has_cron_jobs
         self.pulled_images |= activity.images.keys() - activity.missing_images
+        self.subjects |= rehearsal.subjects
         self._images |= activity.images
         self._uses_storage |= uses_host_path_storage(rehearsal.simulated)
         self._writes_cluster_wide |= rehearsal.writes_cluster_wide

@@ -8,6 +8,7 @@ from contextlib import suppress
 from traceback import walk_stack
 from typing import Any, NoReturn, TypeVar, cast
 
+from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.resources import NAMESPACES
 from kubesim.api.wire import Request
 from kubesim.cluster import NotReachedError, SimCluster
@@ -92,12 +93,16 @@ class PortableWorld(World):
         )
         if self.refusal or reason:
             self.refuse(reason)
+        is_refused = False
         try:
             return await self._send(request, sending)
+        except ApiError as error:
+            is_refused = not isinstance(error, NotFoundError)  # A slow cluster may not have created the object yet.
+            raise
         finally:
             if isinstance(request, Request) and request.verb in WRITES and request.resource.group not in QUESTIONS:
                 self.writes_cluster_wide |= is_cluster_wide(request) and request.resource != NAMESPACES
-                self.activity.note_write()
+                self.activity.note_write(is_refused=is_refused)
 
     def check(self, *, allows_faults: bool = False) -> None:
         """Decides the test's conditions, after the cluster has settled."""
@@ -118,7 +123,7 @@ class PortableWorld(World):
         if self.ending is None and self._portable is not None:
             self.ending = Ending()
             with suppress(NotPortable, Exception):  # A task of the test may fail too. The first failure counts.
-                self.ending = self.run(self.activity.ending())
+                self.ending = self.run(self._find_ending())
 
     def story(self) -> str:
         """A repeated run has no report."""
@@ -158,6 +163,9 @@ class PortableWorld(World):
             raise NotPortable(self.refusal) from None
         finally:
             self._running = None
+
+    async def _find_ending(self) -> Ending:
+        return await self.activity.ending()
 
     def _connect(self) -> PortableCluster:
         raise NotImplementedError

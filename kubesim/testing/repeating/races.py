@@ -1,34 +1,48 @@
-"""Simulated runs with and without late watch events, for a failure that only the real cluster has shown.
+"""Searches one example for a race, after it has failed only on the real cluster.
 
-A seed breaks ties, but never slows a component. So a failure that needs a race does not occur with any seed.
+A plain test has no search of its own, and that of a property may have tried this example with other timings.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
+from itertools import count
 from typing import Any, NamedTuple
 
-from kubesim.interop.realcluster.drivers import Driver
 from kubesim.sim import resume
+from kubesim.sim.latencies import Subject
 from kubesim.testing.counterexamples.saving import FinalRun
+from kubesim.testing.races.timings import MIXTURES_MAX, SINGLES_MAX, Timing, levels_of, timings_to_try
 from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.real_nodes import NodeLoad
-from kubesim.testing.repeating.rehearsal import Rehearsal
+from kubesim.testing.repeating.rehearsal import Rehearsal, Setting
+
+FIRST_SEED = 3000
 
 
-class Delay(NamedTuple):
-    """The watch events of a component arrive up to `seconds` late."""
+def find_race(
+    subjects: Collection[Subject], loads: Mapping[str, NodeLoad], reproduces: Callable[[Setting], bool]
+) -> Setting | None:
+    """A setting that reproduces the failure, with only the latencies that it needs.
 
-    component: str
-    seconds: float
+    The test's own nodes come first, because only a run on those can be saved as a scenario.
+    """
+    seeds = count(FIRST_SEED)  # A race often needs a tie as well.
+    for nodes in ({}, loads):
+        for timing in timings_to_try(subjects, SINGLES_MAX + MIXTURES_MAX, next(seeds)):
+            if timing and reproduces(setting := Setting(next(seeds), nodes, timing)):
+                return _shrunk(setting, reproduces)
+    return None
 
-    def __str__(self) -> str:
-        return f'cluster.faults.late_events("{self.component}", {self.seconds:g})'
 
-
-# Controllers wait for each other's events, so their delays add up. With 5 s, a rollout is often merely unfinished.
-DELAYS = (Delay("controller-manager", 2), Delay("scheduler", 5), Delay("scheduler", 2), Delay("controller-manager", 5))
+def _shrunk(setting: Setting, reproduces: Callable[[Setting], bool]) -> Setting:
+    for subject, seconds in setting.timing.items():
+        others: Timing = {each: latency for each, latency in setting.timing.items() if each != subject}
+        shorter = [{**others, subject: level} for level in levels_of(subject) if level < seconds]
+        simpler = [setting._replace(timing=timing) for timing in (others, *shorter)]
+        setting = next(filter(reproduces, simpler), setting)
+    return setting
 
 
 class Expected(NamedTuple):
@@ -40,45 +54,28 @@ class Expected(NamedTuple):
     case: str
 
 
-class UndelayedRehearsal(Rehearsal):
-    """Ignores the test's `late_events`, as a real cluster does."""
+class SavedRehearsal(Rehearsal):
+    """It is saved as a counterexample when the test ends, and `saved` says where."""
 
-    def _delay_events(self, name: str, seconds: float) -> None:
-        pass
-
-
-class DelayedRehearsal(Rehearsal):
-    """Has the delay from its start. With `expected`, it is saved when the test ends, and `saved` says where."""
-
-    def __init__(
-        self, options: dict[str, Any], driver: Driver, delay: Delay, *, may_disrupt: bool,
-        loads: Mapping[str, NodeLoad], expected: Expected | None = None,
-    ) -> None:  # fmt: skip
-        super().__init__(options, driver, may_disrupt=may_disrupt, loads=loads)
+    def __init__(self, *arguments: Any, expected: Expected, **named: Any) -> None:
+        super().__init__(*arguments, **named)
         self.saved = ""
-        self._delay = delay
         self._expected = expected
         self._recording: FinalRun | None = None
 
     def end_conditions(self) -> None:
         """Saves first, because finding the run's ending advances the time."""
-        if self._recording is not None and self._expected is not None and not self.saved:
+        if self._recording is not None and not self.saved:
             _, error, machine, case = self._expected
             with suppress(Exception):  # The test has already failed.
                 resume(self._loop, self._recording.catch_up())
             self.saved = self._recording.save(error, machine=machine, case=case)
         super().end_conditions()
 
-    def _connect(self) -> PortableCluster:
-        cluster = super()._connect()
-        if self._expected is not None:
-            self.simulated.kubectl = cluster.kubectl  # The recording wraps this one.
-            self._recording = FinalRun(self.simulated, self._expected.test, reader=cluster)
-            self._recording.is_permuted = self._permute_seed is not None
-            cluster.kubectl = self.simulated.kubectl
-        self.simulated.faults.late_events(*self._delay)
-        return cluster
-
-    def _delay_events(self, name: str, seconds: float) -> None:
-        """The test's own `late_events` can lengthen the delay, but cannot shorten it."""
-        super()._delay_events(name, max(seconds, self._delay.seconds) if name == self._delay.component else seconds)
+    def _begin_test(self, cluster: PortableCluster) -> None:
+        self.simulated.kubectl = cluster.kubectl  # The recording wraps this one.
+        self._recording = FinalRun(self.simulated, self._expected.test, reader=cluster)
+        self._recording.is_permuted = self._permute_seed is not None
+        self._recording.timing = self.setting.timing
+        cluster.kubectl = self.simulated.kubectl
+        super()._begin_test(cluster)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Callable, Sequence
 from functools import partial
-from itertools import product
 from typing import Any, NamedTuple
 
 import pytest
@@ -18,29 +17,28 @@ from kubesim.phrases import format_duration, pluralize
 from kubesim.private_names.hypothesis import OutOfChoicesError
 from kubesim.sim.clock import wall_seconds
 from kubesim.testing.counterexamples.naming import slug
+from kubesim.testing.races.timings import Timing
 from kubesim.testing.repeating.examples import Example, Recorded, steps_in
 from kubesim.testing.repeating.needs import Needs
 from kubesim.testing.repeating.portable_world import PortableWorld
-from kubesim.testing.repeating.races import DELAYS, Delay, DelayedRehearsal, Expected, UndelayedRehearsal
+from kubesim.testing.repeating.races import Expected, SavedRehearsal, find_race
 from kubesim.testing.repeating.real_nodes import NodeLoad, by_test_name
 from kubesim.testing.repeating.real_world import RealWorld
-from kubesim.testing.repeating.rehearsal import Rehearsal
+from kubesim.testing.repeating.rehearsal import Rehearsal, Setting
 from kubesim.testing.repeating.reruns import Reruns
 from kubesim.testing.repeating.runs import is_timeout, run_of
 from kubesim.testing.repeating.steady_example import SECONDS_MAX, SteadySearch
 from kubesim.testing.repeating.verdict import (
     DEFAULT_RUNS,
-    TOO_EARLY,
     Failure,
     Judgement,
     Run,
-    Verdict,
     default_runs,
-    fails_too_early,
     judge,
     most_common_failure,
     reproduces,
     tally,
+    why_undecidable,
 )
 
 FIRST_SEED = 1000
@@ -82,6 +80,7 @@ class Rehearsed(NamedTuple):
     runs: list[Run]
     needs: Needs
     loads: dict[str, NodeLoad]  # Empty if `runs` have the test's own nodes.
+    timing: Timing  # Of all these runs.
 
     @property
     def share(self) -> float:
@@ -130,7 +129,7 @@ class Repetition:
     def _rehearse(self, recorded: Recorded, failure: Failure | None, *, is_steady: bool = False) -> Rehearsed:
         """The search ran on the test's own nodes, and that for a steady example on nodes like the real ones."""
         needs = Needs(slug(self._item.name.removeprefix("test_"))[:40].strip("-"))
-        rehearse = partial(self._rehearse_once, recorded.example, needs)
+        rehearse = partial(self._rehearse_once, recorded, needs)
         first, printed = rehearse(recorded.seed, {}, [])
         loads = {}
         if not needs.fills_nodes and len(needs.nodes) == len(self._target.loads):
@@ -142,18 +141,19 @@ class Repetition:
             result = first.problem or first.result
             raise NotRunError(f"its result changes when kubesim repeats it with the limits of a real run ({result})")
         runs = [rehearse(FIRST_SEED + number, loads, printed)[0] for number in range(self._target.seeds)]
-        return Rehearsed(recorded.example, printed, first, runs, needs, loads)
+        return Rehearsed(recorded.example, printed, first, runs, needs, loads, recorded.timing)
 
     def _rehearse_once(
-        self, example: Example, needs: Needs, seed: int, loads: dict[str, NodeLoad], expected: list[str]
+        self, recorded: Recorded, needs: Needs, seed: int, loads: dict[str, NodeLoad], expected: list[str]
     ) -> tuple[Run, list[str]]:
-        run, world, printed, _ = self._run(example, lambda options: self._simulate(options, seed, loads), expected)
+        open_world = partial(self._simulate, Setting(seed, loads, recorded.timing))
+        run, world, printed, _ = self._run(recorded.example, open_world, expected)
         assert isinstance(world, Rehearsal)
         try:
             needs.add(world)
         except RealClusterError as error:
             raise NotRunError(str(error)) from None
-        return run._replace(has_late_events=world.has_late_events), printed
+        return run, printed
 
     def _prefer_steady(self, shrunk: Rehearsed, failure: Failure) -> Rehearsed:
         """Replaces an example that depends on chance, or in which a state machine has drawn another number of nodes."""
@@ -165,14 +165,19 @@ class Repetition:
         self._tell(f"it {flaw}; searching up to {SECONDS_MAX} s for a better example")
         loads = shrunk.loads if fits else by_test_name(self._target.loads, ())
         search = SteadySearch(self._item, shrunk.example.machine, failure)
-        self._reruns.run(self._item, lambda each, _: self._simulate(each, search.seed, loads), call=search.run)
+
+        def open_world(options: dict[str, Any], _: type | None) -> Rehearsal:
+            return self._simulate(Setting(search.seed, loads, shrunk.timing), options)
+
+        self._reruns.run(self._item, open_world, call=search.run)
         if search.found is None or search.found == shrunk.example:
             return shrunk
         try:
-            other = self._rehearse(Recorded(search.found, search.seed), failure, is_steady=True)
+            other = self._rehearse(Recorded(search.found, search.seed, shrunk.timing), failure, is_steady=True)
         except NotRunError:
             return shrunk
-        if fits and other.share <= shrunk.share:
+        is_merely_slow = other.first.ending.is_slow and not shrunk.first.ending.is_slow
+        if is_merely_slow or (fits and other.share <= shrunk.share):
             return shrunk
         self._show(f"It {flaw}, so this one is used", other)
         return other
@@ -182,9 +187,8 @@ class Repetition:
         context = target.access.context
         seconds = chosen.needs.seconds + SETUP_SECONDS + (30 if chosen.needs.has_cron_jobs else 0)
         real: list[Run] = []
-        undelayed: list[Run] = []
-        if fails_too_early(chosen.found, chosen.runs):
-            self._tell(f"a real run will probably not decide: {TOO_EARLY}")
+        if undecidable := why_undecidable(chosen.found, chosen.runs):
+            self._tell(f"a real run will probably not decide: {undecidable}")
 
         def connect(options: dict[str, Any]) -> RealWorld:
             return RealWorld(target.access, target.options, chosen.needs, options.get("settle", True), self._tell)
@@ -201,19 +205,14 @@ class Repetition:
             self._report(f"run {number} on {context} ({format_duration(seconds)}): {run.result}")
             below_run = len(self.lines)
             self._note_failed_pulls(chosen.needs, world.activity.missing_images)
-            judgement = judge(chosen.found, chosen.runs, real, undelayed)
-            if judgement.verdict is Verdict.ONLY_REAL and any(each.has_late_events for each in chosen.runs):
-                undelayed = self._run_without_delays(chosen)
-                judgement = judge(chosen.found, chosen.runs, real, undelayed)
+            judgement = judge(chosen.found or self._search_race(chosen, real), chosen.runs, real)
             if exclusion := judgement.exclusions[-1]:
                 self.lines.insert(below_run, f"  not counted: {exclusion}")
             if judgement.verdict.is_difference:
                 self.lines += ["  its last events:", *(f"  {line}" for line in world.last_events())]
-            if judgement.verdict is Verdict.ONLY_REAL and run.failure is not None:
-                self._look_for_race(chosen, run.failure)
             if judgement.is_final:
                 return judgement
-            if target.runs is None and fails_too_early(chosen.found, chosen.runs):
+            if target.runs is None and undecidable:
                 self.notes.append("Further real runs would probably end in the same way; --kubesim-runs N tries them.")
                 return judgement
             if number >= self._runs_max(chosen):
@@ -222,9 +221,9 @@ class Repetition:
     def _runs_max(self, chosen: Rehearsed) -> int:
         if self._target.runs is not None:
             return self._target.runs
-        if fails_too_early(chosen.found, chosen.runs):
+        if why_undecidable(chosen.found, chosen.runs):
             return 1
-        if chosen.first.has_late_events:  # No number of passing runs would decide.
+        if chosen.first.ending.delay:  # No number of passing runs would decide.
             return DEFAULT_RUNS
         return default_runs(judge(chosen.found, chosen.runs, []).simulated)
 
@@ -235,64 +234,51 @@ class Repetition:
             context = self._target.access.context
             self.notes.append(f"{context} could not pull {', '.join(images)}, unlike kubesim, so the runs may differ.")
 
-    def _run_without_delays(self, chosen: Rehearsed) -> list[Run]:
-        """Repeats the simulated runs, and ignores the test's own `late_events`."""
-        self._tell("repeating it in kubesim without its `late_events`")
-        runs = []
-        for seed in range(FIRST_SEED, FIRST_SEED + self._target.seeds):
-            open_world = partial(self._simulate, seed=seed, loads=chosen.loads, kind=UndelayedRehearsal)
+    def _search_race(self, chosen: Rehearsed, real: Sequence[Run]) -> Run | None:
+        """A run with latencies that fails like the last real run, if that failure is new and no seed has failed."""
+        *earlier, last = real
+        is_new = last.failure is not None and not any(each.fails_as(last.failure) for each in earlier)
+        if not is_new or not chosen.needs.subjects or most_common_failure(chosen.runs):
+            return None
+        self._tell("searching for a race in kubesim")
+        races: list[Outcome] = []
+
+        def is_reproduced(setting: Setting) -> bool:
             try:
-                runs.append(self._run(chosen.example, open_world, chosen.printed).run)
+                outcome = self._run(chosen.example, partial(self._simulate, setting), chosen.printed)
             except ExpiredError:
                 raise
-            except NotRunError:  # Without the delay, the test has done something that a real run does not offer.
-                continue
-        return runs
+            except NotRunError:  # With the latencies, the test has done something that a real run does not offer.
+                return False
+            if is_same := reproduces(outcome.run, last):
+                races.append(outcome)
+            return is_same
 
-    def _look_for_race(self, chosen: Rehearsed, failure: Failure) -> None:
-        """The test's own nodes come first, because only a run on those can be saved as a scenario."""
-        self._tell("repeating it in kubesim with late watch events")
-        seeds = range(FIRST_SEED, FIRST_SEED + self._target.seeds)
-        is_judged = False
-        for loads, delay, seed in product([{}, chosen.loads] if chosen.loads else [{}], DELAYS, seeds):
-            open_world = partial(self._simulate_delay, delay, seed, loads)
-            try:
-                run, _, _, error = self._run(chosen.example, partial(open_world, None), chosen.printed)
-                if error is None or not reproduces(run, failure, chosen.runs):
-                    is_judged |= not run.problem and not run.fails_as(failure)
-                    continue
-                expected = Expected(
-                    self._item.function, error, chosen.example.machine, self._item.name.partition("[")[2]
-                )
-                again, world, *_ = self._run(chosen.example, partial(open_world, expected), chosen.printed)
-            except ExpiredError as reason:
-                self.notes.append(f"The search for a race is incomplete: {reason}.")
-                return
-            except NotRunError:  # With the delay, the test has done something that a real run does not offer.
-                continue
-            assert isinstance(world, DelayedRehearsal)
-            self.notes.append(f"A race may be the cause: kubesim fails in the same way with seed={seed} and {delay}.")
-            self.notes += world.saved.splitlines() if again.fails_as(failure) else ()
-            return
-        if is_judged:
-            self.notes.append("With late watch events, kubesim does not fail in this way either.")
-        else:
-            self.notes.append("The search for a race has no result, because no run with late watch events counts.")
+        try:
+            if (setting := find_race(chosen.needs.subjects, chosen.loads, is_reproduced)) is None:
+                self.notes.append("A search for a race in kubesim has not reproduced this failure.")
+                return None
+            return self._save_race(chosen, setting, races[-1])
+        except NotRunError as reason:
+            self.notes.append(f"The search for a race is incomplete: {reason}.")
+            return None
+
+    def _save_race(self, chosen: Rehearsed, setting: Setting, race: Outcome) -> Run:
+        assert race.error is not None
+        expected = Expected(self._item.function, race.error, chosen.example.machine, self._item.name.partition("[")[2])
+        open_world = partial(self._simulate, setting, kind=partial(SavedRehearsal, expected=expected))
+        again, world, *_ = self._run(chosen.example, open_world, chosen.printed)
+        assert isinstance(world, SavedRehearsal)
+        self.lines.append(
+            f"in kubesim, with seed={setting.seed}{' and a delay' if setting.timing else ''}: {race.run.result}"
+        )
+        self.notes += world.saved.splitlines() if again.fails_as(race.run.failure) else ()
+        return race.run
 
     def _simulate(
-        self, options: dict[str, Any], seed: int, loads: dict[str, NodeLoad], kind: type[Rehearsal] = Rehearsal
+        self, setting: Setting, options: dict[str, Any], kind: Callable[..., Rehearsal] = Rehearsal
     ) -> Rehearsal:
-        options = options | {"seed": seed}
-        return kind(options, self._target.driver, may_disrupt=self._target.options.allow_disruption, loads=loads)
-
-    def _simulate_delay(
-        self, delay: Delay, seed: int, loads: dict[str, NodeLoad], expected: Expected | None, options: dict[str, Any]
-    ) -> DelayedRehearsal:
-        options = options | {"seed": seed}
-        may_disrupt = self._target.options.allow_disruption
-        return DelayedRehearsal(
-            options, self._target.driver, delay, may_disrupt=may_disrupt, loads=loads, expected=expected
-        )
+        return kind(options, self._target.driver, setting, may_disrupt=self._target.options.allow_disruption)
 
     def _run(
         self, example: Example, open_world: Callable[[dict[str, Any]], PortableWorld], expected: list[str]

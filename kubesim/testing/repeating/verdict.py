@@ -17,7 +17,7 @@ DEFAULT_RUNS = 3
 DEFAULT_RUNS_MAX = 10
 ADVICE = "allow more time, or check every state with `always`"
 TOO_EARLY = f"kubesim fails within {REACTION_SECONDS} s of a write, which depends on its speed; {ADVICE}"
-NEEDS_DELAY = "the test passes in kubesim only because of `late_events`, which has no effect on a real cluster"
+TOO_SHORT = f"kubesim fails in this way only if it is slower, so a wait may be too short; {ADVICE}"
 
 
 class Verdict(Enum):
@@ -54,6 +54,10 @@ class Ending(NamedTuple):
     is_early: bool = False  # The test's last write was less than REACTION_SECONDS ago.
     is_changing: bool = False  # An object changed shortly afterwards.
     busy_pods: int = 0  # Their containers were starting or stopping.
+    is_refused: bool = False  # It is early, and the API server has refused that write.
+    delay: str = ""  # What was late in a simulated run, as a clause.
+    is_race: bool = False  # The latencies of a search for races have delayed something, and no wait was too short.
+    is_slow: bool = False  # They have delayed something, and a wait may have been too short.
 
 
 class Run(NamedTuple):
@@ -62,7 +66,6 @@ class Run(NamedTuple):
     failure: Failure | None = None
     ending: Ending = Ending()
     problem: str = ""
-    has_late_events: bool = False  # The test has delayed watch events, which a real run cannot do.
 
     @property
     def result(self) -> str:
@@ -124,28 +127,17 @@ def tally(runs: Sequence[Run], wanted: Failure | None) -> Tally:
     return Tally(failed, failed + sum(run.failure is None and not run.problem for run in runs))
 
 
-def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run], undelayed: Sequence[Run] = ()) -> Judgement:
-    """`found` is the failing run of the search. It is not counted, because the example was selected for its seed.
-
-    `undelayed` are simulated runs in which the test's own `late_events` had no effect.
-    """
+def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run]) -> Judgement:
+    """`found` is the failing run of a search. It is not counted, because it was selected for its failure."""
     alike = _failing_alike(found, simulated)
     wanted = alike[0].failure if alike else None
     reference = [run.ending for run in alike or simulated]
-    exclusions = [
-        NEEDS_DELAY
-        if wanted is None and any(each.fails_as(run.failure) for each in undelayed)
-        else _why_not_counted(run, wanted, alike or simulated)
-        for run in real
-    ]
+    exclusions = [_why_not_counted(run, wanted, alike or simulated) for run in real]
     counted = [run for run, reason in zip(real, exclusions, strict=True) if not reason]
     failing = next((run for run in counted if run.failure is not None), None)
     ours = tally(simulated, wanted)
     theirs = tally(counted, failing and failing.failure)
-    if failing is None and NEEDS_DELAY in exclusions:
-        verdict = Verdict.UNDECIDED
-        sentence = f"{NEEDS_DELAY}."
-    elif not counted:
+    if not counted:
         verdict = Verdict.UNDECIDED
         sentence = "no real run counts."
     elif failing is not None:
@@ -154,25 +146,28 @@ def judge(found: Run | None, simulated: Sequence[Run], real: Sequence[Run], unde
         missed = f"a failure that occurs in {1 - 0.05 ** (1 / theirs.runs):.0%} of all runs"
         verdict = Verdict.NO_FAILURE
         sentence = f"{pluralize(theirs.runs, 'real run')} can miss {missed}."
-    elif all(run.has_late_events for run in alike):
+    elif all(each.delay for each in reference):
         verdict = Verdict.UNDECIDED
-        sentence = "kubesim fails with `late_events`, which has no effect on a real cluster."
+        sentence = "a pass is no contradiction, because a real run has its own timing."
     else:
         verdict, sentence = _after_passes(ours, counted, reference)
+    if all(each.delay for each in reference):
+        sentence += f" In kubesim, {reference[0].delay}."
     return Judgement(verdict, sentence, ours, theirs, exclusions)
 
 
-def fails_too_early(found: Run | None, simulated: Sequence[Run]) -> bool:
-    """Whether a real run can hardly decide: a pass shows nothing, and the same failure would not be counted."""
+def why_undecidable(found: Run | None, simulated: Sequence[Run]) -> str:
+    """Why a real run can hardly decide: a pass shows nothing, and the same failure would not be counted."""
     alike = _failing_alike(found, simulated)
-    return bool(alike) and all(
-        _is_reacting(run.ending) and run.failure is not None and not run.failure.is_at_change for run in alike
-    )
+    if not alike or not all(_why_not_counted(run, run.failure, alike) for run in alike):
+        return ""
+    return TOO_SHORT if alike[0].ending.is_slow else TOO_EARLY
 
 
-def reproduces(delayed: Run, failure: Failure, simulated: Sequence[Run]) -> bool:
-    """Whether a run with late events has the real failure. Like a real run, it must not be merely slow."""
-    return delayed.fails_as(failure) and not _why_not_counted(delayed, failure, simulated)
+def reproduces(simulated: Run, real: Run) -> bool:
+    """Whether a run with latencies has the real failure, and neither is merely slow."""
+    is_slow = simulated.ending.is_slow and not _are_refused(real.ending, [simulated.ending])
+    return simulated.fails_as(real.failure) and not is_slow and not _why_not_counted(real, real.failure, [simulated])
 
 
 def chance_of_none(simulated: Tally, real_runs: int) -> float:
@@ -201,17 +196,25 @@ def _why_not_counted(run: Run, wanted: Failure | None, simulated: Sequence[Run])
         return run.problem
     if wanted is not None and not run.fails_as(wanted):
         return "kubesim fails in a different way"
-    if run.failure.is_at_change:
-        return ""
-    if _is_reacting(run.ending):
-        return f"it failed within {REACTION_SECONDS} s of a write, while the cluster was reacting; {ADVICE}"
     reference = [each.ending for each in simulated]
+    failing = [each.ending for each in simulated if each.fails_as(run.failure)]
+    if run.failure.is_at_change or _are_refused(run.ending, failing):
+        return ""
     lag = _lag(run.ending, reference)
+    if lag and failing and all(each.is_slow for each in failing):
+        return TOO_SHORT
+    if _is_reacting(run.ending) and not any(each.is_race for each in failing):
+        return f"it failed within {REACTION_SECONDS} s of a write, while the cluster was reacting; {ADVICE}"
     if lag and not any(each.is_changing for each in reference):
         return f"{lag}, unlike in kubesim, so its speed may be the cause; {ADVICE}"
     if _is_busier(run.ending, reference) and all(each.failure != run.failure for each in simulated):
         return f"{lag}, which is more than in kubesim, so its speed may be the cause; {ADVICE}"
     return ""
+
+
+def _are_refused(ending: Ending, failing: Sequence[Ending]) -> bool:
+    """Whether both sides fail after a refused write. No wait makes that write succeed."""
+    return ending.is_refused and any(each.is_refused for each in failing)
 
 
 def _is_reacting(ending: Ending) -> bool:
@@ -232,7 +235,8 @@ def _lag(ending: Ending, reference: Sequence[Ending]) -> str:
 def _after_failure(run: Run, reference: Sequence[Ending], *, is_known: bool) -> tuple[Verdict, str]:
     assert run.failure is not None
     caveat = ""
-    if not run.failure.is_at_change and _lag(run.ending, reference):
+    is_certain = run.failure.is_at_change or (is_known and _are_refused(run.ending, reference))
+    if not is_certain and _lag(run.ending, reference):
         caveat = " Both clusters were still changing then, so slower containers may be the cause."
     if is_known:
         return Verdict.CONFIRMED, f"the real cluster fails in the same way.{caveat}"

@@ -156,19 +156,35 @@ def test_an_unknown_context_must_be_allowed_and_is_never_used_without_the_option
     assert other.try_(*command[:-1]).code == 0
 
 
+def test_the_simulated_runs_of_a_race_keep_its_timing(served):
+    parts = repeat(served, "race.py", "-k", "not plain and not tie", "--kubesim-seeds=2", "--kubesim-runs=1")[2]
+    for part in parts["test_data"], parts["TestMachine::runTest"]:
+        assert "It fails in 2 of 2 runs in kubesim, and in 1 of 1 run on real.\n  CONFIRMED" in part
+        assert "In kubesim, " in part
+    assert re.search(r"example: test_data\(\); Draw 1: (\d)\n  in kubesim: \1 ", parts["test_data"])
+    assert re.search(r"UNDECIDED: a pass is no contradiction.* In kubesim, .*controller-manager", parts["test_unseen"])
+    assert "NO FAILURE SEEN" in parts["test_busier_if_late"]
+    assert "In kubesim, " not in parts["test_busier_if_late"]
+
+
 @pytest.mark.full("real-time")
-def test_a_failure_on_the_real_cluster_alone_is_repeated_with_late_events_and_saved(served):
-    parts = repeat(served, "race.py", "--kubesim-seeds=1")[2]
-    for part in parts["test_plain"], parts["test_given"], parts["TestMachine::runTest"]:
-        assert "It fails in 0 of 1 run in kubesim, and in 1 of 1 run on real.\n  FAILS ONLY ON THE REAL CLUSTER" in part
-        assert "A race may be the cause: kubesim fails in the same way with seed=1000" in part
+def test_the_search_for_a_steadier_example_keeps_the_timing(served):
+    part = repeat(served, "race.py::test_tie")[2]["test_tie"]
+    assert "example: test_tie(is_certain=False)" in part
+    assert "so this one is used: test_tie(is_certain=True)" in part
+    assert "It fails in 20 of 20 runs in kubesim, and in 1 of 1 run on real.\n  CONFIRMED" in part
+
+
+@pytest.mark.full("real-time")
+def test_a_failure_on_the_real_cluster_alone_is_searched_for_a_race_and_saved(served):
+    parts = repeat(served, "race.py", "-k", "plain", "--kubesim-seeds=1")[2]
+    for part in parts["test_plain"], parts["test_plain_given"]:
+        assert "It fails in 0 of 1 run in kubesim, and in 1 of 1 run on real.\n  CONFIRMED" in part
         loaded = load_scenario(Path(part.partition("kubesim run ")[2].split()[0], "scenario.yaml"))
         spec = loaded.scenario.spec
         assert spec.steps[0].fault.late_events == "controller-manager"
         assert "ReplicaSet" in spec.counterexample.read_objects
     assert not run(lambda: run_scenario(loaded, lambda _: None)).ok
-    assert "kubesim does not fail in this way either" in parts["test_no_race"]
-    assert not Path(".kubesim/race/no-race").exists()
 
 
 @pytest.mark.full("real-time")
@@ -191,5 +207,5 @@ def test_the_advice_precedes_the_only_real_run_of_a_test_that_fails_too_early(se
 @pytest.mark.full("real-time")
 def test_a_delay_of_the_test_is_repeatable_and_a_wrong_call_is_not(served):
     parts = repeat(served, "explained.py", "-k", "delay or wrong", "--kubesim-seeds=2")[2]
-    assert "in 0 of 3 runs on real.\n  UNDECIDED: kubesim fails with `late_events`" in parts["test_own_delay"]
+    assert "in 0 of 3 runs on real.\n  UNDECIDED: a pass is no contradiction" in parts["test_own_delay"]
     assert 'it ended with UnknownKindError: unknown resource type "jbos"' in parts["test_wrong_call"]

@@ -9,18 +9,20 @@ from kubesim.api.resources import CONFIG_MAPS, LEASES, PODS, SERVICES
 from kubesim.interop.realcluster.drivers import Driver
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.kubectl import KubectlError
 from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.testing import always, eventually
 from kubesim.testing.repeating.limits import NotPortable
 from kubesim.testing.repeating.needs import Needs
 from kubesim.testing.repeating.real_nodes import NodeLoad, by_test_name
-from kubesim.testing.repeating.rehearsal import Rehearsal
+from kubesim.testing.repeating.rehearsal import Rehearsal, Setting
 from kubesim.testing.repeating.runs import failure_of
 
 
-def rehearsal(*, may_disrupt=True, loads=None, **options):
+def rehearsal(*, may_disrupt=True, loads=None, seed=1, timing=None, **options):
     driver = Driver("k3d", CONTAINERS, {"network": "k3d"})
-    return contextlib.closing(Rehearsal({"seed": 1, **options}, driver, may_disrupt=may_disrupt, loads=loads))
+    setting = Setting(seed, loads or {}, timing or {})
+    return contextlib.closing(Rehearsal(options, driver, setting, may_disrupt=may_disrupt))
 
 
 @pytest.mark.parametrize(
@@ -129,7 +131,37 @@ def test_the_ending_says_whether_the_cluster_was_still_reacting(seconds, ending)
     with rehearsal() as world:
         world.run(world.cluster.kubectl("run web --image=nginx"))
         world.run(world.cluster.run_for(seconds))
-    assert world.ending[1:] == ending
+    assert world.ending[1:4] == ending
+
+
+@pytest.mark.parametrize(
+    ("command", "seconds", "is_refused"),
+    [("create configmap a", 0, True), ("create configmap a", 2, False), ("delete configmap b", 0, False)],
+)
+def test_the_ending_says_whether_a_write_has_just_been_refused(command, seconds, is_refused):
+    with rehearsal() as world:
+        world.run(world.cluster.kubectl("create configmap a"))
+        with pytest.raises(KubectlError):
+            world.run(world.cluster.kubectl(command))
+        world.run(world.cluster.run_for(seconds))
+    assert world.ending.is_refused == is_refused
+
+
+@pytest.mark.parametrize(("seconds", "is_slow"), [(0.5, True), (30, False)])
+def test_the_ending_names_the_delay_and_says_whether_the_wait_may_be_too_short(seconds, is_slow):
+    with rehearsal(timing={("scheduler", "pods"): 1}) as world:
+        world.run(world.cluster.kubectl("run web --image=nginx"))
+        world.run(world.cluster.run_for(seconds))
+    assert world.ending.delay.startswith("scheduler ")
+    assert (world.ending.is_slow, world.ending.is_race) == (is_slow, not is_slow)
+
+
+def test_the_placeholders_of_the_real_nodes_are_not_late():
+    node = {"metadata": {"name": "a"}, "status": {"allocatable": {"cpu": "8"}}}
+    loads = by_test_name([NodeLoad(node, [{"cpu": "4"}])], ())
+    with rehearsal(loads=loads, nodes=1, timing={("scheduler", "pods"): 1}) as world:
+        assert world.cluster.nodes
+        assert not world.simulated.sim.network.latencies.is_holding
 
 
 @pytest.mark.parametrize(("pods", "is_at_change"), [(0, True), (1, False)])
@@ -152,11 +184,12 @@ def test_the_name_of_a_kind_has_the_limits_of_that_kind():
             world.cluster.get("lease", "default/lock")
 
 
-@pytest.mark.parametrize("seconds", [0, 2])
-def test_a_test_may_delay_watch_events(seconds):
+@pytest.mark.parametrize(("seconds", "only"), [(0, ""), (2, ""), (2, "pods")])
+def test_a_test_may_delay_watch_events(seconds, only):
     with rehearsal(may_disrupt=False) as world:
-        world.cluster.faults.late_events("scheduler", seconds)
-        assert bool(active_faults(world.simulated)) == world.has_late_events == bool(seconds)
+        world.cluster.faults.late_events("scheduler", seconds, only=only)
+        assert bool(active_faults(world.simulated)) == bool(seconds)
+    assert ("late_events" in world.ending.delay) == bool(seconds)
 
 
 @pytest.mark.parametrize(("strict_images", "missing"), [(False, []), (True, ["nginx:1.161"])])

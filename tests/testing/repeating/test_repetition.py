@@ -1,4 +1,4 @@
-"""The steps of a repetition, in virtual time. A simulated cluster without `late_events` stands for the real one."""
+"""The steps of a repetition, in virtual time. A simulated cluster with its own timing stands for the real one."""
 
 import contextlib
 from pathlib import Path
@@ -9,30 +9,45 @@ import pytest
 from kubesim.interop.realcluster.drivers import Driver
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.session import Options
-from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.sim import run
 from kubesim.testing.repeating import repetition
 from kubesim.testing.repeating.examples import Example, Recorded
 from kubesim.testing.repeating.limits import NotPortable
-from kubesim.testing.repeating.races import DelayedRehearsal, UndelayedRehearsal
+from kubesim.testing.repeating.races import find_race
+from kubesim.testing.repeating.rehearsal import Rehearsal, Setting
 from kubesim.testing.repeating.reruns import Result
-from kubesim.testing.repeating.verdict import NEEDS_DELAY, Verdict
+from kubesim.testing.repeating.verdict import Verdict
 
 DRIVER = Driver("k3d", CONTAINERS, {"network": "k3d"})
+CONTROLLERS = ("controller-manager", "pods")
+SCHEDULER = ("scheduler", "pods")
 
 
-class FakeRealWorld(UndelayedRehearsal):
+class FakeRealWorld(Rehearsal):
+    """Has the latencies `late` without a limit, and ignores the test's own."""
+
     is_interrupted = False
+    late = ()
 
     def __init__(self, *_):
-        super().__init__({"nodes": 1, "seed": 1}, DRIVER, may_disrupt=False)
+        super().__init__({"nodes": 1}, DRIVER, Setting(1, {}, {}), may_disrupt=False)
 
     def last_events(self):
         return []
 
+    def _begin_test(self, cluster):
+        cluster.faults.delay_events = None
+        for name, kind in self.late:
+            self.simulated.faults.late_events(name, 3, only=kind)
+
 
 class FakeReruns:
+    def __init__(self, options):
+        self.options = {"nodes": 1, **options}
+
     def run(self, item, open_world, call):
-        with contextlib.closing(open_world({"nodes": 1}, None)) as world:
+        with contextlib.closing(open_world(self.options, None)) as world:
             try:
                 world.run(item.function(world.cluster, world))
             except (Exception, NotPortable) as error:
@@ -40,90 +55,107 @@ class FakeReruns:
         return Result([], None)
 
 
-@pytest.fixture(autouse=True)
-def _without_real_cluster(tmp_path, monkeypatch):
+@pytest.fixture
+def repeat(tmp_path, monkeypatch):
+    """Returns the judgement and the notes for a test that has passed in kubesim."""
+
+    def repeat(test, *, late=(), **options):
+        monkeypatch.setattr(FakeRealWorld, "late", late)
+        item = SimpleNamespace(name=test.__name__, function=test)
+        target = repetition.Target(SimpleNamespace(context="real"), Options(), DRIVER, seeds=1, runs=None)
+        repeating = repetition.Repetition(item, FakeReruns(options), target, lambda _: None)
+        return repeating.run(Recorded(Example(), 1, {}), None), "\n".join(repeating.notes)
+
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(repetition, "RealWorld", FakeRealWorld)
+    return repeat
 
 
-def repeat(test):
-    """The judgement and the notes for a test that has passed in kubesim."""
-    item = SimpleNamespace(name=test.__name__, function=test)
-    target = repetition.Target(SimpleNamespace(context="real"), Options(), DRIVER, seeds=1, runs=None)
-    repeating = repetition.Repetition(item, FakeReruns(), target, lambda _: None)
-    return repeating.run(Recorded(Example(), 1), None), "\n".join(repeating.notes)
+async def replace_pod(cluster, _):
+    await cluster.kubectl("create quota one --hard=pods=1")
+    await cluster.run_for(5)
+    await cluster.kubectl("run old --image=nginx")
+    await cluster.run_for(10)
+    await cluster.kubectl("delete pod old")
+    await cluster.kubectl("run new --image=nginx")
 
 
-def test_a_test_that_passes_only_because_of_its_delay_is_undecided():
+def test_a_command_that_is_refused_because_of_a_stale_cache_confirms_a_race_which_is_saved(repeat):
+    judgement, notes = repeat(replace_pod, late=[CONTROLLERS])
+    assert (judgement.verdict, judgement.real.failed) == (Verdict.CONFIRMED, 1)
+    assert "In kubesim, controller-manager saw changes to Pods" in judgement.sentence
+    loaded = load_scenario(Path(notes.partition("kubesim run ")[2].split()[0], "scenario.yaml"))
+    fault = loaded.scenario.spec.steps[0].fault
+    assert (fault.late_events, fault.only) == CONTROLLERS
+    assert not run(lambda: run_scenario(loaded, lambda _: None)).ok
+
+
+def test_no_race_is_searched_for_if_the_test_forbids_it(repeat):
+    judgement, notes = repeat(replace_pod, late=[CONTROLLERS], races=False)
+    assert (judgement.verdict, judgement.real.runs, notes) == (Verdict.UNDECIDED, 0, "")
+
+
+def test_a_slow_real_cluster_is_not_counted_although_latencies_cause_the_same_failure(repeat):
+    failed = []
+
+    async def test(cluster, world):
+        await cluster.kubectl("run web --image=nginx")
+        await cluster.run_for(0.05)
+        if "nodeName" not in cluster.pods()[0].object["spec"]:
+            failed.append(type(world))
+            raise AssertionError
+
+    judgement, notes = repeat(test, late=[SCHEDULER])
+    assert Rehearsal in failed
+    assert (judgement.verdict, judgement.real.runs) == (Verdict.UNDECIDED, 0)
+    assert notes == "A search for a race in kubesim has not reproduced this failure."
+
+
+def test_the_verdict_names_a_delay_of_the_test_that_only_kubesim_has(repeat):
     async def test(cluster, _):
         cluster.faults.late_events("scheduler", 10000)
         await cluster.kubectl("run web --image=nginx")
         await cluster.run_for(30)
         assert cluster.count("pods", phase="Pending") == 1
 
-    judgement, _ = repeat(test)
-    assert (judgement.verdict, judgement.sentence) == (Verdict.UNDECIDED, f"{NEEDS_DELAY}.")
-    assert judgement.simulated.failed == judgement.real.failed == 0  # Otherwise the test is marked as failed.
-
-
-def test_a_failure_that_has_nothing_to_do_with_the_delay_is_a_difference():
-    async def test(cluster, world):
-        cluster.faults.late_events("scheduler", 1)
-        assert not isinstance(world, FakeRealWorld)
-
-    judgement, notes = repeat(test)
+    judgement, _ = repeat(test, races=False)
     assert judgement.verdict is Verdict.ONLY_REAL
-    assert notes == "With late watch events, kubesim does not fail in this way either."
+    assert judgement.sentence.endswith("`late_events`, which does nothing on a real cluster.")
 
 
-@pytest.mark.parametrize("ends_delay", [False, True])
-def test_a_race_is_found_and_saved(ends_delay):
-    async def test(cluster, world):
-        if ends_delay:
-            cluster.faults.late_events("scheduler", 0)
-        await cluster.kubectl("run web --image=nginx")
-        await cluster.run_for(0.05)
-        is_scheduled = "nodeName" in cluster.pods()[0].object["spec"] and not isinstance(world, FakeRealWorld)
-        await cluster.run_for(60)
-        assert is_scheduled
-
-    judgement, notes = repeat(test)
-    assert judgement.verdict is Verdict.ONLY_REAL
-    assert "A race may be the cause: kubesim fails in the same way with seed=1000" in notes
-    (saved,) = Path().glob(".kubesim/*/*/scenario.yaml")
-    assert load_scenario(saved).scenario.spec.steps[0].fault.late_events == "scheduler"
-
-
-def test_further_runs_follow_one_that_is_not_counted():
+def test_further_runs_follow_one_that_is_not_counted(repeat):
     real_results = [True, False, True]
 
     async def test(cluster, world):
         await cluster.kubectl("run web --image=nginx")
         assert not isinstance(world, FakeRealWorld) or real_results.pop()
 
-    judgement, _ = repeat(test)
+    judgement, _ = repeat(test, races=False)
     assert [bool(each) for each in judgement.exclusions] == [False, True, False]
 
 
-def test_the_search_for_a_race_says_if_no_run_counts():
-    async def test(cluster, world):
-        if isinstance(world, DelayedRehearsal):
-            await cluster.kubectl("get namespaces")
-        assert not isinstance(world, FakeRealWorld)
-
-    assert repeat(test)[1].startswith("The search for a race has no result")
-
-
-def test_an_expired_timeout_ends_the_search_for_a_race_and_keeps_the_verdict(monkeypatch):
+def test_an_expired_timeout_ends_the_search_for_a_race_and_keeps_the_verdict(repeat, monkeypatch):
     delayed = []
 
-    async def test(_, world):
-        if isinstance(world, DelayedRehearsal):
+    async def test(cluster, world):
+        if world.setting.timing:
             delayed.append(world)
             raise TimeoutError
+        await cluster.kubectl("run web --image=nginx")
+        await cluster.run_for(30)
         assert not isinstance(world, FakeRealWorld)
 
     monkeypatch.setattr(repetition, "is_timeout", lambda error: isinstance(error, TimeoutError))
     judgement, notes = repeat(test)
     assert (judgement.verdict, len(delayed)) == (Verdict.ONLY_REAL, 1)
     assert notes.startswith("The search for a race is incomplete: the timeout of pytest-timeout has expired")
+
+
+def test_a_race_has_only_the_shortest_latencies_that_it_needs():
+    needed = {CONTROLLERS: 0.1, SCHEDULER: 0.01}
+    subjects = [*needed, *((f"kubelet/node-{number}", "pods") for number in range(9))]
+
+    def reproduces(setting):
+        return all(setting.timing.get(subject, 0) >= seconds for subject, seconds in needed.items())
+
+    assert find_race(subjects, {}, reproduces).timing == needed

@@ -3,15 +3,16 @@
 import pytest
 
 from kubesim.testing.repeating.verdict import (
+    TOO_SHORT,
     Ending,
     Failure,
     Run,
     Tally,
     Verdict,
     default_runs,
-    fails_too_early,
     judge,
     reproduces,
+    why_undecidable,
 )
 
 FAILURE = Failure(("AssertionError", "test_a.py:3"), "3 Pods")
@@ -21,6 +22,12 @@ OTHER = Run(Failure(("AssertionError", "test_a.py:2"), "no Pods"))
 CHANGING = Run(FAILURE, Ending(is_changing=True))
 EARLY = Run(FAILURE, Ending(is_early=True, is_changing=True))
 STARTING = Run(FAILURE, Ending(busy_pods=1))
+REFUSED = Run(FAILURE, EARLY.ending._replace(is_refused=True))
+DELAY = "scheduler saw changes to Pods 1 s late"
+
+
+def late(run, *, is_slow=False):
+    return run._replace(ending=run.ending._replace(delay=DELAY, is_race=not is_slow, is_slow=is_slow))
 
 
 def seeds(failing, run=FAIL):
@@ -56,6 +63,9 @@ def test_one_failure_confirms_and_passes_need_a_small_chance(found, simulated, r
         (FAIL, CHANGING, "still changing"),
         (CHANGING, Run(FAILURE._replace(message="0 Pods"), STARTING.ending), "more than in kubesim"),
         (PASS, STARTING, "still starting or stopping 1 Pod"),
+        (PASS, REFUSED, "within 2 s of a write"),
+        (late(FAIL), STARTING, "still starting or stopping 1 Pod"),
+        (late(CHANGING, is_slow=True), CHANGING, "a wait may be too short"),
     ],
 )
 def test_a_failure_that_can_be_due_to_speed_is_not_counted(simulated, real, reason):
@@ -70,6 +80,8 @@ def test_a_failure_that_can_be_due_to_speed_is_not_counted(simulated, real, reas
         (STARTING, STARTING, False),
         (FAIL, Run(FAILURE, Ending(is_early=True)), False),
         (FAIL, Run(FAILURE._replace(is_at_change=True), EARLY.ending), False),
+        (REFUSED, REFUSED, False),
+        (late(EARLY), EARLY, True),
         (CHANGING, CHANGING, True),
         (CHANGING, STARTING, True),
     ],
@@ -95,22 +107,46 @@ def test_a_rarer_failure_gets_more_runs():
         (None, seeds(1, EARLY), True),
         (None, seeds(0), False),
         (EARLY, seeds(20), False),
+        (REFUSED, seeds(20, REFUSED), False),
+        (late(EARLY), seeds(20, late(EARLY)), False),
         (None, seeds(20, Run(FAILURE._replace(is_at_change=True), EARLY.ending)), False),
     ],
 )
 def test_it_is_known_before_a_real_run_whether_kubesim_fails_too_early(found, simulated, is_too_early):
-    assert fails_too_early(found, simulated) == is_too_early
+    assert ("within 2 s of a write" in why_undecidable(found, simulated)) == is_too_early
 
 
-def test_a_failure_that_the_test_causes_with_late_events_is_no_difference_but_can_be_confirmed():
-    late = FAIL._replace(has_late_events=True)
-    assert judge(late, seeds(20, late), [PASS] * 3).verdict is Verdict.UNDECIDED
-    assert judge(late, seeds(20, late), [FAIL]).verdict is Verdict.CONFIRMED
+def test_it_is_known_before_a_real_run_whether_kubesim_is_merely_slow():
+    slow = late(CHANGING, is_slow=True)
+    assert why_undecidable(slow, seeds(20, slow)) == TOO_SHORT
 
 
-def test_a_delayed_run_that_is_merely_slow_shows_no_race():
-    delayed = (FAIL, PASS, OTHER, CHANGING, STARTING)
-    assert [reproduces(run, FAILURE, seeds(0)) for run in delayed] == [True, False, False, False, False]
+@pytest.mark.parametrize(
+    ("real", "verdict", "words"),
+    [([PASS] * 3, Verdict.UNDECIDED, "no contradiction"), ([PASS, FAIL], Verdict.CONFIRMED, "in the same way")],
+)
+def test_a_race_can_be_confirmed_but_not_contradicted(real, verdict, words):
+    judgement = judge(late(FAIL), seeds(20, late(FAIL)), real)
+    assert judgement.verdict is verdict
+    assert words in judgement.sentence
+    assert judgement.sentence.endswith(f"In kubesim, {DELAY}.")
+
+
+@pytest.mark.parametrize(
+    ("simulated", "real", "is_reproduced"),
+    [
+        (late(FAIL), FAIL, True),
+        (late(EARLY), EARLY, True),
+        (late(REFUSED, is_slow=True), REFUSED, True),
+        (late(PASS), FAIL, False),
+        (late(OTHER), FAIL, False),
+        (late(FAIL), STARTING, False),
+        (late(EARLY, is_slow=True), EARLY, False),
+        (late(CHANGING, is_slow=True), FAIL, False),
+    ],
+)
+def test_a_run_with_latencies_reproduces_a_real_failure_unless_either_is_merely_slow(simulated, real, is_reproduced):
+    assert reproduces(simulated, real) == is_reproduced
 
 
 @pytest.mark.parametrize(
