@@ -35,7 +35,7 @@ LINK = re.compile(r"\]\((?!\w+:)([^)#\s]+)")
 FOREIGN_FILES = {
     "FILE.md", "FILE.py", "DIRECTORY/mcp_agent.py", "Node.js", "handlers.py", "kubesim/_scenarios", "my_operator.py",
     "path/to/file.py", "test_website.py", "tests/test_website.py", "xterm.js",
-    "file.py", "hints/RULE.md", "kubesim/_labs", "main.py", "stages/NAME.md", "test_web.py",
+    "file.py", "hints/RULE.md", "kubesim/_labs", "main.py", "stages/NAME.md", "test_cordon.py", "test_web.py",
 }  # fmt: skip
 # Not Python names: an API group, an entry point group and file names.
 NOT_MODULES = ("kubesim.dev", "kubesim.scheduler_plugins", "kubesim.git", "kubesim.rb")

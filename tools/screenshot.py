@@ -165,18 +165,18 @@ def picture_of_template(browser: Browser, directory: Path) -> Image.Image:
     return picture_of_report(lesson, "stop=2", browser, directory)
 
 
-def picture_of_counterexample(browser: Browser, directory: Path) -> Image.Image:
-    """The cause of the counterexample that the tutorial on property tests finds."""
+def picture_of_counterexample(module: str, name: str, stop: int, browser: Browser, directory: Path) -> Image.Image:
+    """A counterexample that the tutorial on property tests finds. `stop` counts from the last one, which is 0."""
     tutorial = (DOCS / "tutorials" / "first-property-test.md").read_text("utf-8")
-    for name, text in re.findall(r'title="(.*?)"\n(.*?)```', tutorial, re.DOTALL):
-        (directory / name).write_text(text, "utf-8")
+    for file, text in re.findall(r'title="(.*?)"\n(.*?)```', tutorial, re.DOTALL):
+        (directory / file).write_text(text, "utf-8")
     run_module = partial(Served(directory).try_, sys.executable, "-m")  # Both commands exit with 1.
     with chdir(directory):
-        run_module("pytest", SEEDED_PROFILE, "test_web.py")
-        run_module("kubesim.cli.main", "run", ".kubesim/test_web/spread", "--report", "run.html")
+        run_module("pytest", SEEDED_PROFILE, f"{module}.py")
+        run_module("kubesim.cli.main", "run", f".kubesim/{module}/{name}", "--report", "run.html")
     for number in visit_stops(browser, directory / "run.html", "theme=light"):
         browser.until(f"!{MOVING}")
-        if number == count_stops(browser) - 1:
+        if number == count_stops(browser) - stop:
             break
     return screenshot(browser)
 
@@ -228,7 +228,8 @@ PICTURES: dict[str, Callable[[Browser, Path], Image.Image]] = {
     **{f"figure-{name}": partial(picture_of_figure, *stop) for name, stop in FIGURE_STOPS.items()},
     "lesson": picture_of_template,
     "panel": partial(picture_of_report, "rolling-update", "stop=5&open=controller-manager"),
-    "counterexample": picture_of_counterexample,
+    "counterexample": partial(picture_of_counterexample, "test_web", "spread", 1),
+    "race": partial(picture_of_counterexample, "test_cordon", "cordon", 3),
     "experiment": picture_of_experiment,
     "home": partial(picture_of_turn, ""),
     "drill": partial(picture_of_turn, f"drill={HOME_DRILL}&level=2&round=2"),
