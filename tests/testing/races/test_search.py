@@ -132,3 +132,24 @@ def test_the_database_replays_a_race_even_if_other_watches_are_used_now():
     fixed = Property(lambda *_: False, subjects={("a", "secrets"), JOBS})
     fixed.search(**options)
     assert {("a", "secrets"): 1} in [timing for _, timing in fixed.runs]
+
+
+def test_a_property_can_draw_after_its_timing():
+    """Hypothesis mutates such an example, and requires that the same first choices are always followed by a draw."""
+    timings = []
+
+    def search(own):
+        @seed(SEED)
+        @own
+        @given(st.data())
+        def test(data):
+            timings.append(timing_of_example())
+            for _ in range(3):
+                data.draw(st.lists(st.integers(0, 3)))
+            if (subjects := SUBJECTS.get()) is not None:
+                subjects.update(ALL)
+
+        test()
+
+    search_twice(search, settings(max_examples=30))
+    assert all({each: 1} in timings for each in ALL if each[1] != "writes")
