@@ -8,6 +8,7 @@ BASELINE = "bc4790f57"
 MODULES = {
     "starting": ("lesson", "start", "commands"),
     "testing": ("testing", "application"),
+    "properties": ("given_examples", "machine_examples"),
     "idle_time": ("idle_time",),
     "explaining": ("explaining", "explaining_large"),
     "writes": ("writes",),
@@ -30,7 +31,7 @@ DEFAULT = tuple(name for name in BENCHMARKS if name not in ON_REQUEST)
 # These measure only CPU time and memory, so two versions can run at once on one CPU.
 CPU_BOUND = (
     "lesson", "commands", "testing", "application", "idle-time", "explaining", "writes", "https", "scheduling", "large",
-    "rollout", "traffic",
+    "rollout", "traffic", "given-examples", "machine-examples",
 )  # fmt: skip
 # These need no baseline: each checks a limit, most of them for the ratio of two measurements in one run.
 WITHOUT_BASELINE = ("huge", "idle-objects", "set-growth", "control-plane", "search", "growth", "rewinding")

@@ -23,6 +23,8 @@ TABLE = (
         "{kubesim start, to three Ready nodes}; the cluster then uses {memory of the new cluster}",
     ),
     ("starting a cluster in a test, without leader election", "testing", "{a test: its cluster is ready}"),
+    ("a `@given` property that creates and scales a Deployment", "given-examples", "{a property}"),
+    ("a state machine that scales and updates a Deployment, up to 10 steps", "machine-examples", "{a state machine}"),
     ("`kubesim test app` for a Deployment with 2 replicas and a Service", "application", "{test app, 2 replicas}"),
     (
         "an [idle](../virtual-time.md#idle-time) virtual week: 3 nodes, 10 Pods with probes",
