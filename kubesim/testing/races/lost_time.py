@@ -51,7 +51,7 @@ class LostTime:
     def waiting(self, seconds_max: float = 0) -> Iterator[None]:
         """Surrounds a wait of the test. One that has taken time, or may take `seconds_max`, renews the limit."""
         began_ns = self._sim.loop.now_ns
-        has_own_limit = seconds_max >= WAIT_SECONDS_MIN and not self._waits
+        has_own_limit = bool(self._timing) and seconds_max >= WAIT_SECONDS_MIN and not self._waits
         if has_own_limit:
             self._allow(min(LOST_SECONDS_MAX, LOST_SHARE_MAX * seconds_max))
         self._waits += 1
