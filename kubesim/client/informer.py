@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from kubesim.api.resources import Resource
@@ -233,6 +234,8 @@ class Informers:
         self._informers: dict[Selection, Informer] = {}
         self._tasks: Tasks | None = None
         self._running: dict[Selection, asyncio.Task[None]] = {}
+        self.interrupted: set[Selection] = set()  # Their watch has ended, and the next one has not started.
+        self.on_interrupted: Callable[[], None] = lambda: None  # Called when that set has changed.
 
     def of(
         self, resource: Resource, *, namespace: str = "", field_selector: str = "", label_selector: str = ""
@@ -254,6 +257,7 @@ class Informers:
         """Stops the informers of a resource that is no longer served."""
         for selection in [selection for selection in self._informers if selection.resource == resource]:
             del self._informers[selection]
+            self.interrupted.discard(selection)
             if (task := self._running.pop(selection, None)) is not None:
                 task.cancel()
 
@@ -303,6 +307,12 @@ class Informers:
         reflector = Reflector(
             self._sim, self._client, informer, selection.resource, namespace=selection.namespace,
             field_selector=selection.field_selector, label_selector=selection.label_selector, random=self._random,
+            on_watching=partial(self._set_watching, selection),
         )  # fmt: skip
         work = reflector.resume() if resumes else reflector.run()
         self._running[selection] = tasks.spawn(work, selection.resource.plural)
+
+    def _set_watching(self, selection: Selection, is_watching: bool) -> None:
+        if is_watching == (selection in self.interrupted):
+            self.interrupted ^= {selection}
+            self.on_interrupted()

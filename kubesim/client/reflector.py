@@ -12,7 +12,7 @@ any state that is not older than the cache.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from random import Random
 from typing import Protocol
@@ -89,6 +89,7 @@ class Reflector:
         field_selector: str = "",
         label_selector: str = "",
         random: Random,
+        on_watching: Callable[[bool], None] = lambda _: None,
     ) -> None:
         self._clock = sim.clock
         self._client = client
@@ -98,6 +99,7 @@ class Reflector:
         self._field_selector = field_selector
         self._label_selector = label_selector
         self._random = random
+        self._on_watching = on_watching  # Called when a watch has started or ended.
         self._back_off = BackOff(sim, random)
         self._tracer = ReflectorTracer(sim.trace, client.name, resource.kind)
 
@@ -167,6 +169,7 @@ class Reflector:
         )
         stream = await self._client.watch(self._resource, self._namespace, options)
         self._tracer.watch_started(cache.revision)
+        self._on_watching(True)
         pushing = as_pushing(stream)
         apply = self._trace_and_apply if self._tracer.has_contents else cache.apply
         try:
@@ -176,10 +179,12 @@ class Reflector:
                     await pushing.push_to(apply, lambda: True)
                 if not (events := await stream.next()):
                     self._tracer.watch_ended()
+                    self._on_watching(False)
                     return
                 apply(events)
         except (ApiError, TransportError) as error:
             self._tracer.watch_ended(error)
+            self._on_watching(False)
             raise
         finally:
             stream.close()

@@ -6,6 +6,9 @@ Other nodes share one `ServiceFeed` and one `PolicyAgent`. A late node gets a co
 revisions from the endpoint `kube-proxy/NODE` or `network-policy/NODE`. So its connection delays the events, as for any
 other client, and none is lost. When the fault ends, the node catches up by using the shared state again.
 
+A delay must cost only its own time. So a node also uses the shared state while its own watches would suffer from
+something else that other nodes do not: a second, independent back-off after an outage, or a fault of the node's link.
+
 Upstream has no counterpart: there, every node always has its own watches.
 """
 
@@ -14,14 +17,26 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from contextvars import copy_context
+from enum import IntEnum
 
 from kubesim.client.client import Client
+from kubesim.client.informer import Informers
 from kubesim.proxy.feed import ServiceFeed
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.policy_agent import PolicyAgent
+from kubesim.proxy.proxier import APISERVER
 from kubesim.proxy.reporter import BATCH_SECONDS
 from kubesim.sim import Simulation
 from kubesim.sim.fault_targets import KUBE_PROXY, POLICY_AGENT
+
+
+class Lateness(IntEnum):
+    """Why events are late. Of several reasons, the highest counts."""
+
+    NONE = 0
+    EXACT = 1  # `late_events` with `only`.
+    RANDOM = 2  # `late_events` without it.
+    LINK = 3  # `slow` or `drop`. Broken watches are among their effects.
 
 
 class LateNodes:
@@ -41,7 +56,7 @@ class LateNodes:
         self._feed = feed
         self._policies = policies
         self._watching: dict[str, asyncio.Task[None]] = {}  # By endpoint.
-        self._late: dict[str, None] = {}  # The hosts and endpoints that those faults name.
+        self._late: dict[str, Lateness] = {}  # By the hosts and endpoints that those faults name.
         self._next_sync: asyncio.TimerHandle | None = None
         self._context = copy_context()  # The watches must not belong to the process that happens to inject the fault.
         self._unsubscribe: Callable[[], None] | None = None
@@ -49,6 +64,7 @@ class LateNodes:
     def start(self) -> None:
         """Follows the faults of the network."""
         self._unsubscribe = self._sim.network.subscribe(self._update_all)
+        self._feed.informers.on_interrupted = self._policies.informers.on_interrupted = self._update_all
         self._update_all()
 
     def stop(self) -> None:
@@ -72,22 +88,33 @@ class LateNodes:
 
     def is_late(self, endpoint: str) -> bool:
         """Whether a fault delays the watch events for the running kube-proxy or policy agent at `endpoint`."""
-        late = self._late
-        return (endpoint in late or endpoint.partition("/")[2] in late) and not self._sim.network.is_down(endpoint)
+        return bool(self._lateness(endpoint)) and not self._sim.network.is_down(endpoint)
 
-    def _late_names(self) -> list[str]:
+    def _lateness(self, endpoint: str) -> Lateness:
+        return max(self._late.get(name, Lateness.NONE) for name in (endpoint, endpoint.partition("/")[2]))
+
+    def _needs_own_watches(self, endpoint: str, shared: Informers) -> bool:
         network = self._sim.network
-        names = [name for name, _ in network.latencies.seconds]
-        for (source, target), link in network.links().items():
-            is_slow = link.latency_seconds or link.loss
-            if link.lag_seconds or (is_slow and target.startswith(KUBE_PROXY)):
-                names.append(target)
-            if is_slow and source.startswith(KUBE_PROXY):
-                names.append(source)
-        return names
+        if not self.is_late(endpoint):
+            return False
+        if (lateness := self._lateness(endpoint)) is Lateness.LINK:
+            return True
+        if shared.interrupted or not network.connects(endpoint, APISERVER):
+            return False
+        return lateness is Lateness.RANDOM or not network.is_degraded(endpoint, APISERVER)
+
+    def _find_late(self) -> dict[str, Lateness]:
+        network = self._sim.network
+        links = network.links().items()
+        slow = (name for ends, link in links if link.latency_seconds or link.loss for name in ends)
+        return {
+            **{name: Lateness.EXACT for name, _ in network.latencies.seconds},
+            **{target: Lateness.RANDOM for (_, target), link in links if link.lag_seconds},
+            **{name: Lateness.LINK for name in slow if name.startswith(KUBE_PROXY)},
+        }
 
     def _update_all(self) -> None:
-        self._late = dict.fromkeys(self._late_names())
+        self._late = self._find_late()
         names = (*self._watching, *self._late)
         for node in dict.fromkeys(name.rpartition("/")[2] for name in names):
             self.update(node)
@@ -95,11 +122,12 @@ class LateNodes:
     def _update_proxy(self, kernel: Kernel, endpoint: str) -> None:
         if kernel.feed is None or kernel.feed is self._feed:
             self._stop_watching(endpoint)
-        if kernel.feed is self._feed and self.is_late(endpoint):
+        needs_own = self._needs_own_watches(endpoint, self._feed.informers)
+        if kernel.feed is self._feed and needs_own:
             own = self._feed.fork(self._connect(endpoint))
             self._watch(endpoint, own)
             kernel.follow(own)
-        elif endpoint in self._watching and not self.is_late(endpoint) and not self._sim.network.is_down(endpoint):
+        elif endpoint in self._watching and not needs_own and not self._sim.network.is_down(endpoint):
             self._catch_up(kernel)
 
     def _catch_up(self, kernel: Kernel) -> None:
@@ -115,7 +143,7 @@ class LateNodes:
         self._update_all()
 
     def _update_agent(self, kernel: Kernel, endpoint: str) -> None:
-        if not self.is_late(endpoint):
+        if not self._needs_own_watches(endpoint, self._policies.informers):
             self._stop_watching(endpoint)
             kernel.policies = self._policies
         elif endpoint not in self._watching:

@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from kubesim.api.resources import NETWORK_POLICIES
 from kubesim.api.traffic import ANSWERED, LOST, PROXY_CURRENT, PROXY_RULES, PROXY_STALE, Connection, HttpCall
 from kubesim.cluster import SimCluster
 from kubesim.testing import checked_cluster
@@ -172,6 +173,52 @@ async def test_a_partition_freezes_the_rules_of_a_late_node(cluster: SimCluster)
     assert cluster.pod_network.kernels["node-2"].frozen_seconds is not None
     cluster.faults.repair("kube-proxy/node-2", "apiserver")
     await cluster.run_for(1)
+    assert counts(cluster) == [1, 1, 1]
+
+
+async def test_a_healed_partition_leaves_a_late_node_no_back_off(cluster: SimCluster) -> None:
+    await serve(cluster)
+    await start_client(cluster, "node-2")
+    cluster.faults.late_events("network-policy/node-2", 0.01, only="networkpolicies")
+    cluster.faults.partition("node-2", "control-plane")
+    await cluster.run_for(200)
+    cluster.faults.repair("node-2", "control-plane")
+    await cluster.run_for(1)
+    await cluster.apply(DENY_ALL)
+    policies = cluster.pod_network.kernels["node-2"].policies.informers.of(NETWORK_POLICIES)
+    await cluster.run_for(0.005)
+    assert not len(policies)
+    await cluster.run_for(0.01)
+    assert len(policies) == 1
+
+
+@pytest.mark.parametrize("target", ["apiserver", "control-plane"])
+@pytest.mark.parametrize("seed", [1, 7])
+async def test_after_an_outage_a_late_node_catches_up_with_the_others(target: str, seed: int) -> None:
+    async with checked_cluster(seed=seed) as cluster:
+        await serve(cluster)
+        cluster.faults.late_events("kube-proxy/node-2", 0.01, only="services")
+        cluster.faults.crash(target)
+        await cluster.run_for(60)
+        cluster.faults.restart(target)
+        await cluster.run_for(0.5)
+        await cluster.kubectl.run("delete service web")
+        have_rules = {node: [] for node in NODES}
+        for _ in range(1200):
+            await asyncio.sleep(0.05)
+            for node, samples in have_rules.items():
+                samples.append(cluster.pod_network.kernels[node].table.get("default/web") is not None)
+        assert not have_rules["node-2"][-1]
+        assert sum(have_rules["node-2"]) - sum(have_rules["node-1"]) in (0, 1)
+        await cluster.run_for(120)
+        assert cluster.pod_network.kernels["node-2"].is_late
+
+
+async def test_a_latency_does_not_add_the_delay_of_a_slow_node(cluster: SimCluster) -> None:
+    await serve(cluster)
+    cluster.faults.late_events("kube-proxy/node-2", 0.01, only="endpointslices")
+    cluster.faults.slow("node-2", "control-plane", 3)
+    await scale(cluster, 1, 0.02)
     assert counts(cluster) == [1, 1, 1]
 
 
