@@ -41,8 +41,6 @@ class WatchedCluster(SimCluster):
 
     def _served(self, resource: Resource) -> Collection[Stored]:
         objects = super()._served(resource)
-        if self.sim.loop.is_closed():
-            return objects
         assert self.apiserver is not None
         cache = self.apiserver.registries[resource.group, resource.plural].cache
         if cache not in self._subscribed_caches:  # A restarted API server has new caches.
