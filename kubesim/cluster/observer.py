@@ -1,12 +1,15 @@
 """The observer of a simulated cluster, through which a user reads a write as soon as it has returned.
 
+The same holds for the state that a command such as `kubectl wait` has waited for.
+
 Changes are published only at the end of an instant. Until then, reads come from the API server's cache. That sends no
 request and schedules nothing, so the run is the same with and without them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import Protocol
 
 from kubesim.api.resources import RESOURCES, Resource
@@ -14,6 +17,7 @@ from kubesim.api.stored import Stored
 from kubesim.apiserver import ApiServer
 from kubesim.client.client import Client
 from kubesim.client.observer import Observer
+from kubesim.kubectl import Kubectl
 from kubesim.sim import Simulation
 from kubesim.sim.trace import Origin
 
@@ -24,6 +28,7 @@ class ObservedCluster(Protocol):
     """The part of `SimCluster` that its observer needs."""
 
     sim: Simulation
+    kubectl: Kubectl
 
     @property
     def apiserver(self) -> ApiServer | None:
@@ -39,6 +44,8 @@ class ClusterObserver(Observer):
     def __init__(self, cluster: ObservedCluster, client: Client) -> None:
         super().__init__(cluster.sim, client)
         self._cluster = cluster
+        self._awaited_revision = 0  # The last one when a command had waited.
+        cluster.kubectl.around_commands.append(self._following_command)
 
     def unpublished_write(self) -> int:
         """See `Observer`."""
@@ -47,9 +54,10 @@ class ClusterObserver(Observer):
         origins = self.sim.trace.origins
         for revision in range(self.sim.decisions.revision, self.published_revision, -1):
             origin = origins.get(revision)
-            if origin is None or (origin.causes and origin.by != "kubectl"):  # Most writes are reactions.
+            is_awaited = revision <= self._awaited_revision
+            if origin is None or (origin.causes and origin.by != "kubectl" and not is_awaited):  # Most are reactions.
                 continue
-            if self._will_publish(origin.request) and self._cluster.is_user_write(origin):
+            if self._will_publish(origin.request) and (is_awaited or self._cluster.is_user_write(origin)):
                 return revision
         return 0
 
@@ -62,6 +70,13 @@ class ClusterObserver(Observer):
                 self.read_ahead_revision = self.sim.decisions.revision
                 return registry.storage.latest
         return super().current(resource)
+
+    @contextmanager
+    def _following_command(self, _: float) -> Iterator[None]:
+        began_ns = self.sim.loop.now_ns
+        yield
+        if self.sim.loop.now_ns > began_ns:
+            self._awaited_revision = self.sim.decisions.revision
 
     def _will_publish(self, request: str) -> bool:
         """Whether a request such as `patch pods/status` is for a kind that is watched. Every custom kind is."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 import itertools
 import os
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, ExitStack
 from functools import partial
 from pathlib import Path
 
@@ -87,7 +87,8 @@ class Kubectl:
         self.folder = folder or Path()
         self.config = own_config(namespace)
         self.earlier_rules = EarlierRule.NONE
-        self.around_command: Callable[[], AbstractContextManager[None]] = nullcontext  # A test limits its latencies.
+        # For a simulated cluster: each surrounds every command, and gets its --timeout in seconds, or 0.
+        self.around_commands: list[Callable[[float], AbstractContextManager[None]]] = []
         self.make_connection: ConnectionFactory | None = client.make_connection
         if self.make_connection is None and hasattr(client.transport, "access"):
             self.make_connection = partial(_remote_connection, client)
@@ -214,7 +215,9 @@ async def _carry_out(session: Session) -> int:
     outer = USER_COMMAND.get()
     USER_COMMAND.set(UserCommand(" ".join(("kubectl", *command.verb.path)), f"{os.getpid()}-{next(_SESSIONS)}"))
     try:
-        with session.program.around_command():
+        with ExitStack() as stack:
+            for around in session.program.around_commands:
+                stack.enter_context(around(command.seconds("timeout")))
             code: int | None = await function_of(function)(session)
     finally:
         USER_COMMAND.set(outer)

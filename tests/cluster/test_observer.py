@@ -107,3 +107,12 @@ async def test_a_stored_run_reads_only_what_is_published():
     async with cluster:
         await cluster.apply(SETTINGS)
         assert cluster.get("configmaps", "settings") is None
+
+
+async def test_a_read_shows_the_state_that_a_command_has_waited_for(cluster):
+    await cluster.kubectl("run a --image=nginx:1.27")
+    await cluster.kubectl("wait --for=condition=Ready pod/a")
+    assert cluster.count("pods", ready=True) == 1
+    await cluster.kubectl("create deployment web --image=nginx:1.27 --replicas=2")
+    await cluster.kubectl("rollout status deployment/web")
+    always(lambda each: each.count("pods", ready=True) == 3)

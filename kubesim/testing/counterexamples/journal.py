@@ -155,7 +155,7 @@ class JournalingKubectl(Kubectl):
 
     def __init__(self, kubectl: Kubectl, journal: Journal) -> None:
         super().__init__(kubectl.client, kubectl.folder)
-        self.around_command = kubectl.around_command
+        self.around_commands = kubectl.around_commands
         self._journal = journal
 
     async def __call__(self, line: str, **options: Any) -> Output:

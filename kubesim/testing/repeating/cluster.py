@@ -27,6 +27,7 @@ from kubesim.kubectl.command import Command, parse_words
 from kubesim.kubectl.terminal import Terminal
 from kubesim.kubelet import NodeConfig
 from kubesim.sim import Faults
+from kubesim.testing.races.lost_time import LostTime
 from kubesim.testing.repeating.limits import only_simulated, why_no_command, why_no_read
 from kubesim.testing.repeating.visibility import (
     API_SERVICE_LISTS,
@@ -75,6 +76,7 @@ class PortableCluster(ClusterReader):
         self.observer = observer
         self.nodes = nodes
         self.cache_listeners: list[Callable[[], None]] = []  # See `WatchedCluster`.
+        self.lost_time: LostTime | None = None  # Only a simulated run has latencies.
         self.client = Client(GuardedTransport(client.transport, backing), client.name, client.credential)
         self.client.make_connection = lambda login: GuardedConnection(make_connection(login), backing)
         self.client.find_kind = self._find_kind

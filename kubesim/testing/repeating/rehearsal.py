@@ -77,7 +77,8 @@ class Rehearsal(PortableWorld):
         assert connect is not None, "a simulated cluster's client has one"
         cluster = PortableCluster(self, inner.observer, inner.client, connect, inner.nodes, inner.kubectl.folder)
         cluster.cache_listeners = inner.cache_listeners
-        cluster.kubectl.around_command = inner.kubectl.around_command
+        cluster.kubectl.around_commands = inner.kubectl.around_commands
+        cluster.lost_time = inner.lost_time
         cluster.faults.delay_events = self._delay_events
         self._begin_test(cluster)
         return cluster
