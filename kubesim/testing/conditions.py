@@ -215,6 +215,8 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
     check_within(within)
     cluster = present()
     text = what or f"{source_of(cause)} leads to {source_of(effect)}"
+    if (lost_time := getattr(cluster, "lost_time", None)) is not None:  # See `TestedCluster`.
+        lost_time.respect_deadline(within)
     loop = cluster.observer.sim.loop
     due: asyncio.TimerHandle | None = None
     decided = asyncio.Event()

@@ -10,7 +10,8 @@ from kubesim.client.observer import Observer
 from kubesim.history.narration.latencies import format_delay, kind_of_plural
 from kubesim.history.narration.words import plural_of
 from kubesim.sim.latencies import WRITES, Delay, Subject
-from kubesim.testing.races.lost_time import LOST_SECONDS_MAX
+from kubesim.sim.loop import nanoseconds
+from kubesim.testing.races.lost_time import ACTION_SECONDS, LOST_SECONDS_MAX
 from kubesim.testing.tested_cluster import TestedCluster
 
 RACE = "This example fails in a race:"
@@ -38,15 +39,20 @@ def describe_delay(subject: Subject, delay: Delay) -> str:
 
 
 async def may_be_slow(cluster: TestedCluster, error: BaseException) -> bool:
-    """Whether the test has failed directly after a wait, before the cluster had caught up. This advances the time."""
+    """Whether the test has ended a wait and failed before the cluster had caught up. This advances the time."""
     trace = cluster.sim.trace
     last_change = trace.last_change
-    now_ns = cluster.sim.clock.now_ns()
+    recent_ns = cluster.sim.clock.now_ns() - nanoseconds(ACTION_SECONDS)
     is_at_change = any(frame.f_code is Observer.flush.__code__ for frame, _ in walk_tb(error.__traceback__))
-    has_acted = any(each.time_ns == now_ns and cluster.is_user_write(each) for each in trace.origins.values())
-    if is_at_change or has_acted:
+    has_acted = any(each.time_ns >= recent_ns and cluster.is_user_write(each) for each in trace.origins.values())
+    if is_at_change or (has_acted and not cluster.lost_time.was_behind):
         return False
     is_holding = cluster.sim.network.latencies.is_holding
-    cluster.lost_time.stop()
-    await asyncio.sleep(min(LOST_SECONDS_MAX, cluster.lost_time.total_ns / 1e9))
+    await catch_up(cluster)
     return is_holding or trace.last_change is not last_change
+
+
+async def catch_up(cluster: TestedCluster) -> None:
+    """Ends the latencies, and gives the cluster back the time that it has lost."""
+    cluster.lost_time.stop()
+    await asyncio.sleep(min(LOST_SECONDS_MAX, cluster.lost_time.total_ns / 1e9) + ACTION_SECONDS)

@@ -7,6 +7,7 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
 from kubesim.sim import Chance
+from kubesim.sim.fault_targets import NETWORK_AGENTS
 from kubesim.sim.latencies import WRITES, Subject
 from kubesim.sim.trace import HEARTBEAT_REQUESTS
 
@@ -21,7 +22,6 @@ MIXTURE_ODDS = 9  # Each of these values has a chance of one in nine, so most me
 SINGLES_MAX = 20
 MIXTURES_MAX = 20
 NODES_MAX = 10
-SHARED_WATCHERS = ("kube-proxy", "network-policy")  # They watch once for all nodes that are not late.
 # During the first search: the subjects of the examples that have passed.
 SUBJECTS: ContextVar[set[Subject] | None] = ContextVar("kubesim_subjects", default=None)
 
@@ -34,13 +34,12 @@ def subjects_of(cluster: SimCluster) -> set[Subject]:
     nodes = [node.name for node in cluster.nodes]
     processes = set(cluster.faults.targets()).difference(f"kubelet/{node}" for node in nodes[NODES_MAX:])
     subjects: set[Subject] = set()
-    latencies = cluster.sim.network.latencies
-    for name, kind in latencies.watches:
-        if kind in kinds and name in SHARED_WATCHERS:
+    for name, kind in cluster.sim.network.latencies.watches:
+        if kind in kinds and name in NETWORK_AGENTS:
             subjects.update((f"{name}/{node}", kind) for node in nodes[:NODES_MAX])
-        elif kind in kinds and name in processes and name.partition("/")[0] not in SHARED_WATCHERS:
+        elif kind in kinds and name in processes and name.partition("/")[0] not in NETWORK_AGENTS:
             subjects.update([(name, kind), (name, WRITES)])
-    return subjects.difference(latencies.delays_until(cluster.sim.clock.now_ns()))  # The test's own faults stay.
+    return subjects
 
 
 def levels_of(subject: Subject) -> tuple[float, ...]:
@@ -50,15 +49,15 @@ def levels_of(subject: Subject) -> tuple[float, ...]:
 
 def timings_to_try(subjects: Collection[Subject], count_max: int, seed: int) -> list[Timing]:
     """Each watch alone with the longest latency, and then random mixtures. Their number does not depend on `seed`."""
-    singles = _singles(sorted(subjects), min(SINGLES_MAX, count_max // 2))
+    singles = single_timings(subjects, min(SINGLES_MAX, (count_max + 1) // 2))
     mixtures = range(min(MIXTURES_MAX, count_max - len(singles)))
     return [*singles, *(_mixture(sorted(subjects), seed, number) for number in mixtures)]
 
 
-def _singles(subjects: list[Subject], count_max: int) -> list[Timing]:
-    """The same watch of all nodes counts as one. With too many, a timing has several, of different components."""
+def single_timings(subjects: Collection[Subject], count_max: int = SINGLES_MAX) -> list[Timing]:
+    """The longest latency for each watch, on all nodes at once. With too many watches, a timing has several."""
     watches: dict[tuple[str, str], list[Subject]] = {}
-    for name, kind in subjects:
+    for name, kind in sorted(subjects):
         if kind != WRITES:
             watches.setdefault((name.partition("/")[0], kind), []).append((name, kind))
     groups = list(watches.values())

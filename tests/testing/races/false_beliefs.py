@@ -93,4 +93,22 @@ class Cordon(ClusterMachine):
         assert not [pod.name for pod in self.cluster.pods() if pod.object["spec"].get("nodeName")]
 
 
+@settings(max_examples=10, stateful_step_count=2)
+class Impatient(ClusterMachine):
+    """A Deployment has its ReplicaSet directly after the command."""
+
+    @initialize()
+    def create(self):
+        self.kubectl("create deployment web --image=nginx:1.27")
+
+    @rule()
+    def wait_a_second(self):
+        self.wait(1)
+
+    @invariant()
+    def has_a_replica_set(self):
+        assert self.cluster.count("replicasets") == 1
+
+
 TestCordon = Cordon.TestCase
+TestImpatient = Impatient.TestCase

@@ -30,7 +30,7 @@ def run_belief(pytester, name, *options, edit=("", "")):
 @pytest.mark.parametrize(("name", "seed"), full_cases("searches", CASES, in_ci=[("deletion_cost", 0), ("Cordon", 0)]))
 def test_a_false_belief_is_refuted_by_one_late_watch(pytester, name, seed):
     result = run_belief(pytester, name, f"--hypothesis-seed={seed}")
-    lines = ["*This example fails *:", f"*  {SENTENCES[name]}", "*Everything else took no time*"]
+    lines = ["*This example fails in a race:", f"*  {SENTENCES[name]}", "*Everything else took no time*"]
     result.stdout.fnmatch_lines(lines, consecutive=True)
     (saved,) = pytester.path.glob(".kubesim/*/*")
     if name != "own_controller":  # No scenario can run it.
@@ -46,3 +46,8 @@ def test_a_false_belief_is_refuted_by_one_late_watch(pytester, name, seed):
 )
 def test_races_false_turns_the_search_off(pytester, name, edit):
     run_belief(pytester, name, "--hypothesis-seed=0", edit=edit).assert_outcomes(passed=1)
+
+
+def test_an_invariant_that_holds_when_the_cluster_has_caught_up_is_no_race(pytester):
+    result = run_belief(pytester, "Impatient", "--hypothesis-seed=0")
+    result.stdout.fnmatch_lines(["*This example fails with a delay:", "*the wait may be too short."])

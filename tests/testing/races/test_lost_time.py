@@ -7,7 +7,7 @@ import pytest
 
 from kubesim.api.resources import REPLICA_SETS
 from kubesim.sim.latencies import Delay
-from kubesim.testing import always, eventually
+from kubesim.testing import always, eventually, leads_to
 from kubesim.testing.races.report import describe_delay
 from kubesim.testing.world import World
 
@@ -61,6 +61,36 @@ async def test_the_latencies_return_after_a_command_that_has_waited(cluster):
     assert cluster.count(REPLICA_SETS) == 1
 
 
+async def test_a_command_loses_at_most_a_quarter_of_its_timeout(cluster):
+    cluster.lost_time.start(SLOW)
+    await cluster.kubectl("run web --image=nginx")
+    await cluster.kubectl("wait --for=condition=PodScheduled pod/web --timeout=1s")
+    assert cluster.lost_time.total_ns == 0.25e9
+
+
+async def test_a_wait_loses_at_most_a_quarter_of_the_deadline_of_leads_to(cluster):
+    cluster.lost_time.start(SLOW)
+    leads_to(lambda each: each.count("deployments"), lambda each: each.count("pods"), within=1)
+    await cluster.kubectl(CREATE)
+    await cluster.run_for(20)
+    assert cluster.lost_time.total_ns == 0.25e9
+
+
+async def test_a_latency_that_the_test_sets_itself_has_no_limit(cluster):
+    cluster.lost_time.start(SLOW)
+    cluster.faults.late_events("scheduler", 20, only="pods")
+    await cluster.kubectl("run web --image=nginx")
+    await cluster.run_for(19)
+    assert "nodeName" not in cluster.pods()[0].object["spec"]
+
+
+async def too_early_despite_a_write(cluster):
+    await cluster.kubectl(CREATE)
+    await cluster.run_for(2)
+    await cluster.kubectl("expose deployment web --port=80")
+    assert cluster.count("pods", ready=True) == 1
+
+
 async def too_early(cluster):
     await cluster.kubectl(CREATE)
     await cluster.run_for(2)
@@ -81,7 +111,12 @@ async def broken_by_a_change(cluster):
 
 @pytest.mark.parametrize(
     ("body", "first_delay", "is_slow"),
-    [(too_early, "0.5 s", True), (wrong_in_the_end, "1 s", False), (broken_by_a_change, "1 s", False)],
+    [
+        (too_early, "0.5 s", True),
+        (too_early_despite_a_write, "0.5 s", True),
+        (wrong_in_the_end, "1 s", False),
+        (broken_by_a_change, "1 s", False),
+    ],
 )
 def test_a_failure_has_the_applied_delay_and_says_if_the_wait_may_be_too_short(body, first_delay, is_slow):
     with closing(World({"seed": 7, "timing": SLOW})) as world:

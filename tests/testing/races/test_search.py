@@ -4,7 +4,7 @@ import re
 
 import hypothesis
 import pytest
-from hypothesis import assume, given, reproduce_failure, seed, settings
+from hypothesis import assume, example, given, reproduce_failure, seed, settings
 from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 
@@ -42,7 +42,8 @@ class Property:
                 test = decorator(test)
             test()
 
-        search_twice(run, settings(**options))
+        has_examples = any(isinstance(each, example) for each in decorators)
+        search_twice(run, settings(**options), has_explicit_examples=has_examples)
 
     def failure(self, *decorators, **options):
         with pytest.raises(AssertionError) as raised:
@@ -75,6 +76,19 @@ def test_a_discarded_example_does_not_use_up_its_timing():
     picky = Property(lambda size, timing: assume(size == 2) and JOBS in timing)
     picky.failure(seed(SEED), max_examples=8)
     assert picky.runs[-1] == (2, {JOBS: 0.01})
+
+
+def test_a_timing_with_which_every_example_is_rejected_does_not_end_the_search():
+    stuck = Property(lambda _, timing: assume(JOBS not in timing) and PODS in timing)
+    stuck.failure(seed(SEED))
+    assert stuck.runs[-1] == (0, {PODS: 0.01})
+    Property(lambda _, timing: not assume(not timing)).search(seed(SEED), max_examples=2)
+
+
+def test_an_explicit_example_is_tried_with_each_watch():
+    pinned = Property(lambda size, timing: size == 9 and PODS in timing)
+    pinned.failure(example(9), seed(SEED))
+    assert pinned.runs[-1] == (9, {PODS: 1})
 
 
 def test_a_seed_gives_the_same_examples():

@@ -21,13 +21,6 @@ async def test_only_the_watches_of_kinds_that_were_written_can_be_late(cluster):
     assert "pods" not in {what for _, what in subjects}
 
 
-async def test_a_watch_that_the_test_delays_itself_keeps_that_delay(cluster):
-    cluster.faults.late_events("scheduler", 3, only="pods")
-    await cluster.kubectl("run web --image=nginx")
-    await cluster.run_for(5)
-    assert ("scheduler", "pods") not in subjects_of(cluster)
-
-
 def test_each_watch_is_tried_alone_first_and_on_all_nodes_at_once():
     subjects = [each for each in SUBJECTS if each[1] in ("pods", "writes") and each[0] != "mine"]
     assert timings_to_try(subjects, 100, seed=0)[:3] == [
@@ -37,7 +30,7 @@ def test_each_watch_is_tried_alone_first_and_on_all_nodes_at_once():
     ]
 
 
-@given(subjects=st.sets(st.sampled_from(SUBJECTS), min_size=1), count_max=st.integers(2, 100), seed=st.integers(0))
+@given(subjects=st.sets(st.sampled_from(SUBJECTS), min_size=1), count_max=st.integers(1, 100), seed=st.integers(0))
 def test_every_watch_gets_the_longest_latency_within_any_number_of_examples(subjects, count_max, seed):
     timings = timings_to_try(subjects, count_max, seed)
     assert len(timings) == len(timings_to_try(subjects, count_max, 0)) <= min(count_max, 40)
