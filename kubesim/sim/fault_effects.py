@@ -5,6 +5,7 @@ A call that ends a fault is never refused for this reason. A link between two ho
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Sequence
 
 from kubesim.sim.fault_targets import (
@@ -47,6 +48,12 @@ def check_effect(targets: Targets, verb: str, names: Sequence[str]) -> None:
             if (peers := _peers(targets, one)) is not None and other not in peers:
                 valid = describe_names([*peers.difference(targets.unlisted), ANY])
                 raise NoEffectError(other, f'"{one}" exchanges no messages with "{other}"; valid other ends: {valid}.')
+
+
+def check_seconds(seconds: float) -> None:
+    """Raises ValueError unless `late_events` can delay events by that much."""
+    if not 0 <= seconds < math.inf:
+        raise ValueError(f"the delay must be a finite number of seconds from 0, not {seconds}")
 
 
 def check_only(targets: Targets, name: str, only: str, kinds: Collection[str] | None) -> None:

@@ -162,7 +162,6 @@ class ActiveFaults:
         for server in (each for each in self.apiservers if not self.halts(each)):
             links = [fault for peer in (client, *self.members) for fault in self.between(server, peer)]
             found += [fault for fault in links if not _is_cut(fault)]
-            found += self.of("lag", server)
         return found
 
     def latencies(self, client: str) -> list[Record]:

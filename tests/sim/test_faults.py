@@ -7,6 +7,7 @@ import asyncio
 import pytest
 
 from kubesim.sim import CAUSES, Simulation, State, UnknownTargetError
+from kubesim.sim.faults import replaying
 
 
 class World:
@@ -313,3 +314,18 @@ async def test_a_host_that_is_cut_off_from_all_others_still_reaches_its_containe
     sim.faults.partition("node-1", "*")
     assert sim.network.connects("node-1", "podnet/node-1")
     assert not sim.network.connects("apiserver", "podnet/node-1")
+
+
+async def test_other_tasks_are_still_checked_while_a_replayed_fault_waits(sim: Simulation) -> None:
+    faults = World(sim).faults
+
+    async def replay() -> None:
+        with replaying(faults):
+            await asyncio.sleep(2)
+            faults.late_events("later", 1)
+
+    task = asyncio.create_task(replay())
+    await asyncio.sleep(1)
+    with pytest.raises(UnknownTargetError):
+        faults.late_events("later", 1)
+    await task
