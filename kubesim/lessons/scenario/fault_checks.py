@@ -2,24 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Iterator, Sequence
 
+from kubesim.api.extension import METRICS_SERVER, is_metrics_server
+from kubesim.api.meta import field
 from kubesim.api.resources import SERVED
+from kubesim.api.stored import Object
 from kubesim.defaults import SHARED_STORAGE, STORAGE_CLASS, STORAGE_PROVISIONER
+from kubesim.lessons.scenario.defaults import settings_of
 from kubesim.lessons.scenario.faults import is_zero
 from kubesim.lessons.scenario.nodes import node_names
 from kubesim.lessons.scenario.schema import ClusterSpec, Fault, Scenario
 from kubesim.sim.fault_effects import check_effect, check_only
-from kubesim.sim.fault_targets import KUBE_PROXY, POLICY_AGENT, Targets
+from kubesim.sim.fault_targets import NETWORK_AGENTS, Targets
 
 COMPONENTS = ("apiserver", "controller-manager", "scheduler")
-STARTED_BY_OBJECTS = (STORAGE_PROVISIONER, "metrics-server")  # These addons need not be listed.
-WATCHERS_ON_NODES = ("kubelet/", f"{KUBE_PROXY}/", f"{POLICY_AGENT}/")
+WATCHERS_ON_NODES = tuple(f"{program}/" for program in ("kubelet", *NETWORK_AGENTS))
 
 
-def check_fault(scenario: Scenario, fault: Fault, custom_plurals: Callable[[], Collection[str]]) -> None:
-    """Raises UnknownTargetError for an invalid fault, or its subclass NoEffectError."""
+def check_fault(scenario: Scenario, fault: Fault, applied: Callable[[], Sequence[Object]]) -> None:
+    """Raises UnknownTargetError for an invalid fault, or its subclass NoEffectError.
+
+    `applied` returns the objects that the steps apply. They can add a kind, or install metrics-server.
+    """
     known = targets(scenario)
+    if METRICS_SERVER in fault.names and any(map(is_metrics_server, _images_in(applied()))):
+        known = known._replace(late_addons={*known.late_addons, METRICS_SERVER})
     verb = fault.verbs[0]
     may_add_nodes = "cluster-autoscaler" in scenario.spec.cluster.addons
     for name in fault.names:
@@ -30,7 +38,7 @@ def check_fault(scenario: Scenario, fault: Fault, custom_plurals: Callable[[], C
     if fault.only:
         plurals = {each.plural for each in SERVED}
         if fault.only not in plurals:
-            plurals.update(custom_plurals())
+            plurals.update(name for each in applied() if isinstance(name := field(each, "spec.names.plural"), str))
         check_only(known, fault.names[0], fault.only, plurals)
 
 
@@ -48,7 +56,9 @@ def targets(scenario: Scenario) -> Targets:
     processes = [f"{kind}/{machine}" for kinds, machines in on_machines for kind in kinds for machine in machines]
     processes += COMPONENTS[1:] if servers else COMPONENTS
     hosts = [*nodes, *control_plane_hosts(cluster)]
-    addons = {*cluster.addons, *STARTED_BY_OBJECTS} - {STORAGE_CLASS, SHARED_STORAGE}  # These two have no process.
+    addons = set(cluster.addons) - {STORAGE_CLASS, SHARED_STORAGE}  # These two have no process.
+    if settings_of(scenario.spec).default_storage:
+        addons.add(STORAGE_PROVISIONER)
     single_etcd = "" if members else "etcd-0"
     return Targets(hosts, processes, members, single_etcd, has_etcd_leader=bool(members), late_addons=addons)
 
@@ -61,3 +71,13 @@ def control_plane_hosts(cluster: ClusterSpec) -> list[str]:
 def _hosts_of(component: str, replicas: int) -> list[str]:
     """A single replica has no separate host."""
     return [f"{component}-{number}" for number in range(replicas)] if replicas > 1 else []
+
+
+def _images_in(value: object) -> Iterator[str]:
+    """The images at any depth of some manifests, which have not been validated."""
+    if isinstance(value, dict):
+        if isinstance(image := value.get("image"), str):
+            yield image
+        value = list(value.values())
+    for each in value if isinstance(value, list) else ():
+        yield from _images_in(each)

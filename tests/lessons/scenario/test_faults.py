@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from kubesim.addons.catalogue import ADDONS
 from kubesim.api.consent import TRUSTED
 from kubesim.cluster import SimCluster
 from kubesim.lessons.scenario.fault_checks import targets
@@ -91,10 +92,23 @@ async def test_a_step_can_delay_a_component_or_a_kind_that_comes_later(tmp_path)
         ("network-policy/node-1", "pods"),
         ("controller-manager", "widgets"),
     ]
+    install = {"kubectl": "apply -f metrics.yaml"}
+    (tmp_path / "metrics.yaml").write_text("\n---\n".join(map(json.dumps, ADDONS["metrics-server"].objects)))
     steps = [{"fault": {"lateEvents": name, "seconds": 1, "only": only}} for name, only in subjects]
     cluster = {"addons": ["dns", "cluster-autoscaler"]}
-    file = write_scenario(tmp_path, cluster=cluster, steps=[*steps, {"kubectl": "apply -f crd.yaml"}])
+    file = write_scenario(tmp_path, cluster=cluster, steps=[*steps, install, {"kubectl": "apply -f crd.yaml"}])
     assert list((await play(load_scenario(file))).latencies.seconds) == subjects
+
+
+@pytest.mark.parametrize("name", ["metrics-server", "storage-provisioner"])
+async def test_an_addon_that_is_not_enabled_is_refused_in_a_scenario_as_in_its_cluster(tmp_path, name):
+    steps = [{"fault": {"lateEvents": name, "seconds": 1}}]
+    with pytest.raises(ScenarioError, match="unknown fault target"):
+        load_scenario(write_scenario(tmp_path, cluster={"defaultStorage": False}, steps=steps))
+    async with SimCluster(1, default_storage=False) as cluster:
+        with pytest.raises(UnknownTargetError):
+            cluster.faults.late_events(name, 1)
+    load_scenario(write_scenario(tmp_path, cluster={"addons": [name]}, steps=steps))
 
 
 def test_a_wrong_only_is_an_error_of_the_scenario(tmp_path):
