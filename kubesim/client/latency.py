@@ -17,7 +17,7 @@ async def hold_write(sim: Simulation, source: str, request: Request) -> None:
     """Waits as long as a write of `source` takes."""
     latencies = sim.network.latencies
     if (source, WRITES) in latencies.seconds and request.resource.plural not in PROMPT_WRITES:
-        with traced_write(sim.trace, source, request):
+        with traced_write(sim, source, request):
             await latencies.hold((source, WRITES), sim.loop.now_ns, sim.trace.now_ns)
 
 
@@ -29,7 +29,7 @@ async def hold_events(sim: Simulation, subject: Subject, events: Sequence[WatchE
     latencies = sim.network.latencies
     written_ns = _written_ns(sim, events[0])
     if written_ns is not None and latencies.due_ns(subject, written_ns) > sim.loop.now_ns:
-        with traced_events(sim.trace, subject, events):
+        with traced_events(sim, subject, events):
             await latencies.hold(subject, written_ns, sim.trace.now_ns)
     for count, event in enumerate(events[1:], 1):
         written_ns = _written_ns(sim, event)

@@ -8,11 +8,14 @@ import pytest
 from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
+from kubesim.addons import Addons
+from kubesim.addons.catalogue import ADDONS
 from kubesim.api.resources import CONFIG_MAPS, PODS
 from kubesim.client.informer import Informers
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.lessons.scenario import load_scenario, run_scenario
-from kubesim.presentation.figures.late_watches import Difference
+from kubesim.presentation.figures.late_watches import Difference, difference_of
+from kubesim.presentation.picture.actors import USER_AGENTS
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.sim import Tasks, run
 from kubesim.testing.world import World
@@ -28,14 +31,14 @@ def _in_empty_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def fail_with(timing, body):
+def fail_with(timing, body, **options):
     """Returns the notes of the failure, whose counterexample is saved."""
 
     @settings(phases=[Phase.explicit], deadline=None)
     @example(None)
     @given(st.none())
     def belief(_):
-        world = World({"seed": 7, "timing": timing})
+        world = World({"seed": 7, "timing": timing, **options})
         try:
             world.run(body(world.cluster))
         except AssertionError as error:
@@ -49,8 +52,8 @@ def fail_with(timing, body):
     return "\n".join(failure.value.__notes__)
 
 
-def stops_after(timing, body, *, is_scenario=True):
-    notes = fail_with(timing, body)
+def stops_after(timing, body, *, is_scenario=True, **options):
+    notes = fail_with(timing, body, **options)
     assert (SAVED / "scenario.yaml").exists() == is_scenario, notes
     if is_scenario:
         recording = io.BytesIO()
@@ -273,3 +276,108 @@ def test_a_write_that_has_not_arrived_is_named_by_its_request():
 
     say = stops_after({("scheduler", "writes"): 0.05}, body)[-2].words.say
     assert say == "The request `create pods/binding` of the scheduler had not arrived when the test failed."
+
+
+def test_of_several_stale_nodes_the_one_that_gets_the_pod_is_named():
+    async def body(cluster):
+        await cluster.kubectl("cordon node-1 node-2 node-3")
+        await cluster.kubectl("run web --image=nginx:1.27")
+        await cluster.run_for(10)
+        assert not cluster.pods()[0].object["spec"].get("nodeName")
+
+    say = stops_after({("scheduler", "nodes"): 0.01}, body)[-2].words.say
+    assert "Node node-2 without" in say
+    assert say.endswith("bound Pod A to node-2.")
+
+
+async def expose_and_request(cluster):
+    await cluster.kubectl("create deployment web --image=nginx:1.27")
+    await cluster.run_for(20)
+    await cluster.kubectl("expose deployment web --port=80")
+    await cluster.apply(client("http://web"))
+    await cluster.run_for(10)
+    assert "lost" not in await cluster.client.logs("client")
+
+
+def test_a_request_that_fails_during_the_delay_of_any_component_is_shown():
+    words = stops_after({("dns", "services"): 1}, expose_and_request, addons=["dns"])[-2].words
+    assert "Meanwhile, a request from node-2 to `web` failed (NXDOMAIN)." in words.say
+    assert "Also" not in words.note
+
+
+def test_a_request_that_fails_shortly_after_the_delay_is_shown():
+    words = stops_after({(MANAGER, "services"): 0.1}, expose_and_request, nodes=1)[-2].words
+    assert "Shortly afterwards, a request from node-1 to `web` failed" in words.say
+    assert "Also" not in words.note
+
+
+def test_a_pod_whose_name_is_used_again_keeps_its_letter():
+    async def body(cluster):
+        await cluster.kubectl("run db --image=nginx:1.27")
+        await cluster.run_for(20)
+        await cluster.kubectl("delete pod db --force --grace-period=0")
+        await cluster.kubectl("run db --image=nginx:1.28")
+        await cluster.run_for(0.5)
+        assert cluster.count("pods", ready=True) == 1
+
+    stops = stops_after({("kubelet/node-1", "pods"): 1}, body, nodes=1)
+    assert "Pod `db`" in stops[-2].words.say
+    assert stops[-2].words.say.endswith("Meanwhile, the test created Pod B.")
+    state = titled(stops, "A stale cache").frames[-1].state
+    assert (state.slots[0].stored.letter, state.slots[0].cached.letter) == ("B", "A")
+    assert state.difference.name == "UID"
+
+
+@pytest.mark.parametrize(
+    ("status", "name"),
+    [
+        ("Ready", "status"),
+        ({"conditions": ["Ready"]}, "status.conditions[0]"),
+        ({"conditions": {"state": "Ready"}}, "status.conditions.state"),
+        ({"conditions": [{"type": "Synced", "status": "Ready"}]}, "condition Synced"),
+    ],
+)
+def test_the_status_of_a_custom_object_can_have_any_shape(status, name):
+    widget = {"kind": "Widget", "metadata": {"name": "w"}}
+    assert difference_of(widget | {"status": status}, widget) == Difference(name, "Ready", "(unset)")
+
+
+@pytest.mark.parametrize(
+    ("only", "seconds", "end"),
+    [("pods", 1, "had not arrived when the watch ended."), ("writes", 0.05, "had not arrived when it was canceled.")],
+)
+def test_a_message_that_is_held_when_its_component_crashes_has_not_arrived(only, seconds, end):
+    async def body(cluster):
+        await cluster.kubectl("run web --image=nginx:1.27")
+        await cluster.run_for(0.02)
+        cluster.faults.crash("scheduler")
+        await cluster.run_for(5)
+        assert cluster.pods()[0].object["spec"].get("nodeName")
+
+    assert end in stops_after({("scheduler", only): seconds}, body)[-2].words.say
+
+
+def test_the_slow_write_of_an_addon_is_recognized_by_its_user_agent():
+    async def body(cluster):
+        await cluster.run_for(30)
+        await cluster.kubectl("create ingress web --rule=/=web:80 --class=nginx")
+        await cluster.run_for(90)
+        assert not cluster.count("ingresses")
+
+    say = stops_after({("ingress", "writes"): 0.05}, body, addons=["ingress"])[-2].words.say
+    assert "to update the status of Ingress web took 0.05 s" in say
+
+
+async def test_the_table_of_user_agents_has_the_names_that_the_addons_use(cluster, monkeypatch):
+    clients = []
+    create = cluster.client_for
+
+    def client_for(name, *args, **options):
+        clients.append((name, create(name, *args, **options)))
+        return clients[-1][1]
+
+    monkeypatch.setattr(cluster, "client_for", client_for)
+    for name in ADDONS:
+        await Addons(cluster).enable(name)
+    await cluster.run_for(1)
+    assert {name: each.name for name, each in clients if each.name != name} == USER_AGENTS

@@ -5,19 +5,24 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 from kubesim.api.meta import field
 from kubesim.api.services import is_endpoint_ready
 from kubesim.api.stored import Object
+from kubesim.api.wire import DELETED
 from kubesim.client.delay_tracing import DELAY_BEGAN, DELAY_ENDED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.cluster_state import ClusterState, View, key_of, kind_of
+from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of
 from kubesim.sim import Record
 
 LATE_WATCH = "late-watch"  # In the `show` of a stop whose actor is the client, and whose first object is stale.
 LATE_PODS_MAX = 3  # The difference takes the room of the others.
 WRITES_MAX = 2000
 UNSET = "(unset)"
+UID = "UID"  # The difference between two objects with the same name.
+UID_CHARACTERS = 8
 BOOKKEEPING = ("resourceVersion", "generation", "managedFields", "kubectl.kubernetes.io/last-applied-configuration")
 
 
@@ -36,12 +41,15 @@ class LateWatches:
         self._cluster = cluster
         self._held: dict[tuple[str, str], list[int]] = {}  # The revisions, by client and kind.
         self._writes: deque[Write] = deque(maxlen=WRITES_MAX)
+        self._deleted: deque[tuple[str, str]] = deque(maxlen=WRITES_MAX)  # The UID and the letter of each Pod.
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
         source = moment.source
         if isinstance(source, Write):
             self._writes.append(source)
+            if source.change.verb == DELETED and (letter := self._cluster.letter_of(key_of(source))):
+                self._deleted.append((source.change.new.uid, letter))
         elif isinstance(source, Record) and source.event in (DELAY_BEGAN, DELAY_ENDED) and "kind" in source.fields:
             held = self._held.setdefault((source.fields["by"], source.fields["kind"]), [])
             revision = source.fields["revisions"][0]
@@ -50,6 +58,11 @@ class LateWatches:
             elif revision in held:
                 held.remove(revision)
 
+    def pod_view(self, key: str, pod: Object) -> PodView:
+        """A deleted Pod keeps its letter, also if a new Pod has its name."""
+        view = self._cluster.pod_view(key, pod)
+        return replace(view, letter=dict(self._deleted).get(pod["metadata"].get("uid"), view.letter))
+
     def writes_to(self, keys: tuple[str, ...]) -> list[Write]:
         """The recent writes to some objects of one kind."""
         kind = kind_of(keys[0])
@@ -57,7 +70,7 @@ class LateWatches:
 
     def delivered(self, client: str, keys: tuple[str, ...], record: Record) -> list[Write]:
         """The write to one of some objects that a record delivers to a client."""
-        is_own = record.event == DELAY_ENDED and record.fields["by"] == client
+        is_own = record.event == DELAY_ENDED and record.fields["by"] == client and "is_lost" not in record.fields
         revisions = record.fields.get("revisions", [])[:1] if is_own else []
         return [each for each in self.writes_to(keys) if each.change.revision in revisions] if revisions else []
 
@@ -89,6 +102,9 @@ def cached_before(client: str, write: Write) -> Object | None:
 
 def difference_of(stored: Object, cached: Object) -> Difference | None:
     """The most telling field in which two versions of an object differ."""
+    stored_uid, cached_uid = (each["metadata"].get("uid", "") for each in (stored, cached))
+    if stored_uid != cached_uid:
+        return Difference(UID, stored_uid[:UID_CHARACTERS], cached_uid[:UID_CHARACTERS])
     new = dict(_fields_of(stored))
     old = dict(_fields_of(cached))
     for path in sorted(new | old, key=lambda each: (each[0], each[1].count("."))):
@@ -111,11 +127,20 @@ def _fields_of(obj: Object) -> Iterator[tuple[tuple[int, str], str]]:
         entries = (metadata.pop(name, None) or {}).items()
         yield from (((2, f"{name[:-1]} {key}"), value) for key, value in entries if key not in BOOKKEEPING)
     yield from (((3, path), value) for path, value in _leaves({"metadata": metadata}))
-    status = {name: value for name, value in (obj.get("status") or {}).items() if name != "conditions"}
+    yield from _fields_of_status(obj.get("status"))
+
+
+def _fields_of_status(status: object) -> Iterator[tuple[tuple[int, str], str]]:
+    """The status of a custom object can have any shape, and so can its conditions."""
+    if isinstance(status, dict) and isinstance(conditions := status.get("conditions"), list):
+        others = []
+        for each in conditions:
+            if isinstance(each, dict) and isinstance(name := each.get("type"), str):
+                yield (5 if name == "Ready" else 6, f"condition {name}"), str(each.get("status"))
+            else:
+                others.append(each)
+        status = {**status, "conditions": others}
     yield from (((4 if path == "status.phase" else 7, path), value) for path, value in _leaves({"status": status}))
-    for condition in field(obj, "status.conditions") or ():
-        name = condition.get("type")
-        yield (5 if name == "Ready" else 6, f"condition {name}"), str(condition.get("status"))
 
 
 def _leaves(value: object, path: str = "") -> Iterator[tuple[str, str]]:

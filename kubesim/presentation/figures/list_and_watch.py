@@ -218,7 +218,7 @@ class ListAndWatchFigure(Figure):
         cache = self._cache
         if LATE_WATCH in focus.shown:
             writes = self._late.delivered(focus.actor, focus.objects, record) if isinstance(record, Record) else ()
-            return [self._event_message(each.change.verb, key_of(each), each.change.revision) for each in writes]
+            return list(map(self._late_message, writes))
         if not isinstance(record, Record) or not cache.is_own(record):
             return ()
         fields = record.fields
@@ -233,11 +233,16 @@ class ListAndWatchFigure(Figure):
         if record.event == WATCH_ENDED and fields["code"] == HTTPStatus.GONE:
             return (Message("response", "error", "410 Gone"),)
         if record.event == WATCH_EVENT and (fields["type"] == BOOKMARK or not is_of_system(cache.key)):
-            return (self._event_message(fields["type"], cache.key, fields["revision"]),)
+            return (self._event_message(fields["type"], self.cluster.letter_of(cache.key), fields["revision"]),)
         return ()
 
-    def _event_message(self, type_: str, key: str, revision: int) -> Message:
-        event = f"{type_} {self.cluster.letter_of(key)}".strip()
+    def _late_message(self, write: Write) -> Message:
+        change = write.change
+        letter = self._late.pod_view(key_of(write), change.object).letter if change.kind == "Pod" else ""
+        return self._event_message(change.verb, letter, change.revision)
+
+    def _event_message(self, type_: str, letter: str, revision: int) -> Message:
+        event = f"{type_} {letter}".strip()
         return Message("event", "watch", f"{event}, {revision}")
 
     @override
@@ -323,7 +328,7 @@ class ListAndWatchFigure(Figure):
         is_pod = kind_of(first) == "Pod"
 
         def view(key: str, obj: Object | None) -> PodView | None:
-            return cluster.pod_view(key, obj) if obj and is_pod else None
+            return self._late.pod_view(key, obj) if obj and is_pod else None
 
         pods = sorted(keys, key=lambda key: (key != first, key)) if is_pod else []
         changes = [each for each in writes if not each.change.initial][-CHANGES_MAX:]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import cache
 
+from kubesim.api.extension import CUSTOM_METRICS_ADAPTER
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.controllers.controller import Controller
 from kubesim.controllers.manager import ALLOCATING_CONTROLLERS
@@ -19,6 +20,11 @@ CLIENTS = "clients"  # kubectl, addons and users' programs. Each is drawn under 
 
 NODE_AGENTS = ("kubelet", "kube-proxy", "runtime")
 NOT_DRAWN = ("", "fault", "registry")
+# The addons whose writes have another name than their process.
+USER_AGENTS = {
+    "custom-metrics": CUSTOM_METRICS_ADAPTER, "dns": "coredns", "ingress": "ingress-nginx-controller",
+    "network-disk": "disk-csi-controller",
+}  # fmt: skip
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
 
 

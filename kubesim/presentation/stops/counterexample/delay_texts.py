@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api.meta import field
+from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.decision_text import short_name
 from kubesim.history.narration.latencies import format_delay
@@ -15,41 +16,44 @@ from kubesim.history.narration.words import plural_of
 from kubesim.history.recording.moments import Write
 from kubesim.phrases import join_names
 from kubesim.presentation.figures.cluster_state import key_of
-from kubesim.presentation.figures.late_watches import UNSET, cached_before, difference_of
+from kubesim.presentation.figures.late_watches import UID, UNSET, cached_before, difference_of
 from kubesim.presentation.stops.counterexample.delays import Delay, Event, is_by_test
+from kubesim.presentation.stops.counterexample.pod_names import PodNames
 from kubesim.presentation.stops.counterexample.reads import format_value
 from kubesim.presentation.stops.news_text import describe_actor
 from kubesim.sim import Record
 from kubesim.sim.latencies import WRITES
 
 OTHERS_MAX = 2
-NOT_ARRIVED = "had not arrived when the test failed"
 TENSES = {"create": "created", "delete": "deleted", "bind": "bound", "update": "updated"}
 
 
-def describe_moment(delay: Delay, first_missed: Write | None) -> tuple[str, list[str], list[str]]:
+def describe_moment(delay: Delay, first_missed: Write | None, names: PodNames) -> tuple[str, list[str], list[str]]:
     """The title, the sentences and the note of its stop. `first_missed` is the first write that a cache lacks."""
-    sequel = [f"Meanwhile, {each}." for each in _describe_event(delay.meanwhile, is_past=False)]
-    late = f"is {format_delay(delay.seconds)} late" if delay.has_arrived else "does not arrive before the test fails"
+    sequel = [f"Meanwhile, {each}." for each in _describe_event(delay.meanwhile, names, is_past=False)]
+    end = ("it is canceled" if delay.only == WRITES else "the watch ends") if delay.is_lost else "the test fails"
+    late = f"is {format_delay(delay.seconds)} late" if delay.has_arrived else f"does not arrive before {end}"
     late += ", because kubesim delays it."
     if first_missed is None or delay.write is None:
-        return "A slow write", [f"The {_name_request(delay)} is under way."], [f"It {late}", *sequel]
-    staleness = _describe_staleness(delay.component, delay.write, first_missed, is_past=False)
+        return "A slow write", [f"The {_name_request(delay, names)} is under way."], [f"It {late}", *sequel]
+    staleness = _describe_staleness(delay.component, delay.write, first_missed, names, is_past=False)
     say = f"The cache of {_name(delay.component)} {staleness}."
     return "A stale cache", [say], [f"The watch event {late}", *sequel]
 
 
-def describe_cause(delays: Sequence[Delay], first_missed: Write | None) -> list[str]:
+def describe_cause(delays: Sequence[Delay], first_missed: Write | None, names: PodNames) -> list[str]:
     """The first delay in full, and a few others briefly."""
     first, *others = delays
     if first_missed is None or first.write is None:
-        sentences = [f"The {_describe_briefly(first)}."]
+        sentences = [f"The {_describe_briefly(first, names)}."]
     else:
-        staleness = _describe_staleness(first.component, first.write, first_missed, is_past=True)
-        arrival = f"arrived {format_delay(first.seconds)} late" if first.has_arrived else NOT_ARRIVED
+        staleness = _describe_staleness(first.component, first.write, first_missed, names, is_past=True)
+        arrival = f"arrived {format_delay(first.seconds)} late" if first.has_arrived else _describe_absence(first)
         sentences = [f"The cache of {_name(first.component)} was stale: it {staleness}.", f"The watch event {arrival}."]
-    sentences += [f"Meanwhile, {each}." for each in _describe_event(first.meanwhile, is_past=True)]
-    sentences += [f"Also, the {_describe_briefly(each)}." for each in others[:OTHERS_MAX]]
+    sentences += [f"Meanwhile, {each}." for each in _describe_event(first.meanwhile, names, is_past=True)]
+    if first.sequel is not None:
+        sentences += [f"Shortly afterwards, {each}." for each in _describe_event(first.sequel, names, is_past=True)]
+    sentences += [f"Also, the {_describe_briefly(each, names)}." for each in others[:OTHERS_MAX]]
     return [*sentences, "Further messages were late too."] if others[OTHERS_MAX:] else sentences
 
 
@@ -62,24 +66,37 @@ def describe_origin(delays: Sequence[Delay]) -> str:
     )
 
 
-def _describe_briefly(delay: Delay) -> str:
+def _describe_absence(delay: Delay) -> str:
+    if not delay.is_lost:
+        return "had not arrived when the test failed"
+    return f"had not arrived when {'it was canceled' if delay.only == WRITES else 'the watch ended'}"
+
+
+def _describe_briefly(delay: Delay, names: PodNames) -> str:
+    absence = _describe_absence(delay)
     seconds = format_delay(delay.seconds)
     if delay.only == WRITES or delay.write is None:
-        return f"{_name_request(delay)} {f'took {seconds}' if delay.has_arrived else NOT_ARRIVED}"
+        return f"{_name_request(delay, names)} {f'took {seconds}' if delay.has_arrived else absence}"
     client = _name(delay.component)
-    outcome = f"reached {client} {seconds} late" if delay.has_arrived else f"to {client} {NOT_ARRIVED}"
-    return f"watch event for {short_name(key_of(delay.write))} {outcome}"
+    outcome = f"reached {client} {seconds} late" if delay.has_arrived else f"to {client} {absence}"
+    return f"watch event for {_name_object(delay.write, delay.write.change.new, names)} {outcome}"
 
 
-def _name_request(delay: Delay) -> str:
+def _name_object(write: Write, version: Stored, names: PodNames) -> str:
+    """`version` may be of an earlier object with the name of the written one."""
+    name = names.of(version)
+    return short_name(key_of(write)) if name == version.name else f"Pod {name}"
+
+
+def _name_request(delay: Delay, names: PodNames) -> str:
     if delay.write is None:
         return f"request {_code(delay.request)} of {_name(delay.component)}"
-    return f"request of {_writer(delay.write)} to {_describe_writes([delay.write])}"
+    return f"request of {_writer(delay.write)} to {_describe_writes([delay.write], names)}"
 
 
-def _describe_staleness(client: str, write: Write, first_missed: Write, *, is_past: bool) -> str:
+def _describe_staleness(client: str, write: Write, first_missed: Write, names: PodNames, *, is_past: bool) -> str:
     """What a cache shows of an object, beside what `write` has stored."""
-    name = short_name(key_of(write))
+    name = _name_object(write, first_missed.change.new, names)
     has, shows, does = ("had", "showed", "did") if is_past else ("has", "shows", "does")
     if (old := cached_before(client, first_missed)) is None:
         creator = "that component" if first_missed.origin.by == client else _writer(first_missed)
@@ -90,6 +107,8 @@ def _describe_staleness(client: str, write: Write, first_missed: Write, *, is_pa
     difference = difference_of(write.change.object, old)
     if difference is None:
         return f"still {has} an earlier version of {name}"
+    if difference.name == UID:
+        return f"still {has} {name}, while the API server {has} a new {write.change.kind} with the same name"
     if difference.name == "deletionTimestamp":
         return f"{does} not show yet that {_writer(write)} {has} deleted {name}"
     if difference.cached == UNSET:
@@ -107,32 +126,32 @@ def _name_value(name: str, value: str) -> str:
     return _code(f"{name}: {format_value(value)}")
 
 
-def _describe_event(event: Event, *, is_past: bool) -> list[str]:
+def _describe_event(event: Event, names: PodNames, *, is_past: bool) -> list[str]:
     """A clause, unless nothing has happened."""
     if event.request is not None:
-        return [_describe_request(event.request, is_past=is_past)]
+        return [_describe_request(event.request, event.place, names, is_past=is_past)]
     if not event.writes:
         return []
-    verb, _, rest = _describe_writes(event.writes).partition(" ")
+    verb, _, rest = _describe_writes(event.writes, names).partition(" ")
     return [f"{_writer(event.writes[0])} {TENSES[verb] if is_past else f'{verb}s'} {rest}"]
 
 
-def _describe_request(record: Record, *, is_past: bool) -> str:
+def _describe_request(record: Record, place: int, names: PodNames, *, is_past: bool) -> str:
     path = record.fields["hops"]
     request = f"a request from {path['node']} to {_code(path.get('host', ''))}"
-    pod = f"Pod {path['pod'].rpartition('/')[2]}" if path.get("pod") else ""
+    pod = f"Pod {names.at(path['pod'], place)}" if path.get("pod") else ""
     if not path.get("has_failed"):
         return f"{request} {'reached' if is_past else 'reaches'} {pod or 'its target'}"
     target = f" at {_code(path['target'])}" if path.get("target", path.get("host")) != path.get("host") else ""
     return f"{request} {'failed' if is_past else 'fails'}{f' at {pod}' if pod else target} ({path.get('status')})"
 
 
-def _describe_writes(writes: Sequence[Write]) -> str:
+def _describe_writes(writes: Sequence[Write], names: PodNames) -> str:
     """`delete Pods a and b`: the writes that are like the first."""
     first = writes[0]
     alike = [each for each in writes if (_verb_of(each), each.change.kind) == (_verb_of(first), first.change.kind)]
-    names = list(dict.fromkeys(each.change.new.name for each in alike))
-    objects = f"{first.change.kind if len(names) == 1 else plural_of(first.change.kind)} {join_names(names)}"
+    written = list(dict.fromkeys(names.of(each.change.new) for each in alike))
+    objects = f"{first.change.kind if len(written) == 1 else plural_of(first.change.kind)} {join_names(written)}"
     if _verb_of(first) == "bind":
         nodes = dict.fromkeys(field(each.change.object, "spec.nodeName") for each in alike)
         return f"bind {objects} to {join_names(nodes)}"

@@ -20,15 +20,16 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import key_of
 from kubesim.presentation.figures.late_watches import selects
-from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, component_of
+from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, USER_AGENTS, component_of
 from kubesim.presentation.picture.entries import is_of_system
 from kubesim.presentation.stops.counterexample.relevance import Relevance
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
 from kubesim.sim import Record
+from kubesim.sim.fault_targets import KUBE_PROXY, NETWORK_AGENTS
 from kubesim.sim.latencies import WRITES
 
 RECONCILE_PAUSE_SECONDS_MAX = 1.0  # Between two writes with the same causes, for example because of a rate limit.
-NETWORK_AGENTS = ("kube-proxy", "network-policy")
+SEQUEL_SECONDS_MAX = 5.0  # After the end of a delay. A lost request is recorded when it times out.
 
 
 class Weight(IntEnum):
@@ -56,11 +57,13 @@ class Delay(NamedTuple):
     only: str
     write: Write | None  # A slow write has none if it has not arrived, or the API server has refused it.
     began: int  # The index of the moment since which it was under way.
-    ended: int  # The index of its arrival, or else the number of moments.
-    seconds: float  # Until its arrival, or else until the end.
+    ended: int  # The index of its arrival or its loss, or else the number of moments.
+    seconds: float  # Until then.
     has_arrived: bool
     request: str = ""  # Of a slow write: `create pods/binding`.
     meanwhile: Event = Event(0)
+    is_lost: bool = False  # Its watch has ended before it was due, or its request was canceled.
+    sequel: Event | None = None  # A request that has failed shortly after it.
 
 
 class Hold(NamedTuple):
@@ -69,6 +72,7 @@ class Hold(NamedTuple):
     record: Record
     began: int
     ended: int
+    is_lost: bool = False
 
 
 class Delays:
@@ -95,7 +99,7 @@ class Delays:
             events = sorted(self._events(component, only), key=lambda each: each.place)
             paired = (delay._replace(meanwhile=event) for delay in delays for event in _during(delay, events))
             if best := max(chain(delays, paired), key=self._rank, default=None):
-                found.append(_with_similar_events(best, events))
+                found.append(self._with_failed_request(_with_similar_events(best, events)))
         return sorted(found, key=lambda each: (each.only != WRITES, self._rank(each)), reverse=True)
 
     def watched_by(self, delay: Delay) -> set[str]:
@@ -116,20 +120,38 @@ class Delays:
         by_test = write is not None and is_by_test(write)
         is_notable = event.weight > Weight.STATUS
         acted_on = max((self._relevance.of_object(key_of(each)) for each in event.writes), default=0)
+        nodes = [field(each.change.object, "spec.nodeName") for each in event.writes if each.change.kind == "Pod"]
         return (
             write is None or not is_of_system(key_of(write)),
             by_test and event.weight is Weight.ACTION,
             delay.ended > self._last_edit,
             event.weight if is_notable else 0,
             acted_on if is_notable else 0,
+            write is not None and write.change.kind == "Node" and write.change.new.name in nodes,
             by_test,
-            not delay.has_arrived,
+            not (delay.has_arrived or delay.is_lost),
             write is not None and not _is_status(write),
             round(delay.seconds, 3),
             event.weight,
             event.place,
             -delay.began,
         )
+
+    def _with_failed_request(self, delay: Delay) -> Delay:
+        """Without an action, the best sign is a request that begins to fail during the delay or shortly after it."""
+        if delay.meanwhile.weight is Weight.ACTION:
+            return delay
+        latest_seconds = self._moments[delay.began].seconds + delay.seconds + SEQUEL_SECONDS_MAX
+        failing: dict[tuple[object, object], bool] = {}  # When the delay began, by node and destination.
+        for index, record in self._program_requests():
+            path = record.fields["hops"]
+            ends = path.get("node"), path.get("host")
+            if index < delay.began:
+                failing[ends] = bool(path.get("has_failed"))
+            elif path.get("has_failed") and not failing.get(ends) and self._moments[index].seconds <= latest_seconds:
+                event = Event(index, Weight.ACTION, request=record)
+                return delay._replace(meanwhile=event) if index < delay.ended else delay._replace(sequel=event)
+        return delay
 
     def _holds_of(self, component: str, only: str) -> list[Hold]:
         return [
@@ -146,26 +168,28 @@ class Delays:
         watched = self._watched(holds)
         for index, write in self._writes.items():
             if key_of(write) in watched and selects(component, write.change.object):
-                ended = max((each.ended for each in holds if each.began < index < each.ended), default=0)
-                yield from self._delay(component, only, write, index, ended) if ended else ()
+                ahead = (each for each in holds if each.began < index < each.ended)
+                if last := max(ahead, key=attrgetter("ended"), default=None):
+                    yield from self._delay(component, only, write, last._replace(began=index))
 
     def _slow_writes(self, component: str) -> Iterator[Delay]:
         stored = {hold.began: self._writes[index] for index, hold in self._slow.items()}
         for hold in self._holds_of(component, WRITES):
-            for delay in self._delay(component, WRITES, stored.get(hold.began), hold.began, hold.ended):
+            for delay in self._delay(component, WRITES, stored.get(hold.began), hold):
                 yield delay._replace(request=hold.record.fields["request"])
 
-    def _delay(self, component: str, only: str, write: Write | None, began: int, ended: int) -> Iterator[Delay]:
-        has_arrived = ended < len(self._moments)
-        seconds = (self._moments[ended].seconds if has_arrived else self._end) - self._moments[began].seconds
+    def _delay(self, component: str, only: str, write: Write | None, hold: Hold) -> Iterator[Delay]:
+        has_ended = hold.ended < len(self._moments)
+        has_arrived = has_ended and not hold.is_lost
+        seconds = (self._moments[hold.ended].seconds if has_ended else self._end) - self._moments[hold.began].seconds
         if seconds > SAME_INSTANT_SECONDS or not has_arrived:
-            yield Delay(component, only, write, began, ended, seconds, has_arrived)
+            yield Delay(component, only, write, hold.began, hold.ended, seconds, has_arrived, is_lost=hold.is_lost)
 
     def _match_slow_writes(self) -> Iterator[tuple[int, Hold]]:
         """A write is stored in the instant in which its delay ends, unless the API server refuses it."""
         arrivals: dict[tuple[float, str], list[Hold]] = {}
         for hold in self._holds:
-            if "request" in hold.record.fields and hold.ended < len(self._moments):
+            if "request" in hold.record.fields and hold.ended < len(self._moments) and not hold.is_lost:
                 arrivals.setdefault((self._moments[hold.ended].seconds, hold.record.fields["request"]), []).append(hold)
         for index, write in self._writes.items():
             holds = arrivals.get((self._moments[index].seconds, write.origin.request), [])
@@ -218,14 +242,18 @@ class Delays:
         pods = {
             each.change.new.key for each in self._writes.values() if field(each.change.object, "spec.nodeName") == node
         }
+        for index, record in self._program_requests():
+            path = record.fields["hops"]
+            is_from_node = node == (path.get("entry") or path.get("node"))
+            if program == KUBE_PROXY and is_from_node and path.get("port"):
+                yield Event(index, Weight.ACTION if path.get("has_failed") else Weight.OTHER, request=record)
+            elif program != KUBE_PROXY and path.get("port") and (is_from_node or path.get("pod") in pods):
+                yield Event(index, Weight.ACTION, request=record)
+
+    def _program_requests(self) -> Iterator[tuple[int, Record]]:
         for index, moment in enumerate(self._moments):
             if isinstance(record := moment.source, Record) and record.event == PROGRAM_REQUEST:
-                path = record.fields["hops"]
-                is_from_node = node == (path.get("entry") or path.get("node"))
-                if program == "kube-proxy" and is_from_node and path.get("port"):
-                    yield Event(index, Weight.ACTION if path.get("has_failed") else Weight.OTHER, request=record)
-                elif program != "kube-proxy" and path.get("port") and (is_from_node or path.get("pod") in pods):
-                    yield Event(index, Weight.ACTION, request=record)
+                yield index, record
 
 
 def _holds_of(moments: Sequence[Moment]) -> list[Hold]:
@@ -235,9 +263,12 @@ def _holds_of(moments: Sequence[Moment]) -> list[Hold]:
         if isinstance(record := moment.source, Record) and record.event == DELAY_BEGAN:
             unfinished.setdefault(str(record.fields), []).append(len(holds))
             holds.append(Hold(record, index, len(moments)))
-        elif isinstance(record, Record) and record.event == DELAY_ENDED and unfinished.get(str(record.fields)):
-            place = unfinished[str(record.fields)].pop(0)
-            holds[place] = holds[place]._replace(ended=index)
+        elif isinstance(record, Record) and record.event == DELAY_ENDED:
+            fields = dict(record.fields)
+            is_lost = fields.pop("is_lost", False)
+            if places := unfinished.get(str(fields)):
+                place = places.pop(0)
+                holds[place] = holds[place]._replace(ended=index, is_lost=is_lost)
     return holds
 
 
@@ -265,7 +296,7 @@ def is_by_test(write: Write) -> bool:
 
 
 def _is_of(write: Write, component: str) -> bool:
-    return component in (write.origin.by, component_of(write.origin.by))
+    return USER_AGENTS.get(component, component) in (write.origin.by, component_of(write.origin.by))
 
 
 def _is_status(write: Write) -> bool:

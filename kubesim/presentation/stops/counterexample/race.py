@@ -14,6 +14,7 @@ from kubesim.presentation.stops.automatic import occurrence_of
 from kubesim.presentation.stops.counterexample.delay_texts import describe_cause, describe_moment, describe_origin
 from kubesim.presentation.stops.counterexample.delays import Delay, Delays, Weight
 from kubesim.presentation.stops.counterexample.episodes import Episode
+from kubesim.presentation.stops.counterexample.pod_names import PodNames
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance
 from kubesim.presentation.stops.counterexample.texts import CAUSE_TITLE, add_reasons, as_markdown
 from kubesim.presentation.stops.selection import Cue, StopSpec
@@ -47,7 +48,7 @@ class Race:
         delay = self._shown
         commands = [each.cue.index for each in actions if each.news.first <= self._index]
         index = max([self._index, *(each for each in commands if each < delay.ended)])
-        title, say, note = describe_moment(delay, self._first_missed)
+        title, say, note = describe_moment(delay, self._first_missed, PodNames(self._moments, index))
         if delay.only == WRITES:
             spec = StopSpec(title, as_markdown(say), as_markdown(note), figure=DEFAULT_FIGURE)
             keys = self.objects
@@ -65,10 +66,11 @@ class Race:
 
         Otherwise they would mislead: they assume that each component has the current state.
         """
-        say = describe_cause(self._best, self._first_missed)
+        say = describe_cause(self._best, self._first_missed, PodNames(self._moments, len(self._moments)))
         note = [describe_origin(self._best)]
-        if self._shown.has_arrived and self._shown.meanwhile.weight is not Weight.ACTION:
-            others = [each for each in reasons if not each.is_command and (each is reasons[0] or not each.is_routine)]
+        delay = self._shown
+        if (delay.has_arrived or delay.is_lost) and delay.meanwhile.weight is not Weight.ACTION and not delay.sequel:
+            others = [each for each in reasons if not (each.is_command or each.is_routine)]
             add_reasons(say, note, others, self._relevance)
         return StopSpec(CAUSE_TITLE, as_markdown(say), as_markdown(note), figure=DEFAULT_FIGURE)
 
