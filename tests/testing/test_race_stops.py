@@ -2,6 +2,7 @@
 
 import asyncio
 import io
+import json
 from pathlib import Path
 
 import pytest
@@ -13,12 +14,19 @@ from kubesim.addons.catalogue import ADDONS
 from kubesim.api.resources import CONFIG_MAPS, PODS
 from kubesim.client.informer import Informers
 from kubesim.history.recording import decode_lines, read_recording
+from kubesim.history.recording.moments import Write
 from kubesim.lessons.scenario import load_scenario, run_scenario
-from kubesim.presentation.figures.late_watches import Difference, difference_of
+from kubesim.presentation.figures.cluster_state import ClusterState, key_of
+from kubesim.presentation.figures.late_watches import Difference, LateWatches, difference_of
 from kubesim.presentation.picture.actors import USER_AGENTS
+from kubesim.presentation.stops.counterexample.race_moments import race_moments
+from kubesim.presentation.stops.counterexample.reads import Reads
+from kubesim.presentation.stops.merged_order import MergedOrder
 from kubesim.presentation.stops.storyboard import stops_of
-from kubesim.sim import Tasks, run
+from kubesim.sim import Record, Tasks, run
+from kubesim.testing import always
 from kubesim.testing.world import World
+from kubesim.web.run_data import data_of
 
 SAVED = Path(".kubesim/test_race_stops/belief")
 MANAGER = "controller-manager"
@@ -52,15 +60,16 @@ def fail_with(timing, body, **options):
     return "\n".join(failure.value.__notes__)
 
 
+def replayed():
+    recording = io.BytesIO()
+    run(lambda: run_scenario(load_scenario(SAVED / "scenario.yaml"), lambda _: None, trace_to=recording))
+    return decode_lines(recording.getvalue().splitlines())
+
+
 def stops_after(timing, body, *, is_scenario=True, **options):
     notes = fail_with(timing, body, **options)
     assert (SAVED / "scenario.yaml").exists() == is_scenario, notes
-    if is_scenario:
-        recording = io.BytesIO()
-        run(lambda: run_scenario(load_scenario(SAVED / "scenario.yaml"), lambda _: None, trace_to=recording))
-        rows = decode_lines(recording.getvalue().splitlines())
-    else:
-        rows = read_recording(SAVED / "recording.jsonl.gz")
+    rows = replayed() if is_scenario else read_recording(SAVED / "recording.jsonl.gz")
     stops, _ = stops_of(rows)
     assert [stop.words.title for stop in stops[-2:]] == ["Why this happens", "The property is broken"]
     assert not any("race" in text_of(stop).split() for stop in stops)
@@ -381,3 +390,176 @@ async def test_the_table_of_user_agents_has_the_names_that_the_addons_use(cluste
         await Addons(cluster).enable(name)
     await cluster.run_for(1)
     assert {name: each.name for name, each in clients if each.name != name} == USER_AGENTS
+
+
+class Marker:
+    """Annotates a ConfigMap unless its cache shows the annotation, and looks again shortly afterwards."""
+
+    def __init__(self, sim, client):
+        self.client = client
+        self.informers = Informers(sim, client)
+        self.maps = self.informers.of(CONFIG_MAPS, namespace="default")
+        self.queue = asyncio.Queue()
+        self.maps.add_handler(on_add=self.queue.put_nowait)
+
+    async def run(self):
+        async with Tasks("marker") as tasks:
+            tasks.spawn(self.informers.run(), "informers")
+            while (added := await self.queue.get()).name != "route":
+                pass
+            for number in "12":
+                if "id" not in self.maps.get(added.key).object["metadata"].get("annotations", {}):
+                    await self.client.patch(
+                        CONFIG_MAPS, "route", {"metadata": {"annotations": {"id": number}}}, "default"
+                    )
+                await asyncio.sleep(0.005)
+
+
+@pytest.mark.parametrize("timing", [{("marker", "configmaps"): 0.01}, {}])
+def test_the_writes_of_a_custom_controller_are_not_those_of_the_test(timing):
+    async def body(cluster):
+        cluster.add("marker", lambda client: Marker(cluster.sim, client))
+        await cluster.run_for(1)
+        await cluster.kubectl("create configmap route")
+        await cluster.run_for(1)
+        assert "annotations" not in cluster.get("configmaps", "route").object["metadata"]
+
+    fail_with(timing, body)
+    rows = list(read_recording(SAVED / "recording.jsonl.gz"))
+    stops, _ = stops_of(rows)
+    assert not any("The test changes" in text_of(stop) for stop in stops)
+    assert [stop.words.title for stop in stops[: 1 + len(timing)]] == ["kubectl create", "A stale cache"][
+        : 1 + len(timing)
+    ]
+    (failure,) = data_of(rows, has_slider=False)["failures"]
+    assert failure.startswith("✘ This is false: ")
+
+
+def workload(kind, selector):
+    template = {
+        "metadata": {"labels": {"app": "web"}},
+        "spec": {"containers": [{"name": "web", "image": "nginx:1.27"}]},
+    }
+    spec = {"replicas": 1, "selector": selector, "template": template}
+    version = "v1" if kind == "ReplicationController" else "apps/v1"
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": "web"}, "spec": spec}
+
+
+async def scale_up_and_orphan(cluster):
+    await cluster.apply(workload("ReplicaSet", {"matchLabels": {"app": "web"}}))
+    await cluster.run_for(20)
+    await cluster.kubectl("scale replicaset/web --replicas=2")
+    await cluster.run_for(0.001)
+    await cluster.kubectl("delete replicaset web --cascade=orphan")
+    await cluster.run_for(30)
+    assert len(cluster.pods()) == 2
+
+
+def test_the_stale_object_that_the_component_acts_on_later_is_preferred():
+    assert stops_after({(MANAGER, "pods"): 0.01}, scale_up_and_orphan)[-2].words.say == (
+        "The cache of the controller manager was stale: it did not have Pod B yet, which the ReplicaSet controller had "
+        "created. The watch event arrived 0.01 s late. Meanwhile, the garbage collector removed the owner reference of "
+        "Pod A. Shortly afterwards, the garbage collector deleted Pod B."
+    )
+
+
+def test_the_figure_delivers_the_events_that_have_waited_behind_a_late_one():
+    fail_with({(MANAGER, "pods"): 0.01}, scale_up_and_orphan)
+    rows = list(replayed())
+    order = MergedOrder(0)
+    for row in rows:
+        order.add(row)
+    late = LateWatches(ClusterState())
+    keys = ()
+    deliveries = []
+    for moment in race_moments(order, rows, Reads(delays=(f"{MANAGER} pods",))):
+        late.observe(moment)
+        source = moment.source
+        if isinstance(source, Write) and source.change.kind == "Pod" and source.change.verb == "ADDED":
+            keys = (key_of(source),)
+        elif keys and isinstance(source, Record) and (writes := late.delivered(MANAGER, keys, source)):
+            deliveries.append([each.change.verb for each in writes])
+    assert deliveries.count(["ADDED", "MODIFIED", "MODIFIED"]) == 2
+
+
+def test_a_decision_from_a_stale_cache_is_not_given_as_a_fact():
+    async def body(cluster):
+        common = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
+        volume = common | {"capacity": {"storage": "1Gi"}, "hostPath": {"path": "/data"}}
+        claim = common | {"volumeName": "disk", "resources": {"requests": {"storage": "1Gi"}}}
+        for kind, name, spec in (("PersistentVolume", "disk", volume), ("PersistentVolumeClaim", "data", claim)):
+            await cluster.apply({"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, "spec": spec})
+        await cluster.run_for(5)
+        assert cluster.count("pvc", phase="Bound") == 1
+
+    stops = stops_after({(MANAGER, "persistentvolumes"): 0.01}, body)
+    assert titled(stops, "PersistentVolumeClaim").words.say.endswith(
+        "which does not exist. This was according to the cache of the controller manager, which was out of date for "
+        "PersistentVolume disk."
+    )
+    assert "which does not exist, according to the stale cache of the controller manager." in stops[-2].words.note
+
+
+def test_a_controller_acts_on_a_stale_object_that_its_decision_names():
+    async def body(cluster):
+        await cluster.kubectl("taint nodes node-1 new=true:NoExecute")
+        await cluster.kubectl("run web --image=nginx:1.27")
+        await cluster.run_for(15)
+        await cluster.kubectl("taint nodes node-1 new-")
+        await cluster.run_for(30)
+        assert cluster.count("pods", ready=True) == 1
+
+    stops = stops_after({(MANAGER, "nodes"): 0.01}, body, nodes=1)
+    assert titled(stops, "Eviction").words.say.endswith("which was out of date for Node node-1.")
+    assert stops[-2].words.say == (
+        "The cache of the controller manager was stale: it still showed Node node-1 with `new` in `spec.taints`, "
+        "although that item had been removed. The watch event arrived 0.01 s late. Meanwhile, the taint eviction "
+        "controller deleted Pod A."
+    )
+
+
+def test_a_release_and_its_replacement_are_named_and_both_pods_are_counted():
+    async def body(cluster):
+        await cluster.apply(workload("ReplicationController", {"app": "web"}))
+        await cluster.run_for(20)
+        await cluster.kubectl("label pods -l app=web hash=a")
+        patch = {"spec": {"selector": {"hash": "a"}, "template": {"metadata": {"labels": {"hash": "a"}}}}}
+        await cluster.kubectl(f"patch rc web -p '{json.dumps(patch)}'")
+        await cluster.run_for(0.005)
+        assert len(cluster.pods()) == 1
+
+    stops = stops_after({(MANAGER, "pods"): 0.01}, body)
+    assert stops[-2].words.say.endswith("controller removed the owner reference of Pod A and created Pod B.")
+    assert "that have no controller: 1 of 1 ready." in stops[-1].words.say
+
+
+def test_a_drain_is_shown_by_its_evictions_and_the_budget_that_allowed_them():
+    async def body(cluster):
+        await cluster.kubectl("create deployment web --image=nginx:1.27 --replicas=3")
+        await cluster.kubectl("create pdb web --selector=app=web --max-unavailable=1")
+        await cluster.run_for(40)
+        await cluster.kubectl("scale deployment/web --replicas=4")
+        await cluster.run_for(0.001)
+        always(lambda c: c.count("pods", ready=True) >= 3)
+        await cluster.kubectl("drain node-1 --ignore-daemonsets --timeout=120s")
+
+    stops = stops_after({(MANAGER, "pods"): 0.01}, body)
+    say = stops[-2].words.say
+    assert "Meanwhile, the test evicted Pod" in say
+    assert say.endswith("required 2 healthy Pods and had 3, so it allowed 1 disruption.")
+    assert "the command is still running when the test ends" in [line.text for stop in stops for line in stop.lines]
+
+
+OWNER = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}
+
+
+@pytest.mark.parametrize(
+    ("stored", "cached", "difference"),
+    [
+        ({}, {"ownerReferences": [OWNER]}, ("metadata.ownerReferences", "(removed)", "ReplicaSet web")),
+        ({"finalizers": ["b"]}, {"finalizers": ["a", "b"]}, ("metadata.finalizers", "(removed)", "a")),
+        ({"finalizers": ["b"]}, {"finalizers": ["a"]}, ("metadata.finalizers[0]", "b", "a")),
+    ],
+)
+def test_a_removed_item_of_a_list_is_one_difference(stored, cached, difference):
+    assert difference_of(*({"kind": "Pod", "metadata": each} for each in (stored, cached))) == Difference(*difference)

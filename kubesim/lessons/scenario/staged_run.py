@@ -378,7 +378,11 @@ class StagedRun:
         except TimeoutError:
             if not timeout.expired():
                 raise
-            self.narrator.say("", f"the command has not finished after {limit:.0f} s, and is interrupted", "warning")
+            spec = self.scenario.spec
+            is_last = spec.counterexample and round(self.now, 3) >= round(spec.until, 3)
+            outcome = f"has not finished after {limit:.0f} s, and is interrupted"
+            outcome = "is still running when the test ends" if is_last else outcome
+            self.narrator.say("", f"the command {outcome}", "warning")
             if not may_be_interrupted:
                 where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
                 advice = "If it is meant to be blocked, add `interruptAfter: 30s` to the step."

@@ -9,7 +9,7 @@ from typing import Any
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.narration.words import plural_of
-from kubesim.history.user_objects import objects_of, stable_name_of
+from kubesim.history.user_objects import label, objects_of, stable_name_of
 from kubesim.history.where import World
 from kubesim.lessons.scenario.state_facts import BUILT_IN, WORKLOAD_FIELDS, ZONE, Facts, facts_of
 from kubesim.phrases import join_names, pluralize
@@ -28,7 +28,9 @@ def describe_state(world: World, reads: Reads) -> str:
         names = ranked_workloads(facts, reads.claim)[:DESCRIBED_MAX]
         if names:  # The workloads say that they have no Pods.
             sentences = [each for each in sentences if not each.startswith("No Pod exists")]
-        sentences += [describe_workload(name, facts[name], _placement(world, name, facts, reads)) for name in names]
+        for name in names:
+            placement = _placement(world, name, facts, reads)
+            sentences.append(describe_workload(name, facts[name], placement, shares_name=_shares_name(world, name)))
     return " ".join(sentences)
 
 
@@ -115,11 +117,18 @@ def _placement(world: World, name: str, facts: Facts, reads: Reads) -> str:
     return f"the nodes have {join_names(counts, limit=None)}" if len(counts) > 1 else ""
 
 
-def describe_workload(name: str, facts: Mapping[str, Any], placement: str = "") -> str:
+def _shares_name(world: World, name: str) -> bool:
+    """Whether the Pods of a controller have names like those of a group of Pods that have none."""
+    owned = (pod for pod in objects_of(world, "Pod") if controller_of(pod.object))
+    return any(label("Pod", pod.namespace, pod.name).startswith(name) for pod in owned)
+
+
+def describe_workload(name: str, facts: Mapping[str, Any], placement: str = "", *, shares_name: bool = False) -> str:
     """Counts a workload's Pods."""
     subject = name.replace("/", " ", 1)
     if name.startswith("Pod/") and (name.endswith("-") or facts["pods"] > 1):  # Grouped by their generateName.
-        return f"Pods named {name.removeprefix('Pod/')}*: {facts['ready']} of {facts['pods']} ready."
+        which = " that have no controller" if shares_name else ""
+        return f"Pods named {name.removeprefix('Pod/')}*{which}: {facts['ready']} of {facts['pods']} ready."
     if facts.get("succeeded") or facts.get("failed"):
         pods = pluralize(facts["pods"] + facts["terminating"], "Pod")
         return f"{subject} has {pods}, and counts {facts['succeeded']} as succeeded and {facts['failed']} as failed."

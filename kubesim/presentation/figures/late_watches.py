@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from collections.abc import Iterator
 
@@ -20,7 +21,9 @@ from kubesim.sim import Record
 LATE_WATCH = "late-watch"  # In the `show` of a stop whose actor is the client, and whose first object is stale.
 LATE_PODS_MAX = 3  # The difference takes the room of the others.
 WRITES_MAX = 2000
+DELIVERED_MAX = 3
 UNSET = "(unset)"
+REMOVED = "(removed)"  # An item of a list.
 UID = "UID"  # The difference between two objects with the same name.
 UID_CHARACTERS = 8
 BOOKKEEPING = ("resourceVersion", "generation", "managedFields", "kubectl.kubernetes.io/last-applied-configuration")
@@ -69,10 +72,13 @@ class LateWatches:
         return [each for each in self._writes if each.change.kind == kind and key_of(each) in keys]
 
     def delivered(self, client: str, keys: tuple[str, ...], record: Record) -> list[Write]:
-        """The write to one of some objects that a record delivers to a client."""
+        """The last writes to some objects that a record delivers to a client, with those that waited behind it."""
         is_own = record.event == DELAY_ENDED and record.fields["by"] == client and "is_lost" not in record.fields
-        revisions = record.fields.get("revisions", [])[:1] if is_own else []
-        return [each for each in self.writes_to(keys) if each.change.revision in revisions] if revisions else []
+        if not is_own or record.fields.get("kind") != kind_of(keys[0]):
+            return []
+        end = min(self._held.get((client, kind_of(keys[0])), ()), default=math.inf)
+        writes = (each for each in self.writes_to(keys) if selects(client, each.change.object))
+        return [each for each in writes if record.fields["revisions"][0] <= each.change.revision < end][-DELIVERED_MAX:]
 
     def missed(self, client: str, keys: tuple[str, ...]) -> list[Write]:
         """The writes to some objects of one kind that a client has not received."""
@@ -109,8 +115,32 @@ def difference_of(stored: Object, cached: Object) -> Difference | None:
     old = dict(_fields_of(cached))
     for path in sorted(new | old, key=lambda each: (each[0], each[1].count("."))):
         if new.get(path) != old.get(path):
-            return Difference(path[1], new.get(path, UNSET), old.get(path, UNSET))
+            removal = _removed_item(stored, cached, path[1])
+            return removal or Difference(path[1], new.get(path, UNSET), old.get(path, UNSET))
     return None
+
+
+def _removed_item(stored: object, cached: object, leaf: str, path: str = "") -> Difference | None:
+    """The item that only the cache has, if a list on the way to the differing `leaf` has merely become shorter."""
+    if isinstance(cached, dict):
+        others = stored if isinstance(stored, dict) else {}
+        parts = [(others.get(name), each, f"{path}.{name}" if path else name) for name, each in cached.items()]
+    elif isinstance(cached, list) and isinstance(kept := stored or [], list):
+        removed = [each for each in cached if each not in kept]
+        if removed and all(each in cached for each in kept):
+            return Difference(path, REMOVED, _name_item(removed[0]))
+        parts = [(*pair, f"{path}[{index}]") for index, pair in enumerate(zip(kept, cached, strict=False))]
+    else:
+        return None
+    found = (_removed_item(new, old, leaf, at) for new, old, at in parts if leaf.startswith((f"{at}.", f"{at}[")))
+    return next(filter(None, found), None)
+
+
+def _name_item(item: object) -> str:
+    """By its kind and name, or else by its first value, such as the key of a taint."""
+    if isinstance(item, dict) and "name" in item:
+        return f"{item.get('kind', '')} {item['name']}".strip()
+    return next((value for _, value in _leaves(item)), "{}")
 
 
 def _fields_of(obj: Object) -> Iterator[tuple[tuple[int, str], str]]:

@@ -245,7 +245,7 @@ class AutomaticStops:
             news.confirm(write)
         decision = write.origin.decision
         writer = self._deciders.get(decision.number) if decision else None
-        if writer is None and self._has_command and is_by_user(write) and self._is_acting(now):
+        if writer is None and self._has_command and self._is_of_action(write) and self._is_acting(now):
             writer = self._script
         if writer is not None and change.kind != "Event" and (writer is self._script or self._can_grow(writer, now)):
             writer.written += facts_of_change(change)[:1] or [_fact_about(write)]
@@ -258,6 +258,10 @@ class AutomaticStops:
             if news.rank is Rank.BASIC and group in self._explained:
                 news.rank, news.group = Rank.NOTABLE, group
             self._offer(news, now)
+
+    def _is_of_action(self, write: Write) -> bool:
+        """Whether the stop of a command runs on to a write that follows it at once."""
+        return is_by_user(write)
 
     def _add_line(self, line: Line, now: float) -> None:
         is_action = line.style == "step" or line.type == What.FAULT or line.actor == "packet"

@@ -7,17 +7,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubesim.api.meta import field
+from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, DELETED
-from kubesim.history.decision_text import short_name
+from kubesim.history.decision_text import describe_decision, short_name
 from kubesim.history.narration.latencies import format_delay
 from kubesim.history.narration.words import plural_of
 from kubesim.history.recording.moments import Write
 from kubesim.phrases import join_names
 from kubesim.presentation.figures.cluster_state import key_of
-from kubesim.presentation.figures.late_watches import UID, UNSET, cached_before, difference_of
-from kubesim.presentation.stops.counterexample.delays import Delay, Event, is_by_test
+from kubesim.presentation.figures.late_watches import REMOVED, UID, UNSET, cached_before, difference_of
+from kubesim.presentation.stops.counterexample.delays import Delay, Event
+from kubesim.presentation.stops.counterexample.episodes import is_by_test
 from kubesim.presentation.stops.counterexample.pod_names import PodNames
 from kubesim.presentation.stops.counterexample.reads import format_value
 from kubesim.presentation.stops.news_text import describe_actor
@@ -25,7 +26,8 @@ from kubesim.sim import Record
 from kubesim.sim.latencies import WRITES
 
 OTHERS_MAX = 2
-TENSES = {"create": "created", "delete": "deleted", "bind": "bound", "update": "updated"}
+ACTIONS_MAX = 2  # Of one reconcile or command.
+DISOWN = "remove the owner reference of"
 
 
 def describe_moment(delay: Delay, first_missed: Write | None, names: PodNames) -> tuple[str, list[str], list[str]]:
@@ -51,10 +53,28 @@ def describe_cause(delays: Sequence[Delay], first_missed: Write | None, names: P
         arrival = f"arrived {format_delay(first.seconds)} late" if first.has_arrived else _describe_absence(first)
         sentences = [f"The cache of {_name(first.component)} was stale: it {staleness}.", f"The watch event {arrival}."]
     sentences += [f"Meanwhile, {each}." for each in _describe_event(first.meanwhile, names, is_past=True)]
+    sentences += _describe_eviction(first.meanwhile)
     if first.sequel is not None:
         sentences += [f"Shortly afterwards, {each}." for each in _describe_event(first.sequel, names, is_past=True)]
     sentences += [f"Also, the {_describe_briefly(each, names)}." for each in others[:OTHERS_MAX]]
     return [*sentences, "Further messages were late too."] if others[OTHERS_MAX:] else sentences
+
+
+def name_cache(delay: Delay) -> str:
+    """The cache that a late watch leaves stale."""
+    return f"the stale cache of {_name(delay.component)}"
+
+
+def describe_basis(delay: Delay, write: Write, names: PodNames) -> str:
+    """Follows the text of a decision that a component has made before it received a write."""
+    name = _name_object(write, write.change.new, names)
+    return f"This was according to the cache of {_name(delay.component)}, which was out of date for {name}."
+
+
+def _describe_eviction(event: Event) -> list[str]:
+    """Why the API server has allowed the last eviction. It relies on a status that a controller has to keep current."""
+    records = [each.origin.decision for each in event.writes if _verb_of(each) == "evict" and each.origin.decision]
+    return [describe_decision(each).text.partition("\n")[0] for each in records[-1:]]
 
 
 def describe_origin(delays: Sequence[Delay]) -> str:
@@ -111,6 +131,9 @@ def _describe_staleness(client: str, write: Write, first_missed: Write, names: P
         return f"still {has} {name}, while the API server {has} a new {write.change.kind} with the same name"
     if difference.name == "deletionTimestamp":
         return f"{does} not show yet that {_writer(write)} {has} deleted {name}"
+    if difference.stored == REMOVED:
+        item = f"{_code(format_value(difference.cached))} in {_code(difference.name)}"
+        return f"still {shows} {name} with {item}, although that item {has} been removed"
     if difference.cached == UNSET:
         return f"still {shows} {name} without {_name_value(difference.name, difference.stored)}"
     stored = "no such field" if difference.stored == UNSET else _code(format_value(difference.stored))
@@ -132,8 +155,17 @@ def _describe_event(event: Event, names: PodNames, *, is_past: bool) -> list[str
         return [_describe_request(event.request, event.place, names, is_past=is_past)]
     if not event.writes:
         return []
-    verb, _, rest = _describe_writes(event.writes, names).partition(" ")
-    return [f"{_writer(event.writes[0])} {TENSES[verb] if is_past else f'{verb}s'} {rest}"]
+    alike: dict[tuple[str, str], list[Write]] = {}
+    for write in event.writes:
+        alike.setdefault((_verb_of(write), write.change.kind), []).append(write)
+    actions = [_conjugate(_describe_writes(each, names), is_past=is_past) for each in alike.values()]
+    return [f"{_writer(event.writes[0])} {' and '.join(actions[:ACTIONS_MAX])}"]
+
+
+def _conjugate(action: str, *, is_past: bool) -> str:
+    verb, _, rest = action.partition(" ")
+    past = "bound" if verb == "bind" else f"{verb.removesuffix('e')}ed"
+    return f"{past if is_past else f'{verb}s'} {rest}"
 
 
 def _describe_request(record: Record, place: int, names: PodNames, *, is_past: bool) -> str:
@@ -147,13 +179,12 @@ def _describe_request(record: Record, place: int, names: PodNames, *, is_past: b
 
 
 def _describe_writes(writes: Sequence[Write], names: PodNames) -> str:
-    """`delete Pods a and b`: the writes that are like the first."""
+    """`delete Pods a and b`, for writes with the same verb and kind."""
     first = writes[0]
-    alike = [each for each in writes if (_verb_of(each), each.change.kind) == (_verb_of(first), first.change.kind)]
-    written = list(dict.fromkeys(names.of(each.change.new) for each in alike))
+    written = list(dict.fromkeys(names.of(each.change.new) for each in writes))
     objects = f"{first.change.kind if len(written) == 1 else plural_of(first.change.kind)} {join_names(written)}"
     if _verb_of(first) == "bind":
-        nodes = dict.fromkeys(field(each.change.object, "spec.nodeName") for each in alike)
+        nodes = dict.fromkeys(field(each.change.object, "spec.nodeName") for each in writes)
         return f"bind {objects} to {join_names(nodes)}"
     return f"{_verb_of(first)} {'the status of ' if first.origin.request.endswith('/status') else ''}{objects}"
 
@@ -162,8 +193,13 @@ def _verb_of(write: Write) -> str:
     request = write.origin.request
     if request.endswith("/binding"):
         return "bind"
-    if write.change.verb == DELETED or request.startswith("delete") or request.endswith("/eviction"):
+    if request.endswith("/eviction") and write.change.kind == "Pod":  # It also updates the PodDisruptionBudget.
+        return "evict"
+    if write.change.verb == DELETED or request.startswith("delete"):
         return "delete"
+    old = write.change.old
+    if old and controller_of(old.object) and not field(write.change.object, "metadata.ownerReferences"):
+        return DISOWN
     return "create" if write.change.verb == ADDED else "update"
 
 

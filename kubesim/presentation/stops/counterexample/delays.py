@@ -6,8 +6,9 @@ which one broke the property. So the choice is a heuristic, and its texts state 
 
 from __future__ import annotations
 
+import re
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from enum import IntEnum
 from itertools import chain
 from operator import attrgetter
@@ -16,15 +17,17 @@ from typing import NamedTuple
 from kubesim.api.meta import field
 from kubesim.api.traffic import PROGRAM_REQUEST
 from kubesim.client.delay_tracing import DELAY_BEGAN, DELAY_ENDED
+from kubesim.history.decision_text import describe_decision, short_name
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.cluster_state import key_of
 from kubesim.presentation.figures.late_watches import selects
-from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, USER_AGENTS, component_of
+from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, SCHEDULER, USER_AGENTS, component_of
 from kubesim.presentation.picture.entries import is_of_system
+from kubesim.presentation.stops.counterexample.episodes import is_by_test
 from kubesim.presentation.stops.counterexample.relevance import Relevance
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
-from kubesim.sim import Record
+from kubesim.sim import DecisionRecord, Record
 from kubesim.sim.fault_targets import KUBE_PROXY, NETWORK_AGENTS
 from kubesim.sim.latencies import WRITES
 
@@ -63,7 +66,7 @@ class Delay(NamedTuple):
     request: str = ""  # Of a slow write: `create pods/binding`.
     meanwhile: Event = Event(0)
     is_lost: bool = False  # Its watch has ended before it was due, or its request was canceled.
-    sequel: Event | None = None  # A request that has failed shortly after it.
+    sequel: Event | None = None  # Shortly after it: a request that has failed, or an action on the stale object.
 
 
 class Hold(NamedTuple):
@@ -88,6 +91,7 @@ class Delays:
             index: each for index, each in writes if not each.change.initial and each.change.kind != "Event"
         }
         self._slow = dict(self._match_slow_writes())  # By the index of the write.
+        self._actions: dict[tuple[str, str], list[Event]] = {}  # By the component with a late watch, and the object.
         self._last_edit = max((index for index, each in self._writes.items() if is_by_test(each)), default=0)
 
     def best(self) -> list[Delay]:
@@ -98,9 +102,30 @@ class Delays:
             delays = list(self._slow_writes(component) if only == WRITES else self._late_events(component, only))
             events = sorted(self._events(component, only), key=lambda each: each.place)
             paired = (delay._replace(meanwhile=event) for delay in delays for event in _during(delay, events))
+            if only != WRITES:
+                self._note_actions(component, events)
             if best := max(chain(delays, paired), key=self._rank, default=None):
-                found.append(self._with_failed_request(_with_similar_events(best, events)))
+                found.append(self._with_later_action(self._with_failed_request(_with_similar_events(best, events))))
         return sorted(found, key=lambda each: (each.only != WRITES, self._rank(each)), reverse=True)
+
+    def stale_decisions(self, best: Sequence[Delay]) -> dict[int, Delay]:
+        """The decisions that rest on a stale cache, by their numbers, each with the write that the cache lacked.
+
+        Such a decision names a stale object, or a reader of its kind has made it during one of the `best` delays.
+        What a kubelet decides about its Pods rests on their containers, so it does not count.
+        """
+        found: dict[int, Delay] = {}
+        for shown in best:
+            component, only = shown.component, shown.only
+            if only == WRITES or (component.startswith("kubelet/") and only == "pods"):
+                continue
+            readers = self._readers(only) if component == CONTROLLER_MANAGER else {SCHEDULER}
+            for delay in (shown, *self._late_events(component, only)):
+                keys = [key_of(delay.write)] if delay.write else []
+                for record in self._decisions_during(delay):
+                    if (delay is shown and record.by in readers) or _names(record, keys):
+                        found.setdefault(record.number, delay)
+        return found
 
     def watched_by(self, delay: Delay) -> set[str]:
         """The objects that a late watch is known to select. Use it only for membership tests."""
@@ -129,6 +154,7 @@ class Delays:
             acted_on if is_notable else 0,
             write is not None and write.change.kind == "Node" and write.change.new.name in nodes,
             by_test,
+            event.weight is Weight.ACTION and self._next_action(delay, delay.began) is not None,
             not (delay.has_arrived or delay.is_lost),
             write is not None and not _is_status(write),
             round(delay.seconds, 3),
@@ -136,6 +162,30 @@ class Delays:
             event.place,
             -delay.began,
         )
+
+    def _decisions_during(self, delay: Delay) -> Iterator[DecisionRecord]:
+        records = (each.source for each in self._moments[delay.began : delay.ended])
+        return (each for each in records if isinstance(each, DecisionRecord) and _is_of(each.by, delay.component))
+
+    def _note_actions(self, component: str, events: Sequence[Event]) -> None:
+        for event in (each for each in events if each.weight is Weight.ACTION):
+            for write in event.writes:
+                self._actions.setdefault((component, key_of(write)), []).append(event._replace(writes=[write]))
+
+    def _next_action(self, delay: Delay, index: int) -> Event | None:
+        """What the component does to the stale object itself after a moment, and soon after the delay at the latest."""
+        if delay.only == WRITES or delay.write is None:
+            return None
+        latest_seconds = self._moments[delay.began].seconds + delay.seconds + SEQUEL_SECONDS_MAX
+        actions = self._actions.get((delay.component, key_of(delay.write)), ())
+        soon = (each for each in actions if self._moments[each.place].seconds <= latest_seconds)
+        return next((each for each in soon if each.place > index), None)
+
+    def _with_later_action(self, delay: Delay) -> Delay:
+        """The component has acted only on other objects, and turns to the stale one when it has received it."""
+        action = self._next_action(delay, delay.began)
+        is_sequel = action and action.place > delay.ended and delay.meanwhile.writes and not delay.sequel
+        return delay._replace(sequel=action) if is_sequel and delay.meanwhile.weight is Weight.ACTION else delay
 
     def _with_failed_request(self, delay: Delay) -> Delay:
         """Without an action, the best sign is a request that begins to fail during the delay or shortly after it."""
@@ -195,7 +245,7 @@ class Delays:
             holds = arrivals.get((self._moments[index].seconds, write.origin.request), [])
             for hold in holds:
                 fields = hold.record.fields
-                if _is_of(write, fields["by"]) and fields["name"] in ("", write.change.new.name):
+                if _is_of(write.origin.by, fields["by"]) and fields["name"] in ("", write.change.new.name):
                     holds.remove(hold)
                     yield index, hold
                     break
@@ -206,15 +256,27 @@ class Delays:
         if program in NETWORK_AGENTS and only != WRITES:
             yield from self._requests(program, node)
         readers = self._readers(only)
+        watched = self._watched(self._holds_of(component, only)) if only != WRITES else set()
+
+        def reads_watch(write: Write) -> bool:
+            if component != CONTROLLER_MANAGER or write.origin.by in readers:
+                return True
+            return (record := write.origin.decision) is not None and _names(record, watched)
+
         for place, writes in self._reconciles():
             first = writes[0]
-            actions = [each for each in writes if not _is_status(each)]
+            actions = self._most_relevant([each for each in writes if not _is_status(each)])
             if is_by_test(first):
-                yield Event(place, Weight.ACTION if only == WRITES else Weight.OTHER, writes)
+                yield Event(place, Weight.ACTION if only == WRITES else Weight.OTHER, actions or writes)
             elif only == WRITES:
-                yield from [Event(place, Weight.OTHER, actions)] if actions and not _is_of(first, component) else ()
-            elif _is_of(first, component) and (component != CONTROLLER_MANAGER or first.origin.by in readers):
+                if actions and not _is_of(first.origin.by, component):
+                    yield Event(place, Weight.OTHER, actions)
+            elif _is_of(first.origin.by, component) and reads_watch(first):
                 yield Event(place, Weight.ACTION if actions else Weight.STATUS, actions or writes)
+
+    def _most_relevant(self, writes: Sequence[Write]) -> list[Write]:
+        """Of the writes of one reconcile or command, those to objects that the test read, if there are any."""
+        return [each for each in writes if self._relevance.reads.has(key_of(each))] or list(writes)
 
     def _readers(self, plural: str) -> set[str]:
         """The writers that have reacted to a change of some kind. Use it only for membership tests."""
@@ -290,13 +352,14 @@ def _with_similar_events(delay: Delay, events: Sequence[Event]) -> Delay:
     return delay._replace(meanwhile=similar[0]._replace(writes=[write for each in similar for write in each.writes]))
 
 
-def is_by_test(write: Write) -> bool:
-    """Whether the test has made a write, and not a component that it has added."""
-    return write.origin.by == "kubectl"
+def _is_of(actor: str, component: str) -> bool:
+    return USER_AGENTS.get(component, component) in (actor, component_of(actor))
 
 
-def _is_of(write: Write, component: str) -> bool:
-    return USER_AGENTS.get(component, component) in (write.origin.by, component_of(write.origin.by))
+def _names(record: DecisionRecord, keys: Collection[str]) -> bool:
+    """Whether a decision is about one of some objects, or gives it as a reason."""
+    text = describe_decision(record).text
+    return record.subject in keys or any(re.search(rf"\b{re.escape(short_name(key))}(?![-\w])", text) for key in keys)
 
 
 def _is_status(write: Write) -> bool:

@@ -14,7 +14,7 @@ from kubesim.history.narration.events import What
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.stops.automatic import TOGETHER_SECONDS, AutomaticStops
 from kubesim.presentation.stops.counterexample.reads import READING_COMMANDS
-from kubesim.presentation.stops.news import News, Rank, group_of, is_by_user, news_of_write
+from kubesim.presentation.stops.news import News, Rank, group_of, news_of_write
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue
 from kubesim.sim import DecisionRecord, Effect
 
@@ -56,7 +56,12 @@ class Episode(msgspec.Struct, eq=False):
         return [each for each in self.news.sources if isinstance(each, DecisionRecord)]
 
 
-def episodes_of(moments: Sequence[Moment], unwatched: Sequence[Write], end: float) -> list[Episode]:
+def is_by_test(write: Write) -> bool:
+    """Whether the test has made a write, and not a component that it has added."""
+    return write.origin.by == "kubectl"
+
+
+def episodes_of(moments: Sequence[Moment], unwatched: Sequence[Write], end: float, *, is_race: bool) -> list[Episode]:
     """Returns the episodes in order. Of repeated news, it returns only the first, except for a few bindings.
 
     `unwatched` are the writes to the kinds that have no moments.
@@ -65,7 +70,7 @@ def episodes_of(moments: Sequence[Moment], unwatched: Sequence[Write], end: floa
     firsts: dict[tuple[int, str, str], Episode] = {}
     step = 0
     is_rejected = False  # After that, a controller's failed requests only repeat the rejection.
-    for episode in _AllNews(moments).episodes:
+    for episode in _AllNews(moments, is_race=is_race).episodes:
         news = episode.news
         is_undecided = (news.is_wait or not news.succeeded) and end - news.began < TOGETHER_SECONDS
         commands = [line.text for line in news.lines if line.style in ("step", "fault")]
@@ -77,7 +82,7 @@ def episodes_of(moments: Sequence[Moment], unwatched: Sequence[Write], end: floa
         if episode.is_action:
             step += 1
             sources = (each.source for each in moments[news.first : episode.cue.index + 1])
-            episode.writes = [each for each in sources if isinstance(each, Write) and is_by_user(each)]
+            episode.writes = [each for each in sources if isinstance(each, Write) and is_by_test(each)]
         else:
             first = firsts.setdefault((step, news.type, group_of(next(iter(news.objects), ""))), episode)
         episode.step = step
@@ -91,7 +96,7 @@ def episodes_of(moments: Sequence[Moment], unwatched: Sequence[Write], end: floa
 def _add_writes(actions: Sequence[Episode], moments: Sequence[Moment], writes: Sequence[Write]) -> None:
     """Adds each write of the test to the latest action that had begun."""
     known = {write.change.revision for each in actions for write in each.writes}
-    for write in (each for each in writes if is_by_user(each) and each.change.revision not in known):
+    for write in (each for each in writes if is_by_test(each) and each.change.revision not in known):
         until = write.time_ns / 1e9 + SAME_INSTANT_SECONDS
         for action in [each for each in actions if moments[each.news.first].seconds <= until][-1:]:
             action.writes = sorted([*action.writes, write], key=lambda each: each.change.revision)
@@ -107,8 +112,9 @@ def cycle_of(episodes: Sequence[Episode]) -> list[Episode]:
 class _AllNews(AutomaticStops):
     """Collects all news of a run, where a lesson would leave out most."""
 
-    def __init__(self, moments: Sequence[Moment]) -> None:
+    def __init__(self, moments: Sequence[Moment], *, is_race: bool) -> None:
         super().__init__()
+        self._is_race = is_race
         self.episodes: list[Episode] = []
         for index, moment in enumerate(moments):
             self.add(index, moment)
@@ -119,9 +125,14 @@ class _AllNews(AutomaticStops):
         return True
 
     @override
+    def _is_of_action(self, write: Write) -> bool:
+        """In a race, the stop of the delay lies between a command and the writes of a custom controller."""
+        return is_by_test(write) if self._is_race else super()._is_of_action(write)
+
+    @override
     def _add_write(self, write: Write, now: float) -> None:
         super()._add_write(write, now)
-        if self._has_steps and write.origin.by == "kubectl" and not any(map(is_command, write.origin.causes)):
+        if self._has_steps and is_by_test(write) and not any(map(is_command, write.origin.causes)):
             for news in news_of_write(write, has_decisions=True, has_command=False):  # Through `cluster.client`.
                 self._offer(news, now)
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE
@@ -11,13 +13,21 @@ from kubesim.presentation.figures.cluster_state import key_of, kind_of
 from kubesim.presentation.figures.late_watches import LATE_PODS_MAX, LATE_WATCH
 from kubesim.presentation.figures.list_and_watch import ListAndWatchFigure
 from kubesim.presentation.stops.automatic import occurrence_of
-from kubesim.presentation.stops.counterexample.delay_texts import describe_cause, describe_moment, describe_origin
+from kubesim.presentation.stops.counterexample.delay_texts import (
+    describe_basis,
+    describe_cause,
+    describe_moment,
+    describe_origin,
+    name_cache,
+)
 from kubesim.presentation.stops.counterexample.delays import Delay, Delays, Weight
 from kubesim.presentation.stops.counterexample.episodes import Episode
 from kubesim.presentation.stops.counterexample.pod_names import PodNames
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance
 from kubesim.presentation.stops.counterexample.texts import CAUSE_TITLE, add_reasons, as_markdown
+from kubesim.presentation.stops.news_text import SENTENCE_END
 from kubesim.presentation.stops.selection import Cue, StopSpec
+from kubesim.sim import DecisionRecord
 from kubesim.sim.latencies import WRITES
 
 
@@ -41,6 +51,7 @@ class Race:
         delay = self._shown = best[0]
         self._index = delay.meanwhile.place - 1 if delay.meanwhile.weight else delay.began
         self._first_missed = delays.first_missed(delay, self._index)
+        self._stale = delays.stale_decisions(best)
         self.objects = list(dict.fromkeys(map(key_of, filter(None, (delay.write, *delay.meanwhile.writes)))))
 
     def add_stop(self, cues: Sequence[Cue], actions: Sequence[Episode]) -> list[Cue]:
@@ -61,6 +72,14 @@ class Race:
         place = sum(each.index < index or (each.index == index and index in commands) for each in cues)
         return [*cues[:place], cue, *cues[place:]]
 
+    def with_stale_cache(self, spec: StopSpec, episode: Episode) -> StopSpec:
+        """The text of a decision gives the contents of a cache as facts, so the stop says if that cache was stale."""
+        delay = next(filter(None, (self._stale.get(each.number) for each in episode.decisions)), None)
+        if delay is None or delay.write is None:
+            return spec
+        basis = describe_basis(delay, delay.write, PodNames(self._moments, episode.cue.index))
+        return replace(spec, say=f"{spec.say} {as_markdown([basis])}")
+
     def spec_of_cause(self, reasons: Sequence[Reason]) -> StopSpec:
         """If the delay has only cost time, the usual `reasons` follow without their remedies.
 
@@ -70,9 +89,19 @@ class Race:
         note = [describe_origin(self._best)]
         delay = self._shown
         if (delay.has_arrived or delay.is_lost) and delay.meanwhile.weight is not Weight.ACTION and not delay.sequel:
-            others = [each for each in reasons if not (each.is_command or each.is_routine)]
+            others = [self._attributed(each) for each in reasons if not (each.is_command or each.is_routine)]
             add_reasons(say, note, others, self._relevance)
         return StopSpec(CAUSE_TITLE, as_markdown(say), as_markdown(note), figure=DEFAULT_FIGURE)
+
+    def _attributed(self, reason: Reason) -> Reason:
+        """Names the stale cache, if the latest decision that can be behind a reason rests on one."""
+        records = (each.source for each in reversed(self._moments) if isinstance(each.source, DecisionRecord))
+        own = (each for each in records if each.subject in reason.objects and reason.rule in ("", each.rule.id))
+        if (record := next(own, None)) is None or record.number not in self._stale:
+            return reason
+        main, *rest = SENTENCE_END.split(reason.text)
+        main = f"{main.removesuffix('.')}, according to {name_cache(self._stale[record.number])}."
+        return reason._replace(text=" ".join([main, *rest]))
 
     def _cached_objects(self, index: int) -> list[str]:
         """The stale object. A Pod is followed by the other Pods that the watch selects, the most recent first."""
