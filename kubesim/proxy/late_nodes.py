@@ -57,6 +57,7 @@ class LateNodes:
         self._policies = policies
         self._watching: dict[str, asyncio.Task[None]] = {}  # By endpoint.
         self._late: dict[str, Lateness] = {}  # By the hosts and endpoints that those faults name.
+        self._cut_off: set[str] = set()  # Their own watches have lost the API server. Only for membership tests.
         self._next_sync: asyncio.TimerHandle | None = None
         self._context = copy_context()  # The watches must not belong to the process that happens to inject the fault.
         self._unsubscribe: Callable[[], None] | None = None
@@ -127,8 +128,11 @@ class LateNodes:
             own = self._feed.fork(self._connect(endpoint))
             self._watch(endpoint, own)
             kernel.follow(own)
-        elif endpoint in self._watching and not needs_own and not self._sim.network.is_down(endpoint):
-            self._catch_up(kernel)
+        elif endpoint in self._watching and not self._sim.network.is_down(endpoint):
+            if not needs_own and self.is_late(endpoint) and not self._sim.network.connects(endpoint, APISERVER):
+                self._cut_off.add(endpoint)  # Nothing can reach it now, so it catches up afterwards.
+            elif not needs_own or endpoint in self._cut_off:
+                self._catch_up(kernel)
 
     def _catch_up(self, kernel: Kernel) -> None:
         """Returns to the shared table. While that waits for a sync, the node's own table may be ahead of it."""
@@ -155,5 +159,6 @@ class LateNodes:
         self._watching[endpoint] = self._sim.loop.create_task(work, name=endpoint, context=self._context.copy())
 
     def _stop_watching(self, endpoint: str) -> None:
+        self._cut_off.discard(endpoint)
         if (task := self._watching.pop(endpoint, None)) is not None:
             task.cancel()

@@ -253,3 +253,15 @@ async def test_the_rules_of_a_late_node_are_reported_while_they_differ(cluster: 
     own = [each["services"] for each in reported(cluster, PROXY_RULES) if each.get("node") == "node-2"]
     assert [each and each["default/web"]["count"] for each in own] == [2, None]
     assert len(reported(cluster, PROXY_STALE)) == len(reported(cluster, PROXY_CURRENT)) == 1
+
+
+async def test_a_late_kube_proxy_learns_nothing_by_losing_its_connection(cluster):
+    await serve(cluster)
+    cluster.faults.late_events("kube-proxy/node-2", 30, only="endpointslices")
+    await scale(cluster, 1, 3)
+    cluster.faults.partition("node-2", "control-plane")
+    await cluster.run_for(2)
+    assert counts(cluster) == [1, 2, 1]
+    cluster.faults.repair("node-2", "control-plane")
+    await cluster.run_for(100)
+    assert counts(cluster) == [1, 1, 1]
