@@ -563,3 +563,14 @@ OWNER = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}
 )
 def test_a_removed_item_of_a_list_is_one_difference(stored, cached, difference):
     assert difference_of(*({"kind": "Pod", "metadata": each} for each in (stored, cached))) == Difference(*difference)
+
+
+def test_the_last_stop_has_the_state_that_the_test_read_after_a_command_had_waited():
+    async def body(cluster):
+        await cluster.kubectl("create deployment web --image=nginx:1.27 --replicas=2")
+        await cluster.kubectl("rollout status deployment/web")
+        assert cluster.get("deployments", "web").object["status"]["availableReplicas"] == 3
+
+    fail_with({}, body)
+    stops, _ = stops_of(list(replayed()), draws=False)
+    assert "availableReplicas: 2" in stops[-1].words.say

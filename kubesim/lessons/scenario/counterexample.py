@@ -77,11 +77,12 @@ class CounterexampleCheck:
         self.close = follow_last_instant(observer, origin_ns + round(spec.until * 1e9), self._look)
 
     def _look(self, revision: int = 0) -> None:
-        if self._is_reached:
+        """Several states of the last instant can have the same facts. The latest one that the test saw counts."""
+        if self._is_reached and not (self._is_unchanged and 0 < revision <= self._counterexample.revision):
             return
         self._facts = facts_of(self._observer.latest)
-        self._is_reached = not differences(self._counterexample.state, self._facts)
-        if self._is_reached:
+        if not differences(self._counterexample.state, self._facts):
+            self._is_reached = True
             self._revision = revision
             self._description = describe_state(self._observer.latest, self._reads)
 
