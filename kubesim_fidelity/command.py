@@ -214,6 +214,8 @@ def cluster(kubeconfig: Path | None) -> Iterator[Path]:
         yield kubeconfig
         return
     from kubesim.cli.cluster.start import prepare, write_kubeconfig
+    from kubesim.defaults import STORAGE_CLASS
+    from kubesim.serve.control.client import ask
     from kubesim.serve.profiles import daemon
     from kubesim.serve.profiles.profile import Profile, Settings
 
@@ -225,6 +227,7 @@ def cluster(kubeconfig: Path | None) -> Iterator[Path]:
         profile.save(settings)
         ready = daemon.launch(profile, lock, lambda: prepare(profile), lambda _: None)
         try:
+            ask(profile, "POST", f"addons/{STORAGE_CLASS}/disable")  # The recorded cluster has no StorageClass.
             path = Path(folder) / "kubeconfig"
             write_kubeconfig(profile, ready["port"], path)
             yield path
