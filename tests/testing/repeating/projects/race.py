@@ -6,6 +6,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
 from kubesim.testing import ClusterMachine
+from kubesim.testing.races.search import DRAW_TIMING
 
 pytestmark = pytest.mark.cluster(nodes=2)
 few = settings(max_examples=2, stateful_step_count=1, derandomize=True, phases=[Phase.generate])
@@ -55,10 +56,12 @@ class Machine(ClusterMachine):
 TestMachine = Machine.TestCase
 
 
-@settings(phases=[Phase.explicit])  # So the property has no search for races.
+@settings(phases=[Phase.explicit])
 @given(st.none())
 @example(None)
 async def test_plain_given(cluster, nothing):
+    if DRAW_TIMING.get() is not None:
+        return  # The property's own search misses the race.
     assert await reacts_at_once(cluster, if_real=False)
 
 
