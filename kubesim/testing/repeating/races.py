@@ -1,6 +1,6 @@
 """Searches one example for a race, after it has failed only on the real cluster.
 
-A plain test has no search of its own, and that of a property may have tried this example with other timings.
+A plain test is not searched for races, and the search of a property may have tried this example with other timings.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """Properties that hold with ideal timing, and fail in a race. test_false_beliefs.py runs each in its own project."""
 
 import asyncio
+from typing import ClassVar
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -77,7 +78,7 @@ async def test_own_controller(cluster, size):
 class Cordon(ClusterMachine):
     """No Pod is scheduled to a node after it has been cordoned."""
 
-    options = {"nodes": 1}  # noqa: RUF012
+    options: ClassVar = {"nodes": 1}
 
     @initialize()
     def cordon(self):

@@ -33,7 +33,8 @@ DISOWN = "remove the owner reference of"
 def describe_moment(delay: Delay, first_missed: Write | None, names: PodNames) -> tuple[str, list[str], list[str]]:
     """The title, the sentences and the note of its stop. `first_missed` is the first write that a cache lacks."""
     sequel = [f"Meanwhile, {each}." for each in _describe_event(delay.meanwhile, names, is_past=False)]
-    end = ("it is canceled" if delay.only == WRITES else "the watch ends") if delay.is_lost else "the test fails"
+    loss = "it is canceled" if delay.only == WRITES else "the watch ends"
+    end = loss if delay.is_lost else "the test fails"
     late = f"is {format_delay(delay.seconds)} late" if delay.has_arrived else f"does not arrive before {end}"
     late += ", because kubesim delays it."
     if first_missed is None or delay.write is None:
@@ -175,7 +176,8 @@ def _describe_request(record: Record, place: int, names: PodNames, *, is_past: b
     if not path.get("has_failed"):
         return f"{request} {'reached' if is_past else 'reaches'} {pod or 'its target'}"
     target = f" at {_code(path['target'])}" if path.get("target", path.get("host")) != path.get("host") else ""
-    return f"{request} {'failed' if is_past else 'fails'}{f' at {pod}' if pod else target} ({path.get('status')})"
+    where = f" at {pod}" if pod else target
+    return f"{request} {'failed' if is_past else 'fails'}{where} ({path.get('status')})"
 
 
 def _describe_writes(writes: Sequence[Write], names: PodNames) -> str:

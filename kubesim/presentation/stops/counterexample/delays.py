@@ -54,7 +54,7 @@ class Event(NamedTuple):
 
 
 class Delay(NamedTuple):
-    """A write that a component has received late, or one of its own that was slow."""
+    """A write that a component has received late, or a slow write by that component."""
 
     component: str
     only: str
@@ -116,7 +116,8 @@ class Delays:
         """
         found: dict[int, Delay] = {}
         for shown in best:
-            component, only = shown.component, shown.only
+            component = shown.component
+            only = shown.only
             if only == WRITES or (component.startswith("kubelet/") and only == "pods"):
                 continue
             readers = self._readers(only) if component == CONTROLLER_MANAGER else {SCHEDULER}
