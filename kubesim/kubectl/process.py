@@ -21,6 +21,7 @@ from kubesim.kubectl.terminal import Serve, Terminal
 from kubesim.sim import Tasks
 from kubesim.system import IS_WINDOWS
 from kubesim.system.event_loop import EventLoop
+from kubesim.system.home import default_kubeconfig
 from kubesim.system.processes import split_command
 from kubesim.system.terminal import raw_terminal, read_stdin
 
@@ -53,7 +54,7 @@ class ProcessTerminal(Terminal):
 
     def __init__(self, environment: Mapping[str, str]) -> None:
         super().__init__()
-        kubeconfig = environment.get("KUBECONFIG") or os.path.expanduser("~/.kube/config")
+        kubeconfig = environment.get("KUBECONFIG") or str(default_kubeconfig(environment))
         self.environment = {**environment, "KUBECONFIG": kubeconfig}
         self.is_tty = os.isatty(0)
 

@@ -19,6 +19,7 @@ import yaml
 
 from kubesim.api import go_yaml
 from kubesim.api.files import read_file
+from kubesim.system.home import default_kubeconfig
 
 SECTIONS = {"clusters": "cluster", "users": "user", "contexts": "context"}
 FILE_BYTES_MAX = 16 << 20
@@ -77,7 +78,7 @@ def candidates(given: Path | None, environment: Mapping[str, str]) -> tuple[Path
     named = [part for part in environment.get("KUBECONFIG", "").split(os.pathsep) if part]
     if named:
         return tuple(dict.fromkeys(Path(part).expanduser().absolute() for part in named))
-    return (Path(environment.get("HOME") or Path.home()) / ".kube" / "config",)
+    return (default_kubeconfig(environment),)
 
 
 def read(file: Path, *, must_exist: bool) -> Fields | None:

@@ -29,6 +29,7 @@ from kubesim.api.yaml_writer import GO_BOOLEAN_OR_NUMBER, dump
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import write_atomically
 from kubesim.serve.profiles.yaml_edit import apply_edits, compose, quote_scalars
+from kubesim.system.home import default_kubeconfig
 
 MARK = "kubesim.dev"
 FORMER = "former-context"
@@ -60,7 +61,7 @@ def target(given: Path | None) -> Path:
     """The kubeconfig to edit: the given one, the first file in $KUBECONFIG, or ~/.kube/config."""
     if given is not None:
         return given.expanduser().absolute()
-    return next(iter(listed_files()), Path.home() / ".kube" / "config")
+    return next(iter(listed_files()), default_kubeconfig(os.environ))
 
 
 def current_context() -> str:

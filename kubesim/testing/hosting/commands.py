@@ -9,6 +9,7 @@ from importlib.metadata import entry_points
 from itertools import pairwise
 from pathlib import Path
 
+from kubesim.system.home import default_kubeconfig
 from kubesim.system.processes import split_command
 from kubesim.testing.errors import MistakeError
 
@@ -43,7 +44,8 @@ def parse_command(command: str | Sequence[str]) -> tuple[dict[str, str], list[st
 def user_kubeconfigs() -> set[str]:
     """The paths at which clients look for a kubeconfig by default."""
     named = os.environ.get("KUBECONFIG", "").split(os.pathsep)
-    return {os.path.normpath(os.path.expanduser(path)) for path in ("~/.kube/config", *named) if path}
+    defaults = ("~/.kube/config", str(default_kubeconfig(os.environ)))  # On Windows, Python's and Go's may differ.
+    return {os.path.normpath(os.path.expanduser(path)) for path in (*defaults, *named) if path}
 
 
 def with_placeholder(word: str) -> str:

@@ -15,6 +15,7 @@ from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.interop.realcluster.drivers.driver import NODE, Templates, kubeadm_templates
+from kubesim.system.home import home_dir
 
 MINIKUBE: Templates = {
     (NODE, "crash"): ("minikube node stop {node} -p {profile}",),
@@ -30,7 +31,7 @@ TRUE = ("1", "t", "true")  # As for Go's strconv.ParseBool.
 
 def read_config(environment: Mapping[str, str], directory: str) -> dict[str, Any]:
     """The config.json in a directory of minikube's home; empty if it cannot be read."""
-    home = Path(environment.get("MINIKUBE_HOME") or environment.get("HOME") or Path.home())
+    home = Path(environment.get("MINIKUBE_HOME") or home_dir(environment))
     folder = home if home.name == ".minikube" else home / ".minikube"
     try:
         config = json_codec.loads((folder / directory / "config.json").read_bytes())
