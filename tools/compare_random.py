@@ -50,7 +50,8 @@ def main() -> int:
     install_programs()
     with real_control_plane() as plane:
         access = f"--kubeconfig={plane.kubeconfig}"
-        command = [*KUBESIM, "component", "kubelet", access, *(f"--node-name={node}" for node in NODES)]
+        command = [*KUBESIM, "component", "kubelet", access, f"--allow-context={CONTEXT}", "--no-taint"]
+        command += [f"--node-name={node}" for node in NODES]
         with subprocess.Popen(command, stderr=subprocess.DEVNULL) as kubelets:
             try:
                 wait_for_nodes(plane.kubeconfig)

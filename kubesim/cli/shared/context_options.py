@@ -11,6 +11,14 @@ import click
 
 Command = Callable[..., Any]
 
+allow_context_option = click.option(
+    "--allow-context",
+    "allowed",
+    multiple=True,
+    metavar="NAME",
+    help="Allow this context even if it does not look like a test cluster.",
+)
+
 
 def kubeconfig_options(command: Command) -> Command:
     """Adds --kubeconfig and --context as the parameter `access`, and turns errors into exit code 2."""

@@ -18,6 +18,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from kubesim.api.stored import Object
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import certificates
+from kubesim.serve.profiles.kubeconfig import MARK
 from kubesim.serve.profiles.profile import NAME, Profile, write_atomically
 from kubesim.sim.clock import wall_now
 
@@ -59,7 +60,7 @@ def write_files(profile: Profile, node: str, port: int | None = None) -> str:
     proxy = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "system:kube-proxy")])
     for program, user in (("kubelet", kubelet), ("kube-proxy", proxy)):
         _certify(folder / program, authority, user, ExtendedKeyUsageOID.CLIENT_AUTH, [])
-        content = _kubeconfig(f"https://{HOST}:{settings.port}", trusted, folder / program)
+        content = _kubeconfig(f"https://{HOST}:{settings.port}", trusted, folder / program, profile)
         write_atomically(folder / f"{program}.conf", msgspec.yaml.encode(content))
     if port is not None or not (folder / CONFIGURATION).exists():  # Its user may have changed it.
         write_atomically(
@@ -92,13 +93,14 @@ def _certify(
     certificates.store(certificates.leaf(authority, user, now, purpose, names), *files)
 
 
-def _kubeconfig(server: str, trusted: str, stem: Path) -> Object:
+def _kubeconfig(server: str, trusted: str, stem: Path, profile: Profile) -> Object:
+    mark = {"name": MARK, "extension": {"profile": str(profile.folder)}}  # `kubesim component` accepts it.
     return {
         "apiVersion": "v1",
         "kind": "Config",
         "clusters": [{"name": "kubesim", "cluster": {"server": server, "certificate-authority": trusted}}],
         "users": [{"name": stem.name, "user": {"client-certificate": f"{stem}.crt", "client-key": f"{stem}.key"}}],
-        "contexts": [{"name": "kubesim", "context": {"cluster": "kubesim", "user": stem.name}}],
+        "contexts": [{"name": "kubesim", "context": {"cluster": "kubesim", "user": stem.name, "extensions": [mark]}}],
         "current-context": "kubesim",
     }
 

@@ -8,16 +8,19 @@ from unittest.mock import Mock
 import pytest
 
 from kubesim.api.errors import ConflictError
+from kubesim.api.resources import NODES
 from kubesim.cli.cluster import component
+from kubesim.cli.cluster.component_taint import TAINT, taint_existing_nodes
 from kubesim.serve.control.components import switch
 from kubesim.sim import Simulation, run
 from tests.cli.conftest import Call
 
+PRODUCTION = "--context=production --allow-context=production"
 KUBECONFIG = """\
-current-context: main
+current-context: kind-main
 clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]
 users: [{name: u, user: {}}]
-contexts: [{name: main, context: {cluster: c, user: u}}]
+contexts: [{name: kind-main, context: {cluster: c, user: u}}, {name: production, context: {cluster: c, user: u}}]
 """
 
 
@@ -32,7 +35,7 @@ def test_an_unreachable_cluster_is_reported_in_one_sentence(call: Call, file: st
     code, _, err = call("component", "scheduler", "--kubeconfig", file)
     assert code == 2
     assert err == (
-        'Error: the cluster of context "main" (https://127.0.0.1:1) cannot be reached: '
+        'Error: the cluster of context "kind-main" (https://127.0.0.1:1) cannot be reached: '
         "dial 127.0.0.1:1: connect: connection refused\n"
     )
 
@@ -83,6 +86,42 @@ def test_strict_images_reach_the_runtime_of_a_kubelet(
     monkeypatch.setattr(component, "run", install_only)
     assert call("component", "kubelet", "--node-name", "a", *flags, "--kubeconfig", file).code == 0
     assert has_image == ["--no-strict-images" in flags]
+
+
+@pytest.mark.parametrize("name", ["scheduler", "controller-manager", "kubelet", "proxy"])
+def test_only_a_test_cluster_or_an_allowed_context_is_used(name: str, call: Call, file: str) -> None:
+    command = ("component", name, "--kubeconfig", file, "--context", "production")
+    for others in ((), ("--allow-context", "staging")):
+        code, _, err = call(*command, *others)
+        assert (code, err.endswith("--allow-context production\n")) == (2, True)
+    assert "connection refused" in call(*command, "--allow-context", "production").err
+
+
+@pytest.mark.parametrize(
+    ("options", "keys"),
+    [
+        ("", []),
+        ("--allow-context=kind-main", []),
+        (PRODUCTION, [TAINT["key"]]),
+        (f"{PRODUCTION} --register-with-taints=a:PreferNoSchedule", ["a", TAINT["key"]]),
+        (f"{PRODUCTION} --register-with-taints=kubesim.dev/simulated=true:NoSchedule", [TAINT["key"]]),
+        (f"{PRODUCTION} --no-taint", []),
+    ],
+)
+def test_a_node_is_tainted_outside_a_test_cluster(
+    options: str, keys: list[str], call: Call, file: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node = Mock()
+    monkeypatch.setattr("kubesim.interop.realcluster.components.Node", node)
+    monkeypatch.setattr(component, "run", lambda _name, _access, install, **_: install(Mock(), Mock(), Mock(), print))
+    call("component", "kubelet", "--kubeconfig", file, *options.split())
+    assert [taint["key"] for taint in node.call_args.args[2].taints] == keys
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_node_of_an_earlier_run_is_tainted_once(cluster) -> None:
+    await taint_existing_nodes(cluster.client, ["new", "node-1", "node-1"])
+    assert list((await cluster.client.get(NODES, "node-1")).object["spec"]["taints"]) == [TAINT]
 
 
 def test_a_missing_kubeconfig_is_rejected(call: Call) -> None:
