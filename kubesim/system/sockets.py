@@ -1,4 +1,4 @@
-"""Connects an existing socket to a new one in the same process, and finds loopback ports for child processes."""
+"""Connects an existing socket to a new one in the same process, and finds and reserves loopback ports."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from kubesim.system import IS_WINDOWS
+
+CONNECT_SECONDS = 0.25  # Windows retries a refused connection for two seconds.
 
 
 def pair_socket(client: socket.socket, connect: Callable[[socket.socket, object], object]) -> socket.socket:
@@ -49,6 +51,31 @@ def reserved_port() -> Iterator[int]:
         else:
             holder.close()
         yield port
+
+
+def hold_port(port: int) -> socket.socket | None:
+    """A socket that keeps other programs off a closed port, while connections to it are refused.
+
+    Returns None if the port is taken, and on other systems than Linux, where connections may hang instead.
+    """
+    if sys.platform != "linux":
+        return None
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # Closed connections may still have the port.
+    try:
+        holder.bind(("127.0.0.1", port))
+    except OSError:
+        holder.close()
+        return None
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 0)
+    return holder
+
+
+def is_listening(port: int) -> bool:
+    """Whether a server accepts connections on this loopback port."""
+    with socket.socket() as client:
+        client.settimeout(CONNECT_SECONDS)
+        return client.connect_ex(("127.0.0.1", port)) == 0
 
 
 def is_port_free(port: int) -> bool:

@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 import msgspec
 
-from kubesim.cli.cluster.start import chosen_port, hide_progress, prepare, show_progress, write_kubeconfig
+from kubesim.cli.cluster.start import hide_progress, prepare, show_progress, write_kubeconfig
 from kubesim.cli.visible import visible
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.exercise import Exercise, Task
@@ -63,9 +63,6 @@ def begin_lesson(profile: Profile, catalog: Catalog, step: str, files: Path) -> 
 def replace_cluster(profile: Profile, exercise: Exercise | Task | None, settings: Settings) -> list[str]:
     """Starts the new cluster and writes its kubeconfig. Returns the errors of a task's setup scripts."""
     profile.check_folder()
-    if profile.exists() and profile.pid() is None:
-        last = profile.settings()
-        profile.save(msgspec.structs.replace(last, port=chosen_port(None, last)))
     problems = renew(profile, exercise, settings, show_progress)
     hide_progress()
     write_kubeconfig(profile, profile.settings().port, Path(settings.kubeconfig))
@@ -79,7 +76,7 @@ def resume_cluster(profile: Profile) -> None:
     if lock is None:
         raise ServiceError(f'profile "{profile.name}" is being started by another command')
     settings = profile.settings()
-    profile.save(msgspec.structs.replace(settings, port=chosen_port(None, settings), kubeconfig=str(path)))
+    profile.save(msgspec.structs.replace(settings, kubeconfig=str(path)))
     ready = daemon.launch(profile, lock, lambda: prepare(profile), show_progress)
     hide_progress()
     for note in ready["found"]:

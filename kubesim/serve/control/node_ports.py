@@ -3,8 +3,9 @@
 127.0.0.1 stands for the first node: a connection enters at that node's port, and its kube-proxy rules choose the Pod.
 The port has already accepted the connection by then, so one that the node would refuse or drop is reset.
 
-If another program uses a node port's number, a free port replaces it. The number is tried again whenever a command asks
-for the ports, as `curl $(minikube ip):NODE_PORT` does.
+The API server allocates only numbers that are free on this machine. If another program uses a number that a Service
+requests, a free port replaces it. The number is tried again whenever a command asks for the ports, as
+`curl $(minikube ip):NODE_PORT` does.
 """
 
 from __future__ import annotations
@@ -22,7 +23,9 @@ from kubesim.api.session import ERROR, Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import LOST, REFUSED, RESET, TCP, UNREACHABLE, Connection, Reply
 from kubesim.api.wire import DELETED, Request, Response
+from kubesim.apiserver import ApiServer
 from kubesim.apiserver.http.api import SendRequest
+from kubesim.apiserver.kinds.core.service import ServiceStrategy
 from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster
 from kubesim.containers.http_message import NOTICE_HEADER
@@ -32,6 +35,7 @@ from kubesim.serve.control.port_relay import LocalPort, PortRelay
 from kubesim.serve.control.service_tunnel import serve_requests
 from kubesim.sim import Tasks, next_turn
 from kubesim.system.limits import raise_open_files_limit
+from kubesim.system.sockets import is_port_free
 
 OPEN_FILES_WANTED = 8192  # The default range has 2768 node ports.
 SYNC_SECONDS_MAX = 1.0
@@ -92,6 +96,8 @@ class NodePorts:
         """Opens the ports of the existing Services, and follows all changes from now on."""
         self._unsubscribe = self._cluster.observer.listen(self._on_change, needs_heartbeats=False)
         self._cluster.pod_network.has_node_ports_on_host = True
+        avoid_ports_in_use(self._cluster.apiserver)
+        self._cluster.on_apiserver.append(avoid_ports_in_use)
         self._tasks.spawn(self._run(), "sync")
         for service in self._cluster.all(SERVICES):
             self._set_desired(service.key, tcp_node_ports(service))
@@ -216,6 +222,14 @@ class NodePorts:
             await self._relay.timers.sleep(min(network.feed.seconds_until_sync(), SYNC_SECONDS_MAX))
         external = msgspec.structs.replace(connection, source=OUTSIDE_ADDRESS, destination=kernel.address)
         return await network.outside.connect(external)
+
+
+def avoid_ports_in_use(server: ApiServer | None) -> None:
+    """Keeps an API server from allocating a node port that another program or cluster uses."""
+    if server is not None:
+        strategy = server.registries[SERVICES.group, SERVICES.plural].strategy
+        assert isinstance(strategy, ServiceStrategy), "it owns the pools"
+        strategy.node_ports.is_usable = is_port_free
 
 
 def with_visible_notice(reply: Reply) -> Reply:

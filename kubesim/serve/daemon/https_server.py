@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+import socket
 import ssl
 from collections.abc import Callable
 from contextvars import Context
@@ -47,6 +48,7 @@ from kubesim.serve.daemon.host_webhooks import HostWebhooks
 from kubesim.serve.daemon.request_faults import RequestFaults
 from kubesim.sim import Clock
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
+from kubesim.system.sockets import hold_port
 
 HOST = "127.0.0.1"
 BODY_BYTES_MAX = 64 << 10
@@ -193,6 +195,7 @@ class ApiPort:
         self._port = 0
         self._http_server: HttpServer | None = None
         self._moving: asyncio.Task[None] | None = None
+        self._holder: socket.socket | None = None  # Keeps other clusters off the port while it is closed.
 
     async def start(self, port: int) -> int:
         """Listens and returns the port (0 picks a free one). Raises OSError on failure."""
@@ -211,6 +214,7 @@ class ApiPort:
         if self._move in self._cluster.on_apiserver:
             self._cluster.on_apiserver.remove(self._move)
         await self._serve(None, self._moving)
+        self._release()
 
     def _move(self, server: ApiServer | None) -> None:
         """Starts the HTTP server outside of the apiserver's process, which it outlives."""
@@ -223,12 +227,19 @@ class ApiPort:
         if self._http_server is not None:
             await self._http_server.stop()
             self._http_server = None
+            self._holder = hold_port(self._port)
         if server is not None:
+            self._release()
             try:
                 await self._listen(server)
             except OSError as error:  # Another program has taken the port while it was closed.
                 message = f"the API server cannot listen on port {self._port}"
                 self._cluster.sim.loop.call_exception_handler({"message": message, "exception": error})
+
+    def _release(self) -> None:
+        if self._holder is not None:
+            self._holder.close()
+            self._holder = None
 
     async def _listen(self, server: ApiServer) -> None:
         http_server = self._create(server)

@@ -28,11 +28,16 @@ LARGE_BYTES = 1_000_000
 
 
 def launch(
-    profile: Profile, lock: int, prepare: Callable[[], object], progress: Callable[[str], None]
+    profile: Profile, lock: int, prepare: Callable[[], object], progress: Callable[[str], None], port: int | None = None
 ) -> dict[str, Any]:
-    """Starts the background process and returns its address once it serves. `prepare` runs in parallel."""
+    """Starts the background process and returns its address once it serves.
+
+    `prepare` runs in parallel. Without a `port`, the process chooses one.
+    """
     reports, report = os.pipe()
     arguments = [str(profile.home), profile.name, str(inherited_number(report))]
+    if port is not None:
+        arguments.append(str(port))
     with open(profile.log_file, "ab") as log, os.fdopen(reports, "rb") as reader:
         process = subprocess.Popen(
             # -P: a `random.py` in the user's working directory must not shadow Python's.

@@ -7,11 +7,13 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from msgspec.structs import replace
 
 from kubesim.cli.cluster.minikube_env import command, variables
 from kubesim.cli.main import kubesim
 from kubesim.cli.shared.default_profile import default_name
 from kubesim.serve.profiles import daemon
+from kubesim.serve.profiles.api_port import ports_to_try
 from kubesim.serve.profiles.profile import Profile, Settings
 
 
@@ -69,8 +71,9 @@ def test_a_directory_that_path_cannot_hold_is_rejected(call, tmp_path):
 def start(home, monkeypatch):
     """Runs `start` without a cluster's process, as if every port were free, and returns the stored settings."""
 
-    def launch(profile, lock, prepare, _progress):
+    def launch(profile, lock, prepare, _progress, port):
         prepare()
+        profile.save(replace(profile.settings(), port=ports_to_try(port, profile.settings())[0]))
         os.close(lock)
         return {"port": profile.settings().port, "nodes": 1, "found": []}
 
@@ -79,7 +82,7 @@ def start(home, monkeypatch):
         return Profile(home, "minikube").settings(), output
 
     monkeypatch.setattr(daemon, "launch", launch)
-    monkeypatch.setattr("kubesim.cli.cluster.start.is_free", lambda _port: True)
+    monkeypatch.setattr("kubesim.cli.cluster.start.check_port", lambda _port: None)
     return run
 
 

@@ -38,7 +38,7 @@ def test_minikube_start_reports_the_names_and_paths_that_differ(
     monkeypatch.delenv("KUBESIM_PROFILE", raising=False)
     monkeypatch.setattr("sys.argv", ["minikube"])
 
-    def launch(_profile: Profile, lock: int, prepare, _progress) -> dict[str, object]:
+    def launch(_profile: Profile, lock: int, prepare, _progress, _port) -> dict[str, object]:
         os.close(lock)
         prepare()
         return {"port": 1, "found": [], "nodes": 1}

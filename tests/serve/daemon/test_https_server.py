@@ -14,6 +14,7 @@ from kubesim.serve.daemon.https_server import HOST, HttpsServer
 from kubesim.serve.daemon.readiness import check_ready
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import certificates
+from kubesim.system.sockets import is_port_free
 
 
 @pytest.mark.cluster(nodes=1, apiservers=2)
@@ -39,7 +40,7 @@ async def test_the_port_forwards_to_any_running_apiserver(cluster: SimCluster, t
 
 
 @pytest.mark.cluster(nodes=1)
-async def test_without_an_apiserver_connections_are_refused_but_the_control_endpoint_works(
+async def test_without_an_apiserver_the_port_is_closed_and_reserved_but_the_control_endpoint_works(
     cluster: SimCluster, tmp_path: Path
 ) -> None:
     certificates.ensure(tmp_path)
@@ -47,8 +48,10 @@ async def test_without_an_apiserver_connections_are_refused_but_the_control_endp
     server = HttpsServer(cluster, Control(cluster), certificates.server_context(tmp_path))
     port = await server.start(0)
     try:
+        await check_ready(HOST, port, tmp_path / "ca.crt")  # The closed connection keeps the port in TIME_WAIT.
         await cluster.faults.stop("apiserver")
         await cluster.run_for(0.2)
+        assert not is_port_free(port)
         with pytest.raises(ConnectionRefusedError):
             await asyncio.open_connection(HOST, port)
         _, writer = await asyncio.open_connection(HOST, server.control_port)
@@ -64,8 +67,9 @@ async def test_without_an_apiserver_connections_are_refused_but_the_control_endp
 
 @pytest.mark.cluster(nodes=0)
 async def test_a_port_that_another_program_has_taken_does_not_prevent_the_shutdown(
-    cluster: SimCluster, tmp_path: Path
+    cluster: SimCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("kubesim.serve.daemon.https_server.hold_port", lambda _port: None)  # As on macOS.
     certificates.ensure(tmp_path)
     failures = []
     cluster.sim.loop.set_exception_handler(lambda _, context: failures.append(context["message"]))

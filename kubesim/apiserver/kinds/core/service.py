@@ -112,7 +112,7 @@ class ServiceStrategy(Strategy):
     def __init__(self, resource: Resource, random: Random, network: IPv4Network = SERVICE_NETWORK) -> None:
         super().__init__(resource)
         self.addresses = AddressPool(network, random)
-        self._ports = Pool(NODE_PORT_FIRST, NODE_PORT_LAST, NODE_PORT_FIRST_DYNAMIC, random)
+        self.node_ports = Pool(NODE_PORT_FIRST, NODE_PORT_LAST, NODE_PORT_FIRST_DYNAMIC, random)
         self._known: dict[str, tuple[str, list[int]]] = {}  # The IP and ports of each stored Service, by key.
 
     @classmethod
@@ -134,7 +134,7 @@ class ServiceStrategy(Strategy):
                 self.addresses.mark_used(address)
             for port in ports:
                 with suppress(PoolError):  # This API server allocated it, so it is already in use.
-                    self._ports.allocate(port)
+                    self.node_ports.allocate(port)
 
     def begin_write(self, obj: Object, old: Object | None, *, dry_run: bool) -> None:
         """Keeps allocated values that an update omits, sets the IP families, and checks the requested IP and ports.
@@ -256,7 +256,7 @@ class ServiceStrategy(Strategy):
         if address:
             self.addresses.release(address)
         for port in ports:
-            self._ports.release(port)
+            self.node_ports.release(port)
 
     def _allocate_address(self, obj: Object, spec: Object, held: str) -> None:
         address = spec.get("clusterIP") or (spec.get("clusterIPs") or [""])[0]
@@ -293,7 +293,7 @@ class ServiceStrategy(Strategy):
             valid = f"{NODE_PORT_FIRST}-{NODE_PORT_LAST}"
             return f"provided port is not in the valid range. The range of valid ports is {valid}"
         try:
-            self._ports.allocate(number)
+            self.node_ports.allocate(number)
         except PoolError:
             return "provided port is already allocated"
         return ""
@@ -301,7 +301,7 @@ class ServiceStrategy(Strategy):
     def _allocate_next_port(self, allocated: list[int]) -> int:
         """Allocates a free node port, and adds it to `allocated` so that the caller can release it after an error."""
         try:
-            allocated.append(self._ports.allocate_next())
+            allocated.append(self.node_ports.allocate_next())
         except PoolError as error:
             raise InternalError(f"Internal error occurred: failed to allocate a nodePort: {error}") from None
         return allocated[-1]

@@ -12,7 +12,7 @@ patchAllocatedValues and normalizeClusterIPs in storage. Left out: IPv6.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv4Network
 from random import Random
@@ -139,12 +139,13 @@ class Pool:
         self._first_dynamic = first_dynamic
         self._random = random
         self._used = {} if used is None else used
+        self.is_usable: Callable[[int], bool] = lambda _: True  # Dynamic allocation avoids the other numbers.
 
     def allocate_next(self) -> int:
         """Allocates a random free number."""
         for _ in range(RANDOM_ATTEMPTS_MAX):
             number = self._random.randint(self._first_dynamic, self.last)
-            if number not in self._used:
+            if number not in self._used and self.is_usable(number):
                 self._used[number] = None
                 return number
         for number in range(self.last, self.first - 1, -1):  # Nearly full: scan from the top.
