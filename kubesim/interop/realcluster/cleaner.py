@@ -24,6 +24,7 @@ from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster import cleanup
 from kubesim.interop.realcluster.drivers import Driver
 from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.interop.realcluster.heartbeat import SILENCE_SECONDS, still_running
 from kubesim.interop.realcluster.interruption import run_uninterrupted
 from kubesim.interop.realcluster.journal import Undo, read_undo
 from kubesim.interop.realcluster.retrying_transport import RetryingTransport
@@ -77,6 +78,7 @@ class Cleaner:
         self._access = access
         self._driver = driver
         self._replay_options = replay_options
+        self._speed = speed
         self._clock = clock
         self._tell = tell
         self._failed = _FAILED.get(FailedCleanups())
@@ -90,20 +92,35 @@ class Cleaner:
         self._note_result(namespace, undo, [INTERRUPTED])
 
     async def clean_leftovers(self, *, everything: bool = False) -> list[str]:
-        """Cleans up after earlier runs; with `everything`, also after those that may still be running elsewhere."""
+        """Cleans up after the ended runs of this machine; with `everything`, also after those of other machines."""
         found = await self._run_namespaces()
-        running = {each.name: pid for each in found if (pid := cleanup.local_owner(each)) and is_running(pid)}
+        running = {
+            each.name: f"its process {pid} is still running"
+            for each in found
+            if (pid := cleanup.local_owner(each)) and is_running(pid)
+        }
+        if everything:
+            running |= await self._running_elsewhere(found)
         problems: list[str] = []
         for namespace in found:
-            pids = [pid for name, pid in running.items() if is_created_by(name, namespace.object)]
-            if pids and everything:
-                self._tell(f"keeping the namespace {namespace.name}, because its process {pids[0]} is still running")
+            reasons = [reason for name, reason in running.items() if is_created_by(name, namespace.object)]
+            if reasons and everything:
+                self._tell(f"keeping the namespace {namespace.name}, because {reasons[0]}")
             elif everything or cleanup.is_abandoned(namespace):
                 self._tell(f"an earlier run has left the namespace {namespace.name} behind")
                 problems += await self.clean(namespace.name, read_undo(namespace.object))
-            elif not pids and _is_terminating(namespace):
+            elif not reasons and _is_terminating(namespace):
                 await self._wait_for_pods(namespace)
         return problems
+
+    async def _running_elsewhere(self, namespaces: Sequence[Stored]) -> dict[str, str]:
+        """The namespaces of the runs that are in progress on other machines, each with the reason for keeping it."""
+        foreign = [each for each in namespaces if cleanup.is_of_another_machine(each)]
+        if not foreign:
+            return {}
+        self._tell(f"waiting {SILENCE_SECONDS:g} s, to see whether the runs of other machines have ended")
+        names = await still_running(self._client, foreign, self._speed)
+        return dict.fromkeys(names, "it is still in use on another machine")
 
     async def retry_own(self) -> None:
         """Repeats the failed cleanups of this process. Raises RealClusterError if a node may still be changed."""

@@ -13,7 +13,6 @@ import socket
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-from kubesim.api import json_codec
 from kubesim.api.conditions import is_ready
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.meta import field
@@ -22,8 +21,9 @@ from kubesim.api.stored import Stored
 from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import CommandFailedError, Driver, Operation
-from kubesim.interop.realcluster.drivers.driver import COMPONENTS, RUNTIME, STATIC_PODS, run_command
-from kubesim.interop.realcluster.journal import NodeBefore, Undo, repair_patch
+from kubesim.interop.realcluster.drivers.driver import COMPONENTS, NODE, RUNTIME, STATIC_PODS, run_command
+from kubesim.interop.realcluster.journal import Undo
+from kubesim.interop.realcluster.node_repair import repair_commands, repair_patch
 from kubesim.interop.realcluster.progress import DELETING, RESTORING
 from kubesim.interop.realcluster.renaming import NODE_LEASES
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL, is_created_by, run_of
@@ -181,20 +181,11 @@ def manual_commands(
         for command in driver.commands(operation, operation.node) or ()
     ]
     for name, before in undo.nodes.items():
-        lines.append(f"{kubectl} patch node {name} --type=json -p {shlex.quote(restoring_patch(before))}")
-        lines.append(f"{kubectl} {'cordon' if before.unschedulable else 'uncordon'} {name}")
+        was_off = any(what == NODE and node == name for what, _, node in undo.operations)
+        lines += [f"{kubectl} {command}" for command in repair_commands(name, before, may_be_new=was_off)]
     kinds = dict.fromkeys(resource_of(api_version, plural).qualified for api_version, plural, _ in undo.made)
     lines += [f"{kubectl} delete {kind} -l {RUN_LABEL}={run_of(namespace)}" for kind in kinds]
     return [*lines, f"{kubectl} delete namespace {namespace}"]
-
-
-def restoring_patch(before: NodeBefore) -> str:
-    """A JSON patch that replaces all labels and taints, because the node's current ones may be unknown.
-
-    The node lifecycle controller adds its own taints again.
-    """
-    values = {"/metadata/labels": before.labels, "/spec/taints": before.taints}
-    return json_codec.dumps([{"op": "add", "path": path, "value": value} for path, value in values.items()]).decode()
 
 
 def is_own(namespace: Stored) -> bool:
@@ -206,6 +197,12 @@ def is_abandoned(namespace: Stored) -> bool:
     """Whether the process that created a namespace ran on this machine and has exited."""
     pid = local_owner(namespace)
     return pid is not None and not is_running(pid) and not field(namespace.object, "metadata.deletionTimestamp")
+
+
+def is_of_another_machine(namespace: Stored) -> bool:
+    """Whether a namespace is the main one of a run that another machine has started."""
+    annotations = field(namespace.object, "metadata.annotations") or {}
+    return OWNER_ANNOTATION in annotations and local_owner(namespace) is None
 
 
 def local_owner(namespace: Stored) -> int | None:

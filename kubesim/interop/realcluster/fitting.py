@@ -16,7 +16,7 @@ from kubesim.api.meta import field
 from kubesim.api.quantity import milli, value
 from kubesim.api.quota.amounts import pod_requests, texts
 from kubesim.api.stored import Object
-from kubesim.interop.realcluster.journal import node_before
+from kubesim.interop.realcluster.node_repair import node_before
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.schema import NodeSpec, Spec

@@ -6,32 +6,20 @@ and undo the changes: stopped or modified nodes, and cluster-scoped objects.
 
 from __future__ import annotations
 
-from typing import Any
-
 import msgspec
 
-from kubesim.api import json_codec
 from kubesim.api.errors import NotFoundError
 from kubesim.api.meta import field
 from kubesim.api.resources import NAMESPACES, NODES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import Options, Request
 from kubesim.client.client import Client
-from kubesim.history.scenario_writer import AUTOMATIC_TAINT
 from kubesim.interop.realcluster.drivers import Operation, undo_of
 from kubesim.interop.realcluster.drivers.driver import NODE
 from kubesim.interop.realcluster.errors import RefusedWriteError
+from kubesim.interop.realcluster.node_repair import NodeBefore, differences, node_before
 from kubesim.interop.realcluster.safety import RUN_LABEL, UNDO_ANNOTATION, is_created_by
 from kubesim.interop.realcluster.storage import provisioned_for
-
-
-class NodeBefore(msgspec.Struct, frozen=True):
-    """A node as it was before the run first touched it."""
-
-    unschedulable: bool = False
-    taints: list[Object] = []
-    labels: dict[str, str] = {}
-    uid: str = ""
 
 
 class Undo(msgspec.Struct):
@@ -89,8 +77,21 @@ class Journal:
             raise RefusedWriteError(
                 f'{resource.qualified} "{name}": a replay may not {request.verb} an object that it did not create'
             )
+        await self._about_to_change_node(name, node_before(existing), request)
+
+    async def _about_to_change_node(self, name: str, now: NodeBefore, request: Request) -> None:
+        """Records the settings that a request changes, which a dry run reveals."""
         if name not in self.undo.nodes:
-            await self._keep_node(name, node_before(existing))
+            await self._keep_node(name, now)
+        options = msgspec.structs.replace(request.options, dry_run=True)
+        tried = await self._client.request(
+            request.verb, NODES, "", name, request.subresource, request.body, request.patch_type, options
+        )
+        assert tried.stored is not None, "a write of a node returns it"
+        before = self.undo.nodes[name]
+        known = before.changed or []
+        if new := [each for each in differences(now, node_before(tried.stored.object)) if each not in known]:
+            self.undo.nodes = {**self.undo.nodes, name: msgspec.structs.replace(before, changed=[*known, *new])}
             await self._write()
 
     async def _keep_node(self, name: str, before: NodeBefore) -> None:
@@ -134,33 +135,3 @@ def read_undo(namespace: Object) -> Undo:
         return msgspec.json.decode(text, type=Undo) if text else Undo()
     except msgspec.MsgspecError:
         return Undo()
-
-
-def node_before(node: Object) -> NodeBefore:
-    """The fields of a node that kubectl can change."""
-    metadata = node["metadata"]
-    spec = node.get("spec") or {}
-    taints = [taint for taint in spec.get("taints") or () if not AUTOMATIC_TAINT.match(taint["key"])]
-    return NodeBefore(bool(spec.get("unschedulable")), taints, metadata.get("labels") or {}, metadata.get("uid", ""))
-
-
-def repair_patch(node: Object, before: NodeBefore) -> Object:
-    """The merge patch that restores a node; empty if it is unchanged. Values set by the control plane are kept."""
-    now = node_before(node)
-    spec: Object = {}
-    if now.unschedulable != before.unschedulable:
-        spec["unschedulable"] = True if before.unschedulable else None
-    if comparable_taints(now.taints) != comparable_taints(before.taints):
-        of_kubernetes = [t for t in (node.get("spec") or {}).get("taints") or () if AUTOMATIC_TAINT.match(t["key"])]
-        spec["taints"] = [*before.taints, *of_kubernetes]
-    old = before.labels
-    new = now.labels
-    labels: dict[str, Any] = {key: old.get(key) for key in {**old, **new} if old.get(key) != new.get(key)}
-    patch: Object = {"spec": spec} if spec else {}
-    return {**patch, "metadata": {"labels": labels}} if labels else patch
-
-
-def comparable_taints(taints: list[Object]) -> list[bytes]:
-    """Taints without `timeAdded`, for comparison."""
-    return sorted(json_codec.dumps({k: v for k, v in taint.items() if k != "timeAdded"}, sort_keys=True)
-                  for taint in taints)  # fmt: skip

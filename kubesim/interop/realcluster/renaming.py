@@ -113,9 +113,9 @@ class RenamedTransport:
         """Sends any request except a watch."""
         self._guard(request)
         outward = self._outward(request)
-        if self._journal is not None and is_cluster_wide(request):
-            await self._journal.about_to_write(outward)
         try:
+            if self._journal is not None and is_cluster_wide(request):
+                await self._journal.about_to_write(outward)
             response = await self._inner.request(outward)
         except ApiError as error:
             error.message = self._back.text(error.message)  # A step's `refused` is matched against it.

@@ -31,7 +31,7 @@ from kubesim.history.scenario_writer import (
     write_files,
 )
 from kubesim.interop.realcluster.fitting import simulated_name
-from kubesim.interop.realcluster.journal import node_before
+from kubesim.interop.realcluster.node_repair import node_before
 
 TOGETHER_SECONDS = 2.0  # Actions within this interval form one step.
 AFTERWARDS_SECONDS = 60

@@ -58,9 +58,11 @@ from kubesim.interop.realcluster.fitting import (
     seconds_until_start,
     without_skipped_commands,
 )
+from kubesim.interop.realcluster.heartbeat import send_heartbeats
 from kubesim.interop.realcluster.interruption import PendingCleanup, never_failing
-from kubesim.interop.realcluster.journal import Journal, NodeBefore, Undo, repair_patch
+from kubesim.interop.realcluster.journal import Journal, Undo
 from kubesim.interop.realcluster.new_cluster import new_cluster_for
+from kubesim.interop.realcluster.node_repair import NodeBefore, repair_patch
 from kubesim.interop.realcluster.plan import Plan, fit_plan
 from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
 from kubesim.interop.realcluster.progress import kubesim_warning
@@ -262,6 +264,14 @@ class Session:
         run = safety.run_of(self._namespace)
         await self._create_namespace(self._namespace, run, {safety.OWNER_ANNOTATION: cleaning.owner()})
         self._journal = Journal(self.client, self._namespace, self.driver.name)
+        async with Tasks("heartbeat") as tasks:
+            tasks.spawn(send_heartbeats(self.client, self._namespace, self.speed), "heartbeat")
+            return await self._run_in_namespace(loaded, plan, work)
+
+    async def _run_in_namespace(
+        self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]
+    ) -> Result:
+        run = safety.run_of(self._namespace)
         settings = loaded.scenario.spec.replay
         real_images = {
             image: settings.stand_ins[image].image if image in settings.stand_ins else image for image in plan.images

@@ -23,7 +23,8 @@ from kubesim.interop.realcluster.cleaner import collecting_failed_cleanups
 from kubesim.interop.realcluster.drivers import driver
 from kubesim.interop.realcluster.errors import LostConnectionError, RealClusterError
 from kubesim.interop.realcluster.interruption import CLEANING_UP, Interruption
-from kubesim.interop.realcluster.journal import Journal, node_before
+from kubesim.interop.realcluster.journal import Journal
+from kubesim.interop.realcluster.node_repair import node_before
 from kubesim.interop.realcluster.safety import RUN_LABEL
 from kubesim.sim.tasks import next_turn
 from kubesim.system.interrupts import termination_as_interrupt
@@ -426,7 +427,9 @@ async def test_a_namespace_that_is_stuck_in_terminating_is_not_waited_for(target
 async def test_a_node_that_another_run_has_changed_is_refused(target) -> None:
     await target.leave("first", "elsewhere/1", nodes={"node-1": {}})
     journal = Journal(target.cluster.client, "default", "none")
-    await journal.about_to_write(Request("patch", NODES, name="node-2"))
+    await journal.about_to_write(
+        Request("update", NODES, name="node-2", body=target.cluster.get("nodes", "node-2").object)
+    )
     with pytest.raises(ForbiddenError, match="the run in the namespace first has changed it"):
         await journal.about_to_write(Request("patch", NODES, name="node-1"))
 

@@ -7,11 +7,14 @@ import socket
 from collections.abc import Callable
 from typing import Any
 
+from msgspec.structs import replace
+
 from kubesim.api.stored import Stored
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.cleanup import is_abandoned, manual_commands
 from kubesim.interop.realcluster.drivers import choose
-from kubesim.interop.realcluster.journal import NodeBefore, Undo, node_before, read_undo, repair_patch
+from kubesim.interop.realcluster.journal import Undo, read_undo
+from kubesim.interop.realcluster.node_repair import NodeBefore, differences, node_before, repair_commands, repair_patch
 
 OURS = {"key": "dedicated", "value": "x", "effect": "NoSchedule"}
 THEIRS = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute", "timeAdded": "2026-01-01T00:00:00Z"}
@@ -22,8 +25,8 @@ def node(**spec: Any) -> dict[str, Any]:
 
 
 def test_a_node_is_restored_except_for_taints_that_the_control_plane_manages() -> None:
-    before = node_before(node(labels={"a": "1", "b": "2"}, taints=[THEIRS]))
-    assert before == NodeBefore(labels={"a": "1", "b": "2"})
+    assert node_before(node(taints=[THEIRS])).taints == []
+    before = NodeBefore(labels={"a": "1", "b": "2"})
     assert repair_patch(node(labels={"a": "1", "b": "2"}), before) == {}
     changed = node(labels={"a": "9", "c": "3"}, unschedulable=True, taints=[THEIRS, OURS])
     assert repair_patch(changed, before) == {
@@ -34,6 +37,25 @@ def test_a_node_is_restored_except_for_taints_that_the_control_plane_manages() -
     assert repair_patch(node(taints=[THEIRS, out_of_service]), NodeBefore()) == {"spec": {"taints": [THEIRS]}}
     cordoned = NodeBefore(unschedulable=True, taints=[OURS])
     assert repair_patch(node(), cordoned) == {"spec": {"unschedulable": True, "taints": [OURS]}}
+
+
+def test_a_machine_that_rejoins_as_a_new_node_gets_all_its_settings_back() -> None:
+    before = NodeBefore(labels={"a": "1"}, uid="old", changed=[])
+    assert repair_patch(node(), before) == {"metadata": {"labels": {"a": "1"}}}
+
+
+async def test_the_manual_commands_undo_only_the_changes_of_the_run(cluster) -> None:
+    await cluster.kubectl("label node node-1 replaced=old")
+    await cluster.kubectl("taint node node-1 removed:NoSchedule")
+    old = node_before(cluster.get("nodes", "node-1").object)
+    for command in ("label node node-1 replaced=new added=1 --overwrite", "cordon node-1"):
+        await cluster.kubectl(command)
+    await cluster.kubectl("taint node node-1 removed:NoSchedule- added=1:NoSchedule")
+    before = replace(old, changed=differences(old, node_before(cluster.get("nodes", "node-1").object)))
+    await cluster.kubectl("label node node-1 mine=1")
+    for command in repair_commands("node-1", before, may_be_new=False):
+        await cluster.kubectl(command)
+    assert differences(old, node_before(cluster.get("nodes", "node-1").object)) == [("label", "mine")]
 
 
 def namespace(**annotations: str) -> dict[str, Any]:

@@ -22,6 +22,7 @@ from kubesim.interop.realcluster.drivers import Operation, choose
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.interop.realcluster.fitting import simulated_counterpart
 from kubesim.interop.realcluster.journal import Journal
+from kubesim.interop.realcluster.node_repair import node_before
 from kubesim.interop.realcluster.plan import make_plan
 from kubesim.interop.realcluster.safety import (
     OWNER_ANNOTATION,
@@ -215,6 +216,30 @@ async def test_cleaning_up_everything_skips_a_replay_that_runs_on_this_machine(t
     await target.leave("remote", "elsewhere/1")
     await target.session().clean_leftovers(everything=True)
     assert await target.names(f"namespaces -l {RUN_LABEL}") == ["namespace/running"]
+
+
+async def test_cleaning_up_everything_skips_a_replay_that_runs_on_another_machine(target, monkeypatch) -> None:
+    monkeypatch.setattr(cleanup, "owner", lambda: "elsewhere/1")
+    loaded = target.scenario({"kubectl": "create configmap a"}, {"at": "50s", "kubectl": "get cm a"}, until="1m")
+    replaying = asyncio.ensure_future(target.replay(loaded))
+    await target.cluster.run_for(5)
+    await target.session().clean_leftovers(everything=True)
+    assert target.messages[-1].endswith("because it is still in use on another machine")
+    assert (await replaying).ok
+
+
+async def test_the_cleanup_keeps_what_the_user_has_changed_on_a_node_during_the_run(target) -> None:
+    await target.cluster.kubectl("label node node-1 disk=old")
+    commands = ["label node node-1 disk=new zone=a --overwrite", "taint node node-1 theirs=1:NoSchedule"]
+    replaying = asyncio.ensure_future(target.replay(target.scenario({"kubectl": commands}, until="20s")))
+    await target.cluster.run_for(10)
+    for command in ("label node node-1 mine=1", "taint node node-1 mine=1:NoSchedule", "cordon node-1"):
+        await target.cluster.kubectl(command)
+    await replaying
+    node = node_before(target.cluster.get("nodes", "node-1").object)
+    assert {key: node.labels.get(key) for key in ("disk", "zone", "mine")} == {"disk": "old", "zone": None, "mine": "1"}
+    assert [taint["key"] for taint in node.taints] == ["mine"]
+    assert node.unschedulable
 
 
 async def test_a_node_that_was_removed_does_not_block_the_cleanup(target) -> None:

@@ -30,8 +30,9 @@ from kubesim.interop.realcluster.batch import Batch
 from kubesim.interop.realcluster.cleaner import collecting_failed_cleanups
 from kubesim.interop.realcluster.drivers import Driver, choose
 from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.interop.realcluster.journal import NodeBefore, Undo
+from kubesim.interop.realcluster.journal import Undo
 from kubesim.interop.realcluster.namespace_recording import attach
+from kubesim.interop.realcluster.node_repair import NodeBefore
 from kubesim.interop.realcluster.plan import Plan
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL, UNDO_ANNOTATION
 from kubesim.interop.realcluster.scenario_draft import draft
