@@ -14,6 +14,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any
 
 from kubesim.etcd.grpc.auth import Auth
@@ -30,6 +31,7 @@ from kubesim.etcd.grpc.metrics import Metrics
 from kubesim.etcd.grpc.served_member import ServedMember
 from kubesim.etcd.grpc.watch import Watch
 from kubesim.sim.tasks import next_turn
+from kubesim.system.peers import is_this_user
 
 LOOPBACK = "127.0.0.1"
 SERVICES: dict[str, type] = {
@@ -45,10 +47,11 @@ SERVICES: dict[str, type] = {
 
 
 class EtcdServer:
-    """Serves one member to clients."""
+    """Serves one member to clients; with `is_private`, only to this user's."""
 
-    def __init__(self, served: ServedMember) -> None:
+    def __init__(self, served: ServedMember, *, is_private: bool = False) -> None:
         self._served = served
+        self._switch = PrivateSwitch if is_private else ProtocolSwitch
         metrics = Metrics(served)
         services = {name: make(served) for name, make in SERVICES.items()}
         self._functions = {
@@ -77,7 +80,7 @@ class EtcdServer:
         await next_turn()  # Let the connections see that they are closed and end their calls.
 
     def _connect(self) -> ProtocolSwitch:
-        return ProtocolSwitch(self._served, self._grpc, self._gateway, self._connections)
+        return self._switch(self._served, self._grpc, self._gateway, self._connections)
 
 
 def with_leader_check(served: ServedMember, function: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
@@ -92,6 +95,7 @@ def with_leader_check(served: ServedMember, function: Callable[..., Awaitable[An
 
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+REFUSAL = b"HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\nthis etcd belongs to another user's cluster\n"
 
 MakeProtocol = Callable[[], asyncio.Protocol]
 
@@ -157,3 +161,31 @@ class ProtocolSwitch(asyncio.Protocol):
         self._connections.pop(self._transport, None)
         if self._protocol is not None:
             self._protocol.connection_lost(exc)
+
+
+class PrivateSwitch(ProtocolSwitch):
+    """Holds the first data of a connection back until it knows that the client is this user."""
+
+    _is_admitted = False
+
+    def data_received(self, data: bytes) -> None:
+        """Starts the check, or forwards the data of an admitted client."""
+        assert self._transport is not None, "there is a connection"
+        if self._is_admitted:
+            super().data_received(data)
+            return
+        self._transport.pause_reading()
+        ends = [self._transport.get_extra_info(name) for name in ("peername", "sockname")]
+        check = asyncio.get_running_loop().run_in_executor(None, is_this_user, *ends)
+        check.add_done_callback(partial(self._admit_or_refuse, self._transport, data))
+
+    def _admit_or_refuse(self, transport: asyncio.Transport, data: bytes, check: asyncio.Future[bool]) -> None:
+        if transport.is_closing():
+            return
+        self._is_admitted = check.result()
+        if self._is_admitted:
+            transport.resume_reading()
+            self.data_received(data)
+        else:
+            transport.write(REFUSAL)
+            transport.close()

@@ -1,7 +1,7 @@
 """Serves a cluster's etcd to etcdctl and other clients, with one port per member.
 
 It contains all Secrets, but unlike kubeadm's etcd it requires no client certificate, because it is meant to be
-inspected. So it listens on loopback only, and only if the user enables it.
+inspected. So it listens on loopback only, only if the user enables it, and refuses other users of the machine.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class EtcdPorts:
         ]
         group = MemberGroup(self._member, peers, etcd.cluster if isinstance(etcd, Balancer) else None)
         for number in range(len(peers)):
-            server = EtcdServer(ServedMember(group, number))
+            server = EtcdServer(ServedMember(group, number), is_private=True)
             try:
                 await server.start(LOOPBACK, port + number)
             except (OSError, OverflowError):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 
 import pytest
@@ -78,3 +79,17 @@ async def test_a_single_member_fails_independently_of_the_api_server(cluster: Si
         cluster.faults.switch_single_etcd(is_on=True)
         cluster.faults.restart("apiserver")
         cluster.sim.loop.virtual()
+
+
+async def test_another_user_of_the_machine_is_refused(cluster: SimCluster, unused_ports: int, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.etcd.grpc.server.is_this_user", lambda *_: False)
+    cluster.sim.loop.pace(1.0)
+    ports = EtcdPorts(cluster.etcd)
+    await ports.start(unused_ports)
+    reader, writer = await asyncio.open_connection(LOOPBACK, unused_ports)
+    try:
+        writer.write(b"GET /health HTTP/1.1\r\nHost: etcd\r\n\r\n")
+        assert (await reader.read()).startswith(b"HTTP/1.1 403")
+    finally:
+        writer.close()
+        await ports.stop()
