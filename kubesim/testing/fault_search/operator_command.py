@@ -20,7 +20,8 @@ from kubesim.testing.custom_kind import CustomKind, custom_kinds, install_crd, o
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.fault_search.life_cycle import STEP_SECONDS
 from kubesim.testing.fault_search.play import Make, OperatorTest
-from kubesim.testing.fault_search.simulated import CLUSTER_OPTIONS, kind_named, rules_in
+from kubesim.testing.fault_search.roles import rules_in
+from kubesim.testing.fault_search.simulated import CLUSTER_OPTIONS, kind_named
 from kubesim.testing.hosting.commands import HOW_TO_ALLOW
 from kubesim.testing.hosting.executables import (
     executable,

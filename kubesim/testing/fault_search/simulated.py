@@ -22,11 +22,12 @@ from kubesim.api.stored import Object
 from kubesim.phrases import pluralize
 from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
-from kubesim.testing.custom_kind import CustomKind, custom_kinds, objects_in
+from kubesim.testing.custom_kind import CustomKind, custom_kinds
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.fault_search.failure_file import FailureFile, not_reproduced, requested_replay, requested_until
 from kubesim.testing.fault_search.play import OperatorTest
 from kubesim.testing.fault_search.report import describe, report, report_findings
+from kubesim.testing.fault_search.roles import rules_in
 from kubesim.testing.fault_search.search import FINDINGS, Arguments, Failure, Search
 from kubesim.testing.faults import Exploration, everything
 from kubesim.testing.hosting.executables import executable, is_python, webhooks_of
@@ -279,12 +280,3 @@ def kind_named(name: str | Resource, kinds: Sequence[CustomKind]) -> Resource:
         if name.lower() in (resource.kind.lower(), resource.plural, resource.qualified):
             return resource
     raise MistakeError(f'there is no kind "{name}"; `keeps` takes a kind such as Secret')
-
-
-def rules_in(path: Path) -> tuple[Object, ...]:
-    """The rules of the Roles and ClusterRoles in a file or a directory."""
-    roles = [each for each in objects_in(path) if each["kind"] in ("Role", "ClusterRole")]
-    rules = tuple(rule for role in roles for rule in role.get("rules") or ())
-    if not rules:
-        raise MistakeError(f"{path}: `rules` expects a Role or a ClusterRole with rules")
-    return rules
