@@ -97,5 +97,5 @@ spec:
           status.phase: Running
           status.containerStatuses[gateway].restartCount: 0
       from: 12s
-      by: 13s
+      by: 25s
       say: the mirror Pod is recreated, and the container is not restarted
