@@ -9,6 +9,7 @@ import click
 
 from kubesim.cli.shared.completion_items import scenario_names
 from kubesim.cli.shared.recording_file import read, record_scenario
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import output_option, print_json, profile_options
 from kubesim.serve.errors import ServiceError
 
@@ -35,6 +36,7 @@ Fields = dict[str, Any]
 )
 @click.option("--attempt", type=click.IntRange(1), metavar="N", help="Only the Nth attempt.")
 @output_option
+@allow_scripts_option
 def explain_schedule(
     pod: str | None,
     namespace: str | None,

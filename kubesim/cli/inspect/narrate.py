@@ -6,6 +6,7 @@ import click
 
 from kubesim.cli.shared.narration_options import line_printer, tell_option
 from kubesim.cli.shared.recording_file import rows_of
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.visible import visible
 
 
@@ -20,6 +21,7 @@ from kubesim.cli.visible import visible
     "--step", metavar="N", type=click.IntRange(0), help="With --moments: print this step's stops; the first is 0."
 )
 @click.option("--set", "overrides", metavar="K=V", multiple=True, help="With --moments: change a scenario's parameter.")
+@allow_scripts_option
 def narrate(
     file: str,
     tell: str,

@@ -11,6 +11,7 @@ from kubesim.api.errors import ApiError
 from kubesim.cli.main import FAILED
 from kubesim.cli.shared.completion_items import scenario_names
 from kubesim.cli.shared.recording_file import seconds_of
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import output_option, print_json, profile_options
 from kubesim.cli.visible import visible
 from kubesim.serve.control.client import ask
@@ -34,6 +35,7 @@ from kubesim.serve.profiles.profile import existing_profile
 )
 @profile_options
 @output_option
+@allow_scripts_option
 def trace_packet(
     source: str, target: str, namespace: str, scenario: str | None, seconds: float | None, profile_name: str,
     home: Path, output: str,

@@ -16,6 +16,7 @@ from kubesim.cli.learn import course_check, exercise
 from kubesim.cli.main import INTERRUPTED
 from kubesim.cli.shared.built_in_names import note_ignored_directory
 from kubesim.cli.shared.completion_items import course_names
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import classroom_options, data_dir_option, output_option
 from kubesim.cli.visible import visible
 from kubesim.serve.errors import ServiceError
@@ -91,6 +92,7 @@ def show(name: str, home: Path, output: str) -> None:
 @click.option("--dashboard", "in_dashboard", is_flag=True, help="Take the course in the browser, lessons included.")
 @classroom_options
 @exercise.exercise_options
+@allow_scripts_option
 def start(
     name: str,
     step: str,
@@ -141,6 +143,7 @@ def start(
 @click.option("--untrusted", is_flag=True, help="Reject a course that uses Python or files outside its directory.")
 @click.option("--review", is_flag=True, help="Open the course's last page, which asks missed questions again.")
 @exercise.exercise_options
+@allow_scripts_option
 def open_(
     name: str, port: int | None, profile_name: str, home: Path, *, only_url: bool, untrusted: bool, review: bool
 ) -> int:
@@ -176,6 +179,7 @@ def open_(
 @click.option("--skip", is_flag=True, help="Continue even if this step is not done. Work in the cluster is lost.")
 @exercise.wait_option
 @exercise.exercise_options
+@allow_scripts_option
 def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
     """Check the current step and continue with the next one. The exit code is 1 if the step is not done yet.
 

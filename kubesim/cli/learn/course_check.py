@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from kubesim.cli.main import FAILED
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import output_option, print_json
 from kubesim.cli.visible import visible
 
@@ -27,6 +28,7 @@ SIGNS = {"passed": "✔", "failed": "✘", "built-in": "-"}
 @click.argument("directory", metavar="[DIRECTORY]", default=".", type=click.Path(path_type=Path))
 @click.option("--untrusted", is_flag=True, help="Fail a step that runs Python or kubesim, or reads outside the course.")
 @output_option
+@allow_scripts_option
 def check(directory: Path, output: str, *, untrusted: bool) -> int:
     """Check your course: run its lessons, experiments and exercises, except the built-in ones.
 

@@ -15,6 +15,7 @@ import msgspec
 from kubesim.cli.learn.library_list import list_options, print_library
 from kubesim.cli.shared.built_in_names import note_ignored_directory
 from kubesim.cli.shared.completion_items import exercise_names, profile_names
+from kubesim.cli.shared.script_option import allow_scripts_option, note_allow_scripts
 from kubesim.cli.shared.service_options import Number, classroom_options, data_dir_option, output_option, print_json
 from kubesim.cli.visible import visible
 from kubesim.serve.courses.hints import PROFILE, forget_hints, give_hint
@@ -75,7 +76,9 @@ def list_(topic: str, search: str, home: Path, output: str) -> None:
 @exercise.command()
 @click.argument("name", metavar="FILE_OR_NAME", shell_complete=exercise_names)
 @click.option("--replace", is_flag=True, help="Replace an unfinished exercise or a sandbox without asking.")
-@click.option("--allow-scripts", is_flag=True, help="Run the exercise's scripts without asking.")
+@click.option(
+    "--allow-scripts", is_flag=True, callback=note_allow_scripts, help="Run the exercise's scripts without asking."
+)
 @classroom_options
 @exercise_options
 def start(
@@ -335,6 +338,7 @@ def is_file_edited(profile: Profile) -> bool:
 
 @exercise.command("test")
 @click.argument("name", metavar="FILE_OR_NAME", shell_complete=exercise_names)
+@allow_scripts_option
 def test_(name: str) -> int:
     """Test an exercise: its initial state must fail the goals, and its solution must reach them.
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kubesim.cli.shared.output import output_option, print_json
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.visible import visible
 from kubesim.grading.labs.launcher import SpareWorker
 from kubesim.system.processes import quote_path
@@ -67,6 +68,7 @@ def list_labs(output: str) -> int:
 @lab.command()
 @click.argument("name", metavar="LAB")
 @click.argument("directory", required=False, type=click.Path(path_type=Path))
+@allow_scripts_option
 def start(name: str, directory: Path | None) -> int:
     """Create a directory with the starter code and the text of the first stage.
 
@@ -101,6 +103,7 @@ def start(name: str, directory: Path | None) -> int:
 @click.option("--report", is_flag=True, help=f"Write the last run to {REPORT_FILE} and open it in the browser.")
 @click.option("--seed", type=int, metavar="NUMBER", help="The random seed that generates the workloads [default: 1].")
 @output_option
+@allow_scripts_option
 def check(directory: Path, stages: Sequence[int], seed: int | None, output: str, *, watch: bool, report: bool) -> int:
     """Run your program through the stages, until one fails.
 
@@ -134,6 +137,7 @@ def check(directory: Path, stages: Sequence[int], seed: int | None, output: str,
 
 @lab.command()
 @directory_argument
+@allow_scripts_option
 def hint(directory: Path) -> int:
     """Show a hint for the rule that the last check found broken. Run it again for a more specific one.
 

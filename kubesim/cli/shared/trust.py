@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kubesim.api.consent import TRUSTED, Consent, is_inside
+from kubesim.api.consent import READS_OUTSIDE, TRUSTED, Consent, is_inside
 from kubesim.cli.shared.built_in_names import note_ignored_directory
+from kubesim.cli.shared.script_option import allows_scripts
 from kubesim.cli.visible import visible
 from kubesim.flags.extra_config import notices_for
 from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
@@ -117,11 +118,15 @@ def with_course_consent(catalog: Catalog, *, refuses: bool = False) -> Catalog:
 
 
 class Prompt:
-    """Asks once about a directory. Without a terminal it cannot ask, and prints a warning instead."""
+    """Asks once about a directory. --allow-scripts answers yes for one command, and `refuses` always answers no.
+
+    Without a terminal it cannot ask. It then allows only the reading of files, with a warning.
+    """
 
     def __init__(self, folder: Path, *, refuses: bool) -> None:
         self._folder = folder
         self._refuses = refuses
+        self._allows_scripts = allows_scripts()  # Other threads, which may call `ask`, do not see the command.
         self._is_trusted: bool | None = None  # None until the user has answered.
         self._warned: set[str] = set()
 
@@ -137,9 +142,11 @@ class Prompt:
         if self._refuses:
             raise ScenarioError(f"{message}; --untrusted forbids that")
         folder = self._folder
-        if self.is_trusted():
+        if self._allows_scripts or self.is_trusted():
             return
         if not has_terminal():
+            if action != READS_OUTSIDE:
+                raise ScenarioError(f"{message}; if you trust it, add --allow-scripts")
             if is_first_warning(path, action, subject):
                 self.warn(message)
             return

@@ -13,6 +13,7 @@ import click
 
 from kubesim.cli.shared.built_in_names import note_ignored_directory
 from kubesim.cli.shared.completion_items import exercise_names
+from kubesim.cli.shared.script_option import note_allow_scripts
 from kubesim.cli.shared.service_options import Number
 from kubesim.cli.teach.grade_report import ignored_remarks, print_csv, print_grades
 from kubesim.cli.visible import visible
@@ -100,7 +101,12 @@ class Work(NamedTuple):
 @click.option(
     "--seed", type=int, metavar="NUMBER", help="Labs only: generate workloads that the students have not seen."
 )
-@click.option("--allow-scripts", is_flag=True, help="Run the code of students, exercises and labs without asking.")
+@click.option(
+    "--allow-scripts",
+    is_flag=True,
+    callback=note_allow_scripts,
+    help="Run the code of students, exercises and labs without asking.",
+)
 @click.option(
     "--output",
     "-o",

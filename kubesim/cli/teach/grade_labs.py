@@ -11,7 +11,6 @@ from tempfile import TemporaryDirectory
 import click
 
 from kubesim.api import json_codec
-from kubesim.api.consent import TRUSTED
 from kubesim.cli.cluster.start import hide_progress, show_progress
 from kubesim.cli.learn.exercise_cluster import confirm_scripts
 from kubesim.cli.learn.lab import reporting_errors
@@ -51,7 +50,7 @@ class LabOptions:
 def grade_labs(lab_files: Sequence[Path], options: LabOptions) -> list[Grade]:
     """Grades each student in each lab, after the teacher's consent."""
     with reporting_errors(), TemporaryDirectory(prefix="kubesim-submissions-", ignore_cleanup_errors=True) as scratch:
-        labs = [load_lab(str(path), TRUSTED if options.allow_scripts else consent_for(path)) for path in lab_files]
+        labs = [load_lab(str(path), consent_for(path)) for path in lab_files]
         for lab in labs:
             check_dependencies(lab)
         submissions = read_submissions(labs, options, Path(scratch))

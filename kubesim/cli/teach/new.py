@@ -13,6 +13,7 @@ from pathlib import Path
 import click
 
 from kubesim.cli.shared.built_in_names import directory_argument
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import Command
 from kubesim.cli.teach.new_templates import course_files, exercise_files, experiment_files, lesson_files
 from kubesim.serve.errors import ServiceError
@@ -202,6 +203,7 @@ def print_course_line(folder: Path, kind: str) -> None:
 @new.command()
 @folder_argument
 @click.argument("names", metavar="NAME…", nargs=-1, required=True)
+@allow_scripts_option
 def autograder(folder: Path, names: tuple[str, ...]) -> None:
     """Create the setup.sh and run_autograder of a Gradescope autograder for labs, or for exercises.
 

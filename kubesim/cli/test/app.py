@@ -16,6 +16,7 @@ from kubesim.cli.main import FAILED
 from kubesim.cli.shared.completion_items import scenario_names
 from kubesim.cli.shared.output import FORM, print_json
 from kubesim.cli.shared.output_files import check_report_path
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import Duration
 from kubesim.cli.visible import visible
 
@@ -138,6 +139,7 @@ def check_memory(ctx: click.Context, parameter: click.Parameter, value: str | No
 )
 @click.option("--junit", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path), help="Also write JUnit XML.")
 @click.option("-v", "--verbose", is_flag=True, help="Also list the assumptions and the accepted findings.")
+@allow_scripts_option
 def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path, **options: Any) -> int:
     """Test whether an application stays available during rollouts, drains, node crashes and zone losses.
 

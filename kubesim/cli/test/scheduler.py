@@ -8,6 +8,7 @@ from typing import Any
 import click
 
 from kubesim.cli.shared.completion_items import scenario_names
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import output_option, print_json, print_table
 
 DEFAULT = "default"
@@ -31,6 +32,7 @@ def scheduler() -> None:
 @click.option("--seed", type=int, help="Override the scenario's seed.")
 @click.option("--set", "overrides", metavar="K=V", multiple=True, help="Override a field of the scenario.")
 @output_option
+@allow_scripts_option
 def compare(scenario: str, first: str, second: str, seed: int | None, overrides: tuple[str, ...], output: str) -> None:
     """Run a scenario with two scheduler configurations, and compare node utilization, pending Pods and skew.
 

@@ -16,6 +16,7 @@ import click
 
 from kubesim.cli.main import FAILED
 from kubesim.cli.shared.output_files import UNSUPPORTED_SUFFIXES, check_report_path
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.visible import visible
 from kubesim.extras import install_advice
 from kubesim.phrases import pluralize
@@ -73,6 +74,7 @@ def split_values(text: str) -> list[str]:
 )
 @click.option("--figure", help="The metric to plot. Default: the first; for an experiment, all.")
 @click.option("--untrusted", is_flag=True, help="Reject a scenario that uses Python or files outside its directory.")
+@allow_scripts_option
 def sweep(
     target: str,
     seeds: int | None,

@@ -159,9 +159,16 @@ Your lesson follows the rules of a built-in one if it has `writtenForDefaults: t
 
 A scenario or exercise can contain Python code for its [scheduler](scheduling.md#your-own-plugins), and read manifests
 outside of its directory, also through a symbolic link. With `run --speed`, a scenario can call the `url` of a webhook.
-Every command that loads one asks before it allows any of this, once for each directory. Without a terminal it prints a
-warning and continues; `kubesim run --untrusted` and `kubesim sweep --untrusted` refuse. `kubesim scenarios show` runs
-nothing. A step never writes a file, and the files of `-k`, `--from-file` and similar flags must be in the directory.
+Every command that loads one asks before it allows any of this, once for each directory. The built-in library needs no
+consent, and `kubesim scenarios show` runs nothing.
+
+| | Python, kubesim commands and URLs | files outside the directory |
+|---|---|---|
+| without a terminal, unless you have answered yes before | refused | read, with a warning |
+| `--allow-scripts` | allowed for this command | read |
+| `--untrusted`, for `run` and `sweep` | refused | refused |
+
+A step never writes a file, and the files of `-k`, `--from-file` and similar flags must be in the directory.
 
 For a step of a course, the question covers the course's directory, and `-f` may name any file in it. Its pages cannot
 ask: unless you have answered yes, they refuse an edit that needs more than the command allowed when it started.

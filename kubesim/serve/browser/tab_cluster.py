@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections.abc import Iterable
+from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from hashlib import sha256
@@ -19,6 +20,7 @@ from typing import Any
 import msgspec
 
 from kubesim.addons import Addons
+from kubesim.api.consent import Consent
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
@@ -32,7 +34,7 @@ from kubesim.lessons.scenario.load import load_scenario
 from kubesim.lessons.scenario.nodes import node_names
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Input, OpeningError, Segment, Snapshot, Start
-from kubesim.serve.browser.links import unpack
+from kubesim.serve.browser.links import refuse, unpack
 from kubesim.serve.browser.terminal import Post, Workspace, describe_error
 from kubesim.serve.checkpoint.restart import Restart, take_checkpoint
 from kubesim.serve.control.saved_nodes import save_nodes_on_change
@@ -265,9 +267,15 @@ def start_of(entry: Input | Skip) -> int:
 
 def file_for(start: Start, folder: Path) -> Path | None:
     """The scenario or exercise of a link; None for three empty nodes."""
-    if start.shared:
-        return unpack(start.shared, folder / "shared")
-    return LIBRARY.file_of(start.step) if start.step else None
+    if not start.shared:
+        return LIBRARY.file_of(start.step) if start.step else None
+    file = unpack(start.shared, folder / "shared")
+    if start.settings:  # They can select Python that the defaults do not use, and a download is run on the host.
+        from kubesim.serve.browser.experiment_runs import load_run
+
+        with suppress(ScenarioError):  # It is reported when the cluster is created.
+            load_run(file, start.settings, Consent(file.parent, refuse))
+    return file
 
 
 def settings_for(file: Path | None, chosen: tuple[str, ...], folder: Path, first: Snapshot | None) -> Settings:

@@ -1,15 +1,17 @@
-"""A third-party scenario can run Python and read files outside its directory, so the user is warned first."""
+"""A third-party scenario can run Python and read files outside its directory, so the user is asked first."""
 
 from __future__ import annotations
 
 import json
 import socket
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from kubesim.cli.shared import trust
 from kubesim.lessons.scenario import ScenarioError
+from tests.cli.cluster.test_component import KUBECONFIG
 from tests.cli.conftest import Call, Files
 from tests.serve.daemon.test_host_webhooks import webhook
 
@@ -40,6 +42,20 @@ spec:
     - at: 0s
       kubectl: {command}
 """
+COURSE = "{name: foreign, title: A, about: A, chapters: [{title: A, minutes: 5, steps: [exercise/task]}]}"
+EXERCISE = """\
+apiVersion: kubesim.dev/v1alpha1
+kind: Exercise
+metadata: {name: task}
+spec:
+  title: A
+  question: A
+  because: A
+  cluster: {nodes: 1, schedulerConfig: scheduler.yaml}
+  expect: [{say: a Pod exists, now: {get: pods, count: 1}}]
+  hints: [A]
+  solution: [run a --image=nginx]
+"""
 
 
 @pytest.fixture
@@ -52,14 +68,16 @@ def foreign(files: Files, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Fi
     return files
 
 
-def test_without_a_terminal_the_scenario_runs_with_a_warning(foreign: Files, call: Call) -> None:
+def test_without_a_terminal_python_needs_the_option_every_time(foreign: Files, call: Call) -> None:
+    code, out, err = call("run", foreign.scenario, "--allow-scripts")
+    assert (code, "I run" in out, err) == (0, True, "")
     code, out, err = call("run", foreign.scenario)
-    assert (code, "I run" in out) == (0, True)
-    assert err == f"Warning: {foreign.scenario} runs Python on this machine (mine.py:Mine)\n"
+    assert (code, out) == (2, "")
+    assert err.endswith("runs Python on this machine (mine.py:Mine); if you trust it, add --allow-scripts\n")
 
 
 def test_untrusted_refuses_python_and_show_never_runs_it(foreign: Files, call: Call) -> None:
-    code, out, err = call("run", foreign.scenario, "--untrusted")
+    code, out, err = call("run", foreign.scenario, "--untrusted", "--allow-scripts")
     assert (code, out) == (2, "")
     assert err.endswith("runs Python on this machine (mine.py:Mine); --untrusted forbids that\n")
     code, out, _ = call("scenarios", "show", foreign.scenario)
@@ -156,12 +174,89 @@ def test_every_command_asks_for_trust_before_it_imports_python(
     assert "runs Python on this machine (mine.py:Mine), and you do not trust it" in err
 
 
-def test_an_untrusted_scenario_calls_no_webhook_url(tmp_path: Path, call: Call) -> None:
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run lesson",
+        "sweep lesson --seeds 1 --results out",
+        "what-if drain node-1 --on lesson",
+        "test app private/pod.yaml --on lesson",
+        "report lesson --output markdown",
+        "narrate lesson",
+        "why pod/a --scenario lesson",
+        "explain-schedule a --scenario lesson",
+        "trace-packet a b --scenario lesson",
+        "start --scenario lesson",
+        "scheduler compare lesson default lesson/scheduler.yaml",
+        "replay lesson",
+        "record --scenario lesson -o out.jsonl",
+        "compare scenario lesson",
+        "compare lessons lesson",
+        "exercise start course/task",
+        "exercise test course/task",
+        "grade course/task --students private",
+        "new autograder out course",
+        "course start ./course",
+        "course open ./course",
+        "course check course",
+        "lab start ./lab out",
+    ],
+)
+def test_without_a_terminal_every_command_needs_the_option_to_import_python(
+    tmp_path: Path, call: Call, monkeypatch: pytest.MonkeyPatch, command: str
+) -> None:
+    """The Python exits at once, so that the command does no more."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
+    scenario_with(tmp_path, "schedulerConfig: scheduler.yaml")
+    exits = "print('I run'); raise KeyboardInterrupt"
+    for name, text in {
+        "config": KUBECONFIG,
+        "lesson/mine.py": exits,
+        "lab/lab.py": exits,
+        "course/course.yaml": COURSE,
+        "course/task/exercise.yaml": EXERCISE,
+        "course/task/scheduler.yaml": SCHEDULER,
+        "course/task/mine.py": exits,
+    }.items():
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).write_text(text)
+    code, out, err = call(*command.split())
+    assert (code != 0, "I run" in out) == (True, False)
+    assert "if you trust it, add --allow-scripts" in out + err
+    assert "I run" in call(*command.split(), "--allow-scripts").out
+
+
+@pytest.mark.parametrize(
+    ("file", "test", "needs_consent"),
+    [
+        (".kubesim/a.json", "test_a.py", False),
+        ("report/a.json", "test_a.py", True),
+        (".kubesim/a.json", "../test_a.py", True),
+        (".kubesim/a.json", "-pmodule", True),
+    ],
+)
+def test_only_a_failure_of_the_current_project_is_replayed_without_consent(
+    tmp_path: Path, call: Call, monkeypatch: pytest.MonkeyPatch, file: str, test: str, needs_consent: bool
+) -> None:
+    (tmp_path / "project" / file).parent.mkdir(parents=True)
+    monkeypatch.chdir(tmp_path / "project")
+    monkeypatch.setattr("subprocess.run", lambda *_, **__: Mock(returncode=0))
+    Path("test_a.py").touch()
+    Path("../test_a.py").touch()
+    Path(file).write_text(json.dumps({"test": f"{test}::test_a", "faults": [], "arguments": {}, "reason": ""}))
+    assert ("--allow-scripts" in call("test", "replay", file).err) == needs_consent
+    assert call("test", "replay", file, "--allow-scripts").code == 0
+
+
+@pytest.mark.parametrize("options", [(), ("--untrusted",)])
+def test_a_scenario_calls_no_webhook_url_without_consent(tmp_path: Path, call: Call, options: tuple[str, ...]) -> None:
     """With --speed the event loop can use sockets, so the URL needs consent."""
     lesson = Path(scenario_with(tmp_path, command="[apply -f hook.json, create configmap a]"))
     with socket.create_server(("127.0.0.1", 0)) as server:
         (lesson / "hook.json").write_text(json.dumps(webhook(f"https://127.0.0.1:{server.getsockname()[1]}/")))
-        code, _, err = call("run", str(lesson), "--untrusted", "--speed", "1000")
+        code, _, err = call("run", str(lesson), *options, "--speed", "1000")
     assert code == 2
     assert "kubesim blocks this call to the network of your machine" in err
 
