@@ -76,6 +76,18 @@ def test_a_restart_keeps_the_initial_state_that_goals_compare_with(student: Stud
     assert "unchanged: resourcequota/team-search differed in spec.hard.pods" in student.exercise("check")[1]
 
 
+def test_a_stopped_exercise_is_replaced_without_asking_only_if_this_attempt_was_solved(student: Student) -> None:
+    stop = (sys.executable, "-m", "kubesim.cli.main", "stop", "-p", "exercise")
+    student.start("service-without-an-answer")
+    student.kubectl("patch", "service", "shop", "-p", "spec: {selector: {app: shop}}")
+    assert student.exercise("check", "--wait", "60")[0] == 0
+    student.run(*stop)
+    assert student.exercise("start", "service-without-an-answer")[0] == 0
+    student.run(*stop)
+    code, told = student.exercise("start", "over-the-quota")
+    assert (code, "use --replace" in told, "`kubesim start -p exercise` restores it" in told) == (2, True, True)
+
+
 @pytest.mark.full("programs")
 def test_exercises_in_third_party_formats_start_fail_are_solved_and_pass(
     student: Student, monkeypatch: pytest.MonkeyPatch, tmp_path: Path

@@ -100,14 +100,12 @@ def confirm_scripts(told: str, scripts: list[str]) -> None:
 def ask_before_replacing(profile: Profile, override: str = "--replace") -> None:
     """Asks before replacing an unfinished exercise or a sandbox. Raises ServiceError if declined.
 
-    Without a terminal, a stopped exercise is replaced, and anything else is not: the error recommends `override`.
+    Without a terminal it cannot ask, and the error recommends `override`.
     """
-    is_stopped = profile.pid() is None
-    settings = profile.settings()
-    if (settings.exercise and is_stopped and not sys.stdin.isatty()) or not is_unfinished(profile):
+    if not is_unfinished(profile):
         return
-    told = f"{name_of_work(settings)} is in progress, and your work in it would be lost"
-    if is_stopped:
+    told = f"{name_of_work(profile.settings())} is in progress, and your work in it would be lost"
+    if profile.pid() is None:
         told += f" (`kubesim start -p {profile.name}` restores it)"
     if not sys.stdin.isatty():
         raise ServiceError(f"{told}; use {override} to replace it, or -p NAME to start a second exercise")

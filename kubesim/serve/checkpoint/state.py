@@ -30,6 +30,7 @@ class SavedExercise(msgspec.Struct, frozen=True):
     goals: dict[str, Object] = {}  # The fields of each `GoalHistory`.
     handed_in: dict[str, str] = {}  # The answer files that `kubesim shell` has sent.
     position: Position = Position()
+    is_solved: bool = False  # At the last check of the goals.
 
 
 class Checkpoint(msgspec.Struct, frozen=True):

@@ -25,13 +25,13 @@ from kubesim.serve.courses.hints import forget_hints
 from kubesim.serve.courses.progress import (
     catalog_of,
     course_step,
-    is_loaded_step_done,
     load_progress,
     loaded_step,
     mark_loaded_step_done,
     save_position,
 )
 from kubesim.serve.courses.step_files import step_consent
+from kubesim.serve.daemon.checkpoint_file import read_checkpoint
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import words_in
 from kubesim.serve.profiles.profile import Profile, Settings, write_atomically
@@ -47,9 +47,17 @@ def is_unfinished(profile: Profile) -> bool:
     if not settings.exercise:
         has_run_by_itself = bool(settings.scenario) and settings.scenario_seconds is None
         return profile.has_state() and not has_run_by_itself
-    if profile.pid() is None:  # Only the stored progress is available.
-        return not is_loaded_step_done(profile)
+    if profile.pid() is None:
+        return profile.has_state() and not _was_solved(profile)
     return not all(goal["holds"] for goal in ask(profile, "GET", "exercise")["goals"])
+
+
+def _was_solved(profile: Profile) -> bool:
+    """The last result of a stopped exercise. Its step's tick may be from an earlier attempt."""
+    try:
+        return read_checkpoint(profile).exercise.is_solved
+    except ServiceError:
+        return False
 
 
 def mark_skipped(profile: Profile) -> None:

@@ -62,6 +62,7 @@ class ServedExercise:
         self._shell: StudentShell | None = None
         self._began = ""
         self._is_ticked = False
+        self._is_solved = False
         self._handed_in: dict[str, str] = {}  # Files submitted by shells in other processes.
 
     @property
@@ -101,6 +102,7 @@ class ServedExercise:
         saved = saved or SavedExercise()
         self._began = cluster.sim.clock.timestamp()
         self._position = saved.position
+        self._is_solved = saved.is_solved
         self._handed_in = dict(saved.handed_in)
         if isinstance(self._exercise, Exercise):
             files = files or Path(self._profile.settings().exercise_files)
@@ -114,7 +116,7 @@ class ServedExercise:
         """The student's progress, for `begin` after a restart."""
         history = self._progress.history() if self._progress is not None else {}
         goals = {key: each._asdict() for key, each in history.items()}
-        return SavedExercise(self._initial_state, goals, dict(self._handed_in), self._position)
+        return SavedExercise(self._initial_state, goals, dict(self._handed_in), self._position, self._is_solved)
 
     def move_to(self, body: dict[str, Any]) -> dict[str, Any]:
         """Stores the student's `Position` in a practice."""
@@ -177,6 +179,7 @@ class ServedExercise:
 
     def _ending(self, *, is_solved: bool) -> dict[str, Any]:
         """The fields that are shown once all goals are reached. It then also marks its step as done."""
+        self._is_solved = is_solved
         if isinstance(self._exercise, Task):
             return {"solved": is_solved, "guided": False, "gives": [], "because": "", "ask": []}
         if is_solved and not self._is_ticked:

@@ -95,11 +95,6 @@ def is_loaded(profile: Profile, catalog: Catalog, step: str) -> bool:
     return loaded_course(profile) == catalog.name and loaded_step(profile) == step
 
 
-def is_loaded_step_done(profile: Profile) -> bool:
-    """Whether the step of a profile's cluster is marked as done."""
-    return loaded_step(profile) in steps_done(progress_folder(profile.home, loaded_course(profile)))
-
-
 def mark_loaded_step_done(profile: Profile) -> None:
     """Marks the step of a profile's cluster as done."""
     mark_step_done(progress_folder(profile.home, loaded_course(profile)), loaded_step(profile))
