@@ -10,11 +10,11 @@ Upstream has no counterpart; the closest is the audit log.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable
 from typing import Any
 
 from kubesim.api.errors import ApiError, ConflictError, NotFoundError
+from kubesim.api.masking import MASK, QUOTED_PATCH
 from kubesim.api.resources import EVENTS, LEASES, SECRETS, Resource
 from kubesim.api.stored import Object
 from kubesim.api.wire import BearerToken, ClientCertificate, Identity, Request, Response
@@ -34,7 +34,6 @@ CREDENTIALS: dict[type, str] = {ClientCertificate: "certificate", BearerToken: "
 IMPLIED_GROUPS = (AUTHENTICATED, "system:serviceaccounts")
 POD_NAME = "authentication.kubernetes.io/pod-name"  # The Pod that a token is bound to.
 OBSERVER = "observer"  # The client that records the run. It is no part of the cluster.
-QUOTED_PATCH = re.compile(r'(?<=patch: Invalid value: )"(?:\\.|[^"\\])*"')  # It can be the whole patched object.
 # Requests that write nothing are limited, because a client can send any number of them at one instant.
 BURST = 200
 REFILL_PER_SECOND = 5.0
@@ -217,7 +216,7 @@ def _describe_progress(progress: RequestProgress) -> Object:
 
 
 def _describe_error(request: Request, error: ApiError, stage: Stage) -> Object:
-    message = QUOTED_PATCH.sub("REDACTED", error.message) if request.resource == SECRETS else error.message
+    message = QUOTED_PATCH.sub(MASK, error.message) if request.resource == SECRETS else error.message
     return {"code": error.code, "reason": error.reason, "message": shorten(message), "refused_at": stage.value}
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import math
 import shlex
-import shutil
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from itertools import pairwise
@@ -18,8 +17,8 @@ from msgspec.structs import replace
 
 from kubesim.api.consent import is_inside
 from kubesim.api.manifest import without
+from kubesim.api.masking import COPY_ANNOTATIONS
 from kubesim.api.meta import field, with_fields
-from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object
 from kubesim.availability.application import ApplicationError
 from kubesim.availability.assumptions import BEHAVIOR, Installation, install, plan_installation
@@ -36,6 +35,7 @@ from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.defaults import FINDING_ABOUT, settings_of
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
+from kubesim.system.files import make_private_directory, write_private_files
 
 APPLICATION_FILE = "application.yaml"
 WEBHOOKS_FILE = "webhooks.yaml"
@@ -48,7 +48,6 @@ NOT_SHOWN = (
     "the other objects, has no NetworkPolicies, and sends no requests."
 )
 # Deployment tools keep a copy of the whole object in these annotations.
-COPY_ANNOTATIONS = (LAST_APPLIED, "kapp.k14s.io/original", "objectset.rio.cattle.io/applied")
 FILE_FLAGS = (
     "-f",
     "-k",
@@ -221,11 +220,10 @@ def _copy_files(source: Loaded, directory: Path) -> None:
             continue
         if not is_inside(path, source.folder) or is_inside(directory, path):
             raise ScenarioError(f"{source.path} uses {name}; move these files into a subdirectory of the scenario")
-        (directory / name).parent.mkdir(parents=True, exist_ok=True)
         if path.is_dir():
-            shutil.copytree(path, directory / name, dirs_exist_ok=True)
-        else:
-            shutil.copyfile(path, directory / name)
+            make_private_directory(directory / name)
+        files = [each for each in (path, *path.rglob("*")) if each.is_file()]
+        write_private_files(directory, {str(each.relative_to(source.folder)): each.read_bytes() for each in files})
 
 
 def _possible_paths(source: Loaded) -> Iterator[str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import count, groupby
 from pathlib import Path
 from typing import Any
@@ -18,12 +18,14 @@ import msgspec
 
 from kubesim.api import json_codec, yaml_writer
 from kubesim.api.manifest import BUILT_IN_VERSIONS, PLACEMENT, short_manifest_of, without
+from kubesim.api.masking import masked_object, masked_step
 from kubesim.api.meta import controller_of, field, with_fields
 from kubesim.api.services import RESTARTED_AT
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.recording import Change
 from kubesim.phrases import pluralize
+from kubesim.system.files import write_private_files
 
 SETTLE_SECONDS = 60  # Objects that predate the recorded history are applied first and get this long to start.
 READY = {"Deployment": "readyReplicas", "StatefulSet": "readyReplicas", "DaemonSet": "numberReady"}
@@ -35,6 +37,7 @@ AUTOMATIC_TAINT = re.compile(r"node\.kubernetes\.io/(?!out-of-service)")
 UNSAFE_IN_PATH = re.compile(r"[^\w./-]")  # The name of a Role can contain almost any character.
 PATH_LENGTH_MAX = 100
 CLIENT_SIDE_BYTES_MAX = 200_000  # Client-side apply copies an object into its annotations, which hold 256 KiB.
+SECRETS_NOTICE = "This scenario contains the values of Secrets or passwords. Replace them before you share it."
 
 Files = dict[str, str]  # File contents by path, relative to the scenario's directory.
 
@@ -157,11 +160,23 @@ def files_of(scenario: Object, manifests: dict[str, list[Object]], *, sort_keys:
     return files
 
 
+def with_secrets_notice(files: Files, spec: Object, objects: Iterable[Object]) -> Files:
+    """Adds a comment to scenario.yaml if the scenario or the objects of its manifests have values to keep private."""
+    steps = [*spec["steps"], {"registry": spec["cluster"].get("registries", [])}]
+    if all(masked_step(step) == step for step in steps) and all(masked_object(obj) == obj for obj in objects):
+        return files
+    return files | {"scenario.yaml": f"# {SECRETS_NOTICE}\n{files['scenario.yaml']}"}
+
+
+def has_secrets_notice(files: Files) -> bool:
+    """Whether `with_secrets_notice` has added its comment."""
+    return files["scenario.yaml"].startswith(f"# {SECRETS_NOTICE}")
+
+
 def write_files(files: Files, folder: Path) -> Path:
-    """Writes the files and returns the path of scenario.yaml."""
-    for path, text in reversed(files.items()):  # scenario.yaml is last: if it exists, the other files do too.
-        (folder / path).parent.mkdir(parents=True, exist_ok=True)
-        (folder / path).write_text(text, encoding="utf-8")
+    """Writes the files and returns the path of scenario.yaml. They are private, because they copy a user's objects."""
+    # scenario.yaml is last: if it exists, the other files do too.
+    write_private_files(folder, {path: text.encode() for path, text in reversed(files.items())})
     return folder / "scenario.yaml"
 
 

@@ -367,7 +367,7 @@ async def view_last_applied(session: Session) -> None:
             f"Unexpected -o output mode: {output}, the flag 'output' must be one of yaml|json"
         )
     for info in await select(session, session.command.arguments):
-        if manifest := last_applied(info.object):
+        if manifest := session.printable(last_applied(info.object) or {}):
             session.out(to_yaml(manifest) if output == "yaml" else to_json(manifest, indent=2, sort=False) + "\n")
 
 
@@ -446,8 +446,8 @@ def _difference(session: Session, info: Info, before: Object, after: Object) -> 
 
     command = session.command
     row = info.resource
-    if row.gvk == ("v1", "Secret") and not command.switch("show-secrets"):
-        before, after = _masked(before, after, "before"), _masked(after, before, "after")
+    if row.gvk == ("v1", "Secret") and (session.program.masks_secrets or not command.switch("show-secrets")):
+        before, after = _masked(session, before, after, "before"), _masked(session, after, before, "after")
     shown = [obj if command.switch("show-managed-fields") else without_managers(obj) for obj in (before, after)]
     old, now = (to_yaml(obj).splitlines(keepends=True) if obj else [] for obj in shown)
     name = f"{row.group}.{row.version}.{row.kind}.{info.namespace}.{info.name}".removeprefix(".")
@@ -457,10 +457,10 @@ def _difference(session: Session, info: Info, before: Object, after: Object) -> 
     return lines and f"diff -u -N {' '.join(paths)}\n{lines}"
 
 
-def _masked(secret: Object, other: Object, when: str) -> Object:
+def _masked(session: Session, secret: Object, other: Object, when: str) -> Object:
     """A Secret with masked values, which only show whether they differ from those of the other Secret."""
     data = {
         key: "***" if other.get("data", {}).get(key, value) == value else f"*** ({when})"
         for key, value in secret.get("data", {}).items()
     }
-    return with_fields(secret, {"data": data or None})
+    return with_fields(session.printable(secret), {"data": data or None})

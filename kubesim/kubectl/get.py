@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from itertools import groupby
 from typing import Any
+from urllib.parse import unquote
 
 from msgspec.structs import replace
 
@@ -23,6 +24,7 @@ from kubesim.api.errors import NotFoundError
 from kubesim.api.go_text import go_text
 from kubesim.api.http_answers import decode, error_of_status
 from kubesim.api.http_requests import JSON_TYPE, http_request
+from kubesim.api.masking import MASK, masked_object
 from kubesim.api.session import STDOUT
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, NO_OPTIONS, Options, Request
@@ -109,8 +111,18 @@ async def raw(session: Session) -> None:
         raise KubectlError(f'--raw must be a valid URL path: parse "{url}": invalid URI for request')
     body = None if not files else await session.read_stdin() if files[0] == "-" else session.read_file(files[0])
     with closing(await session.open(url, f"{JSON_TYPE}, */*", METHODS[command.verb.name], body)) as reply:
+        if session.program.masks_secrets and "/secrets" in unquote(url):
+            session.say(_masked_response(await reply.body()))
+            return
         while piece := await reply.read():
             session.terminal.write(STDOUT, piece)
+
+
+def _masked_response(body: bytes) -> str:
+    try:
+        return to_json(masked_object(json_codec.loads(body)), sort=False)
+    except (json_codec.JSONDecodeError, AttributeError):  # It is not a single object.
+        return MASK
 
 
 async def _print_objects(session: Session, infos: list[Info], show: Callable[[Object], None]) -> None:
@@ -174,7 +186,7 @@ async def _watch(session: Session, info: Info, show: Callable[[Object], None] | 
             return
         for obj in objects:
             if with_events and command.flag("output") == "json":
-                session.say(f'{{"type":"{event}","object":{to_json(obj)}}}')
+                session.say(f'{{"type":"{event}","object":{to_json(session.printable(obj))}}}')
             else:
                 show({"type": event, "object": obj} if with_events and command.flag("output") != "name" else obj)
 
@@ -329,7 +341,7 @@ class CustomColumns:
         items = obj["items"] if obj.get("kind") == "List" else [obj]
         rows = [
             [escaped(",".join(map(go_text, values_at(item, path) or ["<none>"]))) for path in self._paths]
-            for item in items
+            for item in map(self._session.printable, items)
         ]
         self._session.objects += items
         self._session.out(self._columns.text([*self._heads, *rows]))

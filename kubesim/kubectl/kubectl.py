@@ -87,6 +87,7 @@ class Kubectl:
         self.folder = folder or Path()
         self.config = own_config(namespace)
         self.earlier_rules = EarlierRule.NONE
+        self.masks_secrets = False  # Whether the output omits the values of Secrets, because it is recorded.
         # For a simulated cluster: each surrounds every command, and gets its --timeout in seconds, or 0.
         self.around_commands: list[Callable[[float], AbstractContextManager[None]]] = []
         self.make_connection: ConnectionFactory | None = client.make_connection

@@ -148,7 +148,7 @@ async def kustomize(session: Session) -> None:
     if len(session.command.arguments) > 1:
         raise KubectlError("specify one path to kustomization.yaml")
     session.objects += build(session, "".join(session.command.arguments) or ".")
-    text = "---\n".join(map(to_yaml, session.objects))
+    text = "---\n".join(to_yaml(session.printable(obj)) for obj in session.objects)
     if path := session.command.flag("output"):
         session.write_file(path, text.encode())
     else:

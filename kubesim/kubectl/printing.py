@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from itertools import groupby, zip_longest
 
+from kubesim.api.masking import ENCODED_MASK, MASK
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import to_kyaml, to_yaml
@@ -65,6 +66,7 @@ class Printer:
         if self._template is not None:
             self._template(obj)
         elif self.format in WHOLE:
+            obj = session.printable(obj)
             session.out(self._whole(obj if session.command.switch("show-managed-fields") else without_managers(obj)))
         else:
             done = f" {operation}{self._suffix}" if operation and not self.format else ""
@@ -86,8 +88,11 @@ class Printer:
         if self.format.endswith("file"):
             text = session.read_file(text, f"error reading --template {text}, ").decode(errors="replace")
         if self.format in GO_TEMPLATES:
-            return go_template_printer(session, text)
-        return json_path_printer(session, text, as_json=self.format == "jsonpath-as-json")
+            print_object = go_template_printer(session, text)
+        else:
+            print_object = json_path_printer(session, text, as_json=self.format == "jsonpath-as-json")
+        mask = ENCODED_MASK if "base64decode" in text else MASK
+        return lambda obj: print_object(session.printable(obj, mask))
 
 
 def name_of(obj: Object) -> str:

@@ -12,6 +12,7 @@ from base64 import b64decode
 from collections.abc import Callable, Sequence
 
 from kubesim.api import quantity
+from kubesim.api.masking import ENCODED_MASK
 from kubesim.api.meta import field, merged, with_fields
 from kubesim.api.regexp.limited import matching_names
 from kubesim.api.resources import CONFIG_MAPS, SECRETS, SERVICES
@@ -309,7 +310,7 @@ async def _resolve(session: Session, info: Info, container: Object, kind: str, s
     if kind in REFERENCES:
         is_secret = kind == "secretKeyRef"
         holder = await session.send("get", REFERENCES[kind], session.namespace, source["name"])
-        value: str | None = holder.get("data", {}).get(source["key"])
+        value: str | None = session.printable(holder, ENCODED_MASK).get("data", {}).get(source["key"])
         if value is None:
             what = "secret" if is_secret else "config map"
             raise KubectlError(f"key {source['key']} not found in {what} {source['name']}")

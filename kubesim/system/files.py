@@ -1,9 +1,12 @@
-"""File locks, and the file operations that behave differently on Windows."""
+"""File locks, private files, and the file operations that behave differently on Windows."""
 
 from __future__ import annotations
 
 import os
+import stat
 import sys
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from threading import Event
 
@@ -57,6 +60,30 @@ def replace_file(source: Path, target: Path) -> None:
         else:
             return
     source.replace(target)
+
+
+def write_private(path: Path, content: bytes) -> None:
+    """Writes a file that only its owner can read. A device or a pipe, such as /dev/stdout, keeps its mode."""
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | O_BINARY, 0o600)
+    with os.fdopen(descriptor, "wb") as file:
+        if stat.S_ISREG(os.fstat(descriptor).st_mode):
+            with suppress(PermissionError):  # The file belongs to another user, or its file system has no modes.
+                path.chmod(0o600)
+        file.write(content)
+
+
+def make_private_directory(path: Path) -> None:
+    """Creates a directory and its missing parents for their owner only. Existing ones keep their modes."""
+    if path.parent != path and not path.parent.exists():
+        make_private_directory(path.parent)
+    path.mkdir(mode=0o700, exist_ok=True)
+
+
+def write_private_files(directory: Path, files: Mapping[str, bytes]) -> None:
+    """Writes private files by their relative paths, in their order."""
+    for name, content in files.items():
+        make_private_directory((directory / name).parent)
+        write_private(directory / name, content)
 
 
 def with_slashes(path: str) -> str:

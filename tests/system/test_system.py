@@ -14,8 +14,8 @@ import pytest
 
 from kubesim.serve.profiles.profile import Profile
 from kubesim.system import processes
-from kubesim.system.files import try_lock
-from kubesim.system.sockets import pair_over_loopback
+from kubesim.system.files import try_lock, write_private_files
+from kubesim.system.sockets import connection_problem, pair_over_loopback
 from kubesim.system.terminal import read_stdin
 from kubesim.system.tls import client_context
 from kubesim.system.windows_loop import WindowsEventLoop
@@ -106,3 +106,26 @@ def test_what_a_task_prints_reaches_standard_error(capfd, monkeypatch: pytest.Mo
 def test_a_ca_bundle_may_have_comments_that_are_not_ascii() -> None:
     with pytest.raises(ssl.SSLError, match="no start line"):  # It is parsed, and has no certificate.
         client_context(cadata="# Főtanúsítvány\n")
+
+
+def test_private_files_get_private_directories_but_existing_ones_keep_their_modes(tmp_path: Path) -> None:
+    tmp_path.chmod(0o755)
+    (tmp_path / "old").write_bytes(b"longer")
+    (tmp_path / "old").chmod(0o644)
+    write_private_files(tmp_path, {"a/b/new": b"new", "old": b"new"})
+    modes = [(tmp_path / name).stat().st_mode & 0o777 for name in (".", "a", "a/b", "a/b/new", "old")]
+    assert modes == [0o755, 0o700, 0o700, 0o600, 0o600]
+    assert (tmp_path / "old").read_bytes() == b"new"
+
+
+@pytest.mark.parametrize(
+    ("error", "words"),
+    [
+        (OSError(10061, "Connect call failed"), "connection refused"),
+        (OSError(10065, "Connect call failed"), "no route to host"),
+        (ConnectionRefusedError(22, "The remote computer refused the network connection"), "connection refused"),
+        (OSError(101, "Connect call failed"), "network is unreachable"),
+    ],
+)
+def test_a_failed_connection_has_the_same_words_on_windows(error: OSError, words: str) -> None:
+    assert connection_problem(error) == words

@@ -18,7 +18,7 @@ def show(result: Report, *, everything: bool, report: Path | None, output: str) 
     if report is not None:
         from kubesim.web.compared import compared_page
 
-        write_page(report, compared_page(result))
+        write_page(report, compared_page(result), is_private=True)
     if output == "json":
         print_json(as_object(result, everything=everything))
     else:

@@ -10,6 +10,8 @@ import click
 
 from kubesim.cli.shared.output_files import check_report_path, refuse_unsupported_format
 from kubesim.cli.shared.recording_file import rows_of, seconds_of
+from kubesim.cli.shared.script_option import allow_scripts_option
+from kubesim.system.files import write_private
 
 FORMS = {".svg": "svg", ".md": "markdown", ".markdown": "markdown"}
 
@@ -30,6 +32,7 @@ FORMS = {".svg": "svg", ".md": "markdown", ".markdown": "markdown"}
     default="auto",
     help="The color theme of an SVG; auto follows the viewer's setting.",
 )
+@allow_scripts_option
 def report(recording: str, page: Path | None, seconds: float | None, output: str | None, theme: str) -> int:
     """Export a run: a recording from `kubesim run --trace` or `kubesim replay --trace`, or a scenario.
 
@@ -58,9 +61,10 @@ def report(recording: str, page: Path | None, seconds: float | None, output: str
             )
         write_report(page, rows_of(recording))
         return 0
-    what, text = figure_of(rows_of(recording), form, seconds, theme)
+    rows = rows_of(recording)
+    what, text = figure_of(rows, form, seconds, theme)
     if page is not None:
-        write_page(page, text)
+        write_page(page, text, is_private=is_of_a_users_cluster(rows))
     click.echo(text if page is None else f"{what}: {page}\n", nl=False)
     return 0
 
@@ -85,17 +89,31 @@ def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
     """Writes the HTML page for a recording and prints its path."""
     from kubesim.web import ReportError, report_of
 
+    rows = list(rows)
     try:
         text = report_of(rows)
     except ReportError as error:
         raise click.ClickException(str(error)) from None
-    write_page(path, text)
+    write_page(path, text, is_private=is_of_a_users_cluster(rows))
     click.echo(f"The run as an HTML page: {path}")
 
 
-def write_page(path: Path, text: str) -> None:
+def is_of_a_users_cluster(rows: list[dict[str, Any]]) -> bool:
+    """Whether a recording shows a real, imported or saved cluster. Other reports are meant to be published."""
+    from kubesim.history.imported import IMPORTED
+    from kubesim.lessons.scenario.earlier_steps import SAVED_TITLE
+
+    meta: dict[str, Any] = next((row["meta"] for row in rows if "meta" in row), {})
+    is_real = meta.get("seed", -1) == -1 and not meta.get("simulated")
+    return is_real or IMPORTED in meta or meta.get("scenario", {}).get("about", "").startswith(SAVED_TITLE)
+
+
+def write_page(path: Path, text: str, *, is_private: bool = False) -> None:
     """Writes the report, and turns an I/O error into a message."""
     try:
-        path.write_text(text, encoding="utf-8")
+        if is_private:
+            write_private(path, text.encode())
+        else:
+            path.write_text(text, encoding="utf-8")
     except OSError as error:
         raise click.UsageError(f"{path}: cannot write the report ({error.strerror or error})") from None

@@ -117,7 +117,7 @@ def save(folder: Path, profile_name: str, home: Path) -> None:
       kubesim scenarios save my-lesson/
       kubesim run my-lesson/
     """
-    from kubesim.history.scenario_writer import write_files
+    from kubesim.history.scenario_writer import SECRETS_NOTICE, has_secrets_notice, write_files
     from kubesim.serve.control.client import ask
     from kubesim.serve.profiles.profile import existing_profile
 
@@ -132,3 +132,5 @@ def save(folder: Path, profile_name: str, home: Path) -> None:
         f"{folder / 'scenario.yaml'}: the actions since the cluster started; "
         f"`kubesim run {directory_argument(folder)}` repeats them"
     )
+    if has_secrets_notice(files):
+        click.echo(SECRETS_NOTICE)

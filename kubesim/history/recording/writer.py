@@ -16,6 +16,7 @@ from typing import Any, Protocol
 from kubesim.api import json_codec
 from kubesim.api.conditions import condition
 from kubesim.api.files import read_lines
+from kubesim.api.masking import masked_object, masked_step
 from kubesim.api.resources import LEASES, SECRETS
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object
@@ -133,6 +134,10 @@ class RecordingWriter:
         """Records a narration line. `after` is the last revision that was written before it, if that is known."""
         self.line(time_ns, {"line": line, "after": after} if after else {"line": line})
 
+    def step(self, time_ns: int, step: Object, number: int, **more: object) -> None:
+        """Records the start of a scenario's step."""
+        self.line(time_ns, {"step": masked_step(step), "n": number, **more})
+
     def line(self, time_ns: int, fields: Object) -> None:
         """Writes a line with the given fields."""
         row = {"t": round(time_ns / 1e9, 6), **fields}
@@ -174,7 +179,7 @@ def recorded_object(change: Change) -> Object:
     if change.resource is not SECRETS:
         return obj
     metadata = {key: value for key, value in obj["metadata"].items() if key != "annotations"}
-    return obj | {"metadata": metadata, "data": dict.fromkeys(obj.get("data") or (), "REDACTED")}
+    return masked_object({"kind": "Secret", **obj, "metadata": metadata})
 
 
 def read_recording(path: Path) -> Iterator[dict[str, Any]]:

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from kubesim.api import resources as kinds
 from kubesim.api.errors import ApiError, NotFoundError
+from kubesim.api.masking import ENCODED_MASK
 from kubesim.api.resources import Resource
 from kubesim.api.wire import Options
 from kubesim.kubectl.builder import Info, continue_on_error, has_files, list_objects, named, read, select
@@ -137,7 +138,8 @@ def queries_for(resource: Resource, obj: Fields) -> list[Query]:
 async def _description(session: Session, info: Info, *, with_events: bool) -> str:
     if info.resource.qualified == kinds.HORIZONTAL_POD_AUTOSCALERS.qualified:  # Always in its newest version.
         info = await read(session, info._replace(resource=kinds.HORIZONTAL_POD_AUTOSCALERS))
-    obj = Fields(info.object)
+    is_token = info.object.get("type") == "kubernetes.io/service-account-token"  # Other Secrets show only sizes.
+    obj = Fields(session.printable(info.object, ENCODED_MASK) if is_token else info.object)
     related = dict[str, list[Fields]]()
     refused = dict[str, str]()
     for query in queries_for(info.resource, obj):

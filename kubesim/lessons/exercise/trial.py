@@ -12,6 +12,7 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.masking import masked_command
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.cluster import SimCluster
 from kubesim.cluster.control_plane_pods import ControlPlanePods
@@ -202,7 +203,7 @@ async def solve(cluster: SimCluster, exercise: Exercise) -> list[str]:
     problems = []
     for line in exercise.spec.solution:
         try:
-            with because(f"kubectl {line}"), lenient_syntax(exercise.start.consent.warn):
+            with because(f"kubectl {masked_command(line)}"), lenient_syntax(exercise.start.consent.warn):
                 async with asyncio.timeout(STEPPING_SECONDS):
                     await kubectl.run(line)
         except TimeoutError:

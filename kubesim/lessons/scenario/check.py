@@ -9,6 +9,7 @@ from collections.abc import Iterable
 
 import msgspec
 
+from kubesim.api.masking import masked_object, masked_where
 from kubesim.api.resources import Resource
 from kubesim.api.selectors import Selector, parse_label_selector
 from kubesim.api.stored import Stored
@@ -83,7 +84,7 @@ class ParsedCheck(msgspec.Struct, frozen=True):
         parts = []
         paths = [path for path in self.where.wanted if path != ANY_OF]
         for stored in objects[:3]:
-            fields = ", ".join(f"{path}={show(value_at(stored.object, path))}" for path in paths)
+            fields = ", ".join(f"{path}={show(value_at(masked_object(stored.object), path))}" for path in paths)
             parts.append(f"{stored.name}" + (f" has {fields}" if fields else ""))
         more = f" and {len(objects) - 3} more" if len(objects) > 3 else ""
         return f"{matches} of {len(objects)} match; " + "; ".join(parts) + more
@@ -121,7 +122,8 @@ def describe(check: Check) -> str:
     if check.selector:
         parts.append(f"with {check.selector}")
     if check.where:
-        parts.append("where " + ", ".join(f"{path} is {show(value)}" for path, value in check.where.items()))
+        where = masked_where(check.get, check.where)
+        parts.append("where " + ", ".join(f"{path} is {show(value)}" for path, value in where.items()))
     if check.count is not None:
         parts.append(f"({describe_count(*count_of(check.count))} of them)")
     return " ".join(parts)

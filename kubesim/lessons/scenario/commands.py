@@ -33,6 +33,16 @@ def with_reason(error: Exception) -> str:
     return f"Error from server ({cause.reason}): {error}" if isinstance(cause, ApiError) else str(error)
 
 
+def refusal_advice(error: Exception) -> str:
+    """How to expect a refusal; "" for other errors, which are usually mistakes in a manifest or a command."""
+    if not any(isinstance(each, ForbiddenError) for each in (error, error.__cause__)):
+        return ""
+    return (
+        "\nIf it must fail, add `refused: TEXT` to the step, with a part of this error as TEXT. "
+        "If it may fail, add `mayFail: true`."
+    )
+
+
 def is_rejection(line: str, error: Exception) -> bool:
     """Whether a command has failed because of its values, and not because of a missing object or a timeout."""
     cause = error.__cause__ if isinstance(error.__cause__, ApiError) else error

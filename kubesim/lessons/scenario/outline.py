@@ -6,10 +6,11 @@ from typing import Self
 
 from pydantic import Field
 
+from kubesim.api.masking import MASK, masked_command, masked_step, masked_where
 from kubesim.api.stored import Object
 from kubesim.lessons.scenario.load import Loaded
 from kubesim.lessons.scenario.model import Model
-from kubesim.lessons.scenario.schema import Counterexample, Expectation, Spec
+from kubesim.lessons.scenario.schema import Check, Counterexample, Expectation, Spec
 from kubesim.lessons.scenario.traffic import describe_expectations
 from kubesim.phrases import pluralize
 
@@ -32,7 +33,7 @@ class Outline(Model):
     def of(cls, loaded: Loaded) -> Self:
         """The outline of a scenario. After `--set`, its expectations lose their texts and deadlines."""
         spec = loaded.scenario.spec
-        expect = spec.expect
+        expect = list(map(without_secret_values, spec.expect))
         if loaded.variation.changes:
             expect = [each.model_copy(update={"say": "", "by": None}) for each in expect]
         return cls.model_construct(
@@ -41,13 +42,38 @@ class Outline(Model):
             until=spec.until,
             same_output=spec.replay.same_output,
             unchecked=unchecked_by_replay(spec),
-            changes=list(loaded.variation.changes),
+            changes=masked_changes(loaded),
             counterexample=spec.counterexample,
         )
 
     def as_object(self) -> Object:
         """The outline as plain data."""
         return self.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+
+
+def masked_changes(loaded: Loaded) -> list[str]:
+    """The arguments of `--set`, without a value that is masked in the steps."""
+    if not loaded.variation.changes:
+        return []
+    spec = loaded.scenario.spec.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+    steps = [*spec["steps"], {"registry": spec.get("cluster", {}).get("registries", [])}]
+    whole = str(steps)
+    masked = str(list(map(masked_step, steps)))
+    changes = []
+    for change in loaded.variation.changes:
+        name, _, value = change.partition("=")
+        is_secret = value and whole.count(value) > masked.count(value)
+        changes.append(f"{name}={MASK}" if is_secret else change)
+    return changes
+
+
+def without_secret_values(expectation: Expectation) -> Expectation:
+    """A comparison cannot check an expectation about a Secret, so it does not need the values."""
+    checks = {name: value for name, value in expectation if isinstance(value, Check)}
+    masked = {
+        name: each.model_copy(update={"where": masked_where(each.get, each.where)}) for name, each in checks.items()
+    }
+    return expectation.model_copy(update=masked)
 
 
 def unchecked_by_replay(spec: Spec) -> list[tuple[str, str]]:
@@ -60,5 +86,5 @@ def unchecked_by_replay(spec: Spec) -> list[tuple[str, str]]:
         for line in step.kubectl:
             if line in spec.replay.skip_commands:
                 outcome = "fails" if step.refused else "succeeds"
-                found.append((f"`kubectl {line}` {outcome}", spec.replay.skip_commands[line]))
+                found.append((f"`kubectl {masked_command(line)}` {outcome}", spec.replay.skip_commands[line]))
     return found

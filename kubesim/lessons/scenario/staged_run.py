@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING, Protocol
 import msgspec
 
 from kubesim import KUBERNETES_VERSION
-from kubesim.api.errors import ApiError, ForbiddenError, TransportError
+from kubesim.api.errors import ApiError, TransportError
+from kubesim.api.masking import masked_command, masked_error
 from kubesim.api.resources import LEASES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.traffic import SERVICE_TRAFFIC
@@ -31,7 +32,7 @@ from kubesim.history.recording.moments import FAULT, follow
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.lessons.scenario.by_name import with_names
 from kubesim.lessons.scenario.check import parse_check
-from kubesim.lessons.scenario.commands import is_rejection, timeout_of, with_reason, without_folder
+from kubesim.lessons.scenario.commands import is_rejection, refusal_advice, timeout_of, with_reason, without_folder
 from kubesim.lessons.scenario.earlier_steps import earlier_rules_of
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.lessons.scenario.load import Loaded, RejectedError, ScenarioError
@@ -134,6 +135,7 @@ class StagedRun:
         self._run_until = stage.run_until
         self._kubectl = Kubectl(stage.client, loaded.folder, consent=loaded.consent, expand=loaded.expand)
         self._kubectl.earlier_rules = earlier_rules_of(self.scenario.spec)
+        self._kubectl.masks_secrets = True
         self.judged = track_expectations(self.scenario.spec.expect, self.scenario.spec.until, stage.sim.clock)
         self._beginning_with_a_step = beginning_with_a_step(self.scenario.spec)
         self._checked_kinds = {each.kind for one in self.judged for each in one.check.resources}
@@ -319,10 +321,10 @@ class StagedRun:
             shown = step.model_dump(
                 exclude_defaults=True, by_alias=True, exclude={"ask", "open", "hide", "stops", "figure", "by_name"}
             )
-            row = {"step": shown, "n": number, "after": self.stage.sim.trace.decisions.revision}
+            more: Object = {"after": self.stage.sim.trace.decisions.revision}
             if step.stops is not None and not self._is_real:  # A real cluster records no decisions to select.
-                row["stops"] = [stop.model_dump(exclude_defaults=True) for stop in step.stops]
-            self._writer.line(self._since(self.stage.sim.clock.now_ns()), row)
+                more["stops"] = [stop.model_dump(exclude_defaults=True) for stop in step.stops]
+            self._writer.step(self._since(self.stage.sim.clock.now_ns()), shown, number, **more)
         if self.on_step is not None:
             await self.on_step()
         if (layout := self.scenario.spec.layout_at(number)) != self._layout:
@@ -339,8 +341,9 @@ class StagedRun:
                 await self._ask(question)
         for line in step.kubectl:
             typed = await with_names(self._kubectl, line) if step.by_name else line
-            self.narrator.say("you", f"kubectl {typed}", "step")
-            with because(f"kubectl {typed}"), lenient_syntax(self.loaded.consent.warn):
+            command = f"kubectl {masked_command(typed)}"
+            self.narrator.say("you", command, "step")
+            with because(command), lenient_syntax(self.loaded.consent.warn):
                 if unfinished := await self._command_within_run(number, step, line, typed):
                     return unfinished
         for action in step.registry:
@@ -386,7 +389,7 @@ class StagedRun:
             if not may_be_interrupted:
                 where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
                 advice = "If it is meant to be blocked, add `interruptAfter: 30s` to the step."
-                return f'{where}: steps.{number}.kubectl: "kubectl {line}" did not finish. {advice}'
+                return f'{where}: steps.{number}.kubectl: "kubectl {masked_command(line)}" did not finish. {advice}'
         return ""
 
     def _interruption_of(self, number: int, step: Step) -> float | None:
@@ -406,6 +409,7 @@ class StagedRun:
 
     async def _command(self, number: int, step: Step, line: str, typed: str) -> None:
         where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))
+        shown = masked_command(line)
         printed: list[str] = []
 
         def show(text: str) -> None:
@@ -416,31 +420,27 @@ class StagedRun:
             await self._kubectl.run(typed, show)
         except (ApiError, KubectlError, ManifestError, TransportError) as error:
             self.stage.observer.flush()
+            problem = masked_error(str(error), line)
             is_expected = step.refused and any(step.refused in text for text in (with_reason(error), *printed))
             may_fail = is_expected or step.may_fail or self.loaded.variation.may_differ
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
             if may_fail or (step.refused and self.loaded.variation.is_changed_lesson):
-                self.narrator.say("", REFUSED + without_folder(str(error), self.loaded.folder), "output")
+                self.narrator.say("", REFUSED + without_folder(problem, self.loaded.folder), "output")
                 if not may_fail:
-                    self._report_missing_refusal(line, how)
+                    self._report_missing_refusal(shown, how)
                 return
-            message = f'{where}: steps.{number}.kubectl: "kubectl {line}" {how}: {error}'
-            # Other errors are usually mistakes in a manifest or a command.
-            is_forbidden = any(isinstance(each, ForbiddenError) for each in (error, error.__cause__))
-            if is_forbidden and self.loaded.experiment is None and not step.refused:
-                message += (
-                    "\nIf it must fail, add `refused: TEXT` to the step, with a part of this error as TEXT. "
-                    "If it may fail, add `mayFail: true`."
-                )
+            message = f'{where}: steps.{number}.kubectl: "kubectl {shown}" {how}: {problem}'
+            if self.loaded.experiment is None and not step.refused:
+                message += refusal_advice(error)
             if is_rejection(line, error):
-                raise RejectedError(message, without_folder(str(error), self.loaded.folder)) from error
+                raise RejectedError(message, without_folder(problem, self.loaded.folder)) from error
             if self.loaded.experiment is not None:
                 message += "\nIf this may happen with some settings, add `mayFail: true` to the step."
             raise ScenarioError(message) from error
         if step.refused and self.loaded.variation.is_changed_lesson:
-            self._report_missing_refusal(line, "was accepted")
+            self._report_missing_refusal(shown, "was accepted")
         elif step.refused:
-            raise ScenarioError(f'{where}: steps.{number}.refused: "kubectl {line}" was accepted, not refused')
+            raise ScenarioError(f'{where}: steps.{number}.refused: "kubectl {shown}" was accepted, not refused')
 
     def _report_missing_refusal(self, line: str, how: str) -> None:
         """In a changed lesson, this is a difference. It decides the exit code if the expectations do."""

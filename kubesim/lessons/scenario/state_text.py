@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from kubesim.api.masking import masked_object
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.narration.words import plural_of
@@ -70,7 +71,7 @@ def namespace_hint(world: World, kind: str, key: str) -> str:
 
 def _describe_fields(stored: Stored, reads: Reads) -> Iterator[str]:
     values: dict[str, list[str]] = {}
-    for path, value in _read_values(stored.object, reads):
+    for path, value in _read_values(masked_object(stored.object), reads):
         values.setdefault(".".join(path), []).append(format_value(value))
     if values:
         told = [f"{path}: {join_names(values[path])}" for path in list(values)[:DESCRIBED_MAX]]

@@ -12,9 +12,11 @@ from collections.abc import Callable
 from threading import Lock
 
 from kubesim.api import json_codec
+from kubesim.api.masking import masked_registry_change
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
 from kubesim.serve.bridge.topics import QOS_CLOCK, QOS_STATE, Fields, Message, Topics, encode_payload
+from kubesim.serve.control.images import REGISTRY
 from kubesim.sim import Mode, Record, SimLoop
 
 # Rules, decisions and the appendix have no topic. `_record` publishes trace records in another format.
@@ -22,9 +24,13 @@ NOT_PUBLISHED = re.compile(rb'\{"t":[^,]*,("rule":|"decision":|"appendix":|"reco
 
 
 class Publisher:
-    """Publishes one cluster. `write` accepts the lines of a recording, like a file."""
+    """Publishes one cluster. `write` accepts the lines of a recording, like a file.
 
-    def __init__(self, cluster: SimCluster, topics: Topics, outbox: Outbox) -> None:
+    Without `has_trace`, it publishes only the states.
+    """
+
+    def __init__(self, cluster: SimCluster, topics: Topics, outbox: Outbox, *, has_trace: bool = True) -> None:
+        self._has_trace = has_trace
         self._cluster = cluster
         self._topics = topics
         self._outbox = outbox
@@ -62,7 +68,11 @@ class Publisher:
 
     def _record(self, record: Record) -> None:
         seconds = round((record.time_ns - self._since_ns) / 1e9, 6)
-        self.write(json_codec.dumps({"t": seconds, "record": {"event": record.event, **record.fields}}, default=str))
+        fields = {"event": record.event, **record.fields}
+        if record.event == REGISTRY:
+            fields["change"] = masked_registry_change(fields["change"])
+        if self._has_trace:
+            self.write(json_codec.dumps({"t": seconds, "record": fields}, default=str))
         if record.event == "fault":  # The record comes before the change.
             self._cluster.sim.loop.call_soon(self.tick)
 

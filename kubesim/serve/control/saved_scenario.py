@@ -40,6 +40,7 @@ from kubesim.history.scenario_writer import (
     node_commands,
     node_spec,
     scenario_named,
+    with_secrets_notice,
 )
 from kubesim.history.stored_past import StoredHistory
 from kubesim.kubectl.manifests import ManifestError, read_text
@@ -103,7 +104,8 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     }
     if expected:
         spec["expect"] = [each | {"from": until} for each in expected]
-    return await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
+    files = await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
+    return with_secrets_notice(files, spec, chain.from_iterable(writer.manifests.values()))
 
 
 def images_to_delete(registries: Registries, loaded: set[str]) -> list[str]:
@@ -280,7 +282,7 @@ def zipped(files: Files, folder: str) -> bytes:
     packed = BytesIO()
     with ZipFile(packed, "w", ZIP_DEFLATED) as archive:
         for name, text in files.items():
-            archive.writestr(ZipInfo(f"{folder}/{name}"), text, ZIP_DEFLATED)
+            archive.writestr(ZipInfo(f"{folder}/{name}"), text, ZIP_DEFLATED)  # Its default mode is 600.
     return packed.getvalue()
 
 

@@ -64,6 +64,7 @@ class Bus:
         address: BrokerAddress,
         name: str,
         *,
+        has_trace: bool = True,
         commands: bool,
         token: str | None,
         play: Play,
@@ -77,8 +78,8 @@ class Bus:
         self._tasks = Tasks("bus")
         self._topics = Topics(address.prefix, name)
         self._connection = self._connect(address, log)
-        self._publisher = Publisher(cluster, self._topics, self._connection.outbox)
-        self._has_trace = not address.is_teacher
+        self._has_trace = has_trace and not address.is_teacher
+        self._publisher = Publisher(cluster, self._topics, self._connection.outbox, has_trace=self._has_trace)
         self._moved_seconds = wall_seconds()  # When the student last changed something, or reached a goal.
         self._reached = 0
         self._student = b""

@@ -15,6 +15,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from kubesim.api import json_codec, yaml_writer
+from kubesim.api.masking import masked_command
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
@@ -50,6 +51,7 @@ class Journal:
     def __init__(self, cluster: SimCluster, on_command: Callable[[str], None]) -> None:
         self.steps: list[Object] = []
         self.files: dict[str, str] = {}  # The manifests, by their path in the scenario's directory.
+        self.objects: list[Object] = []  # Those in the manifests.
         self._cluster = cluster
         self._on_command = on_command
         self._origin_ns = cluster.sim.clock.now_ns()
@@ -87,6 +89,7 @@ class Journal:
             version += 1
             path = f"{MANIFESTS}/{name}-{version}{suffix}"
         self.files[path] = text
+        self.objects += objects
         return path
 
     @contextmanager
@@ -97,7 +100,7 @@ class Journal:
         step = self._add_step(kubectl=line)
         self._on_command(line)
         try:
-            with because(f"kubectl {line}"):
+            with because(f"kubectl {masked_command(line)}"):
                 yield step
         except asyncio.CancelledError:
             step["interruptAfter"] = duration(max(clock.now_ns() - began_ns, 1))

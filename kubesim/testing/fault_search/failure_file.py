@@ -19,6 +19,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api.files import read_file
+from kubesim.system.files import write_private_files
 from kubesim.system.processes import quote_path
 from kubesim.testing.fault import TEXTS, Fault
 
@@ -74,9 +75,7 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
             name = name[:NAME_LENGTH_MAX] + checksum
         path = FOLDER / f"{name}{suffix}.json"
         try:
-            text = msgspec.json.format(encoded(self), indent=1)
-            FOLDER.mkdir(exist_ok=True)
-            path.write_bytes(text)
+            write_private_files(FOLDER, {path.name: msgspec.json.format(encoded(self), indent=1)})
         except (TypeError, OSError):
             return None
         return path
