@@ -53,7 +53,7 @@ REFUSAL = "refusal"  # Requested like a kind: `refusal`, or `refusal/USER`.
 
 async def explain_object(cluster: SimCluster, body: Body) -> Fields:
     """Handles the request {"object", "namespace", "at"}, or one with "from"."""
-    is_earlier = "seconds" in body or bool(body.get("at"))
+    is_earlier = is_about_earlier_time(body)
     if "from" in body:
         if is_earlier:
             raise BadRequestError("a request can only be tried now, and not at an earlier time")
@@ -89,6 +89,11 @@ async def what_is_due(cluster: SimCluster, _: Body | None = None) -> Fields:
             node: {"date": date(began_ns, seconds), "seconds": seconds} for node, seconds in renewed.items()
         },
     }
+
+
+def is_about_earlier_time(body: Body) -> bool:
+    """Whether a request names a time or a position in the history."""
+    return "seconds" in body or bool(body.get("at"))
 
 
 def is_about_all(body: Body) -> bool:

@@ -20,7 +20,7 @@ from kubesim.api.errors import BadRequestError, ForbiddenError, NotFoundError, S
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
-from kubesim.serve.control import components, images, nodes, scheduling
+from kubesim.serve.control import components, full_disk, images, nodes, scheduling
 from kubesim.serve.control.etcd import stored_keys
 from kubesim.serve.control.time import TimeControl
 
@@ -46,6 +46,7 @@ class Control:
     `made_of` returns the cluster section of a saved scenario, except the nodes, and the files that it refers to.
     `earlier` returns the last narrated lines of earlier runs. `exercise` is the exercise that the cluster was created
     for, and `control_plane` has the control plane's Pods. `browsers` is the file that stores the dashboard's sessions.
+    `folder` is the directory in which etcd stores the cluster.
     """
 
     def __init__(
@@ -60,10 +61,12 @@ class Control:
         exercise: ServedExercise | None = None,
         control_plane: ControlPlanePods | None = None,
         browsers: Path | None = None,
+        folder: Path | None = None,
         log: Callable[..., None] = lambda *_, **__: None,
     ) -> None:
         self._log = log
         self._browsers = browsers
+        self._folder = folder
         self._exercise = exercise
         self._control_plane = control_plane
         self._name = name
@@ -119,7 +122,7 @@ class Control:
             "POST namespaces/*/services/*/local-ports/*": self._open_local_port,
             "GET node-ports": self._describe_node_ports,
             "POST events": late("kubesim.serve.control.events:events_about"),
-            "POST why": late("kubesim.serve.control.why:explain_object"),
+            "POST why": self._explain,
             "GET deadlines": late("kubesim.serve.control.why:what_is_due"),
             "POST watch": lambda body: self._watching.lines(body),
             "POST scenario": self._save_scenario,
@@ -174,7 +177,17 @@ class Control:
 
     async def _status(self, body: Object) -> Object:
         clock = await self._time.clock(body)
-        return {"clock": clock, "components": components.states(self._cluster), **nodes.list_nodes(self._cluster)}
+        status = {"clock": clock, "components": components.states(self._cluster), **nodes.list_nodes(self._cluster)}
+        if problem := await full_disk.full_disk_problem(self._folder):
+            status["problem"] = f"{problem} {full_disk.REMEDY}"
+        return status
+
+    async def _explain(self, body: Object) -> Object:
+        from kubesim.serve.control.why import explain_object, is_about_earlier_time
+
+        answer = await explain_object(self._cluster, body)
+        problem = "" if is_about_earlier_time(body) else await full_disk.full_disk_problem(self._folder)
+        return full_disk.with_full_disk(answer, problem) if problem else answer
 
     @cached_property
     def player(self) -> Player:

@@ -277,7 +277,8 @@ def write(path: Path, root: yaml.MappingNode) -> None:
         mode = path.stat().st_mode & 0o777 if path.exists() else 0o600
         start = BYTE_ORDER_MARK if content.startswith(BYTE_ORDER_MARK.encode()) else ""
         changed = start + apply_edits(repaired(decode(content)), root)
-        write_atomically(path.resolve(), changed.encode(), mode)
+        if changed.encode() != content:  # An unchanged file also works on a full disk.
+            write_atomically(path.resolve(), changed.encode(), mode)
     except OSError as error:
         raise ServiceError(f"the kubeconfig {path} cannot be written ({error.strerror})") from None
 

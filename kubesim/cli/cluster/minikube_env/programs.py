@@ -28,7 +28,7 @@ MINIKUBE_PREAMBLE = f"""\
 
 
 def write_programs(directory: Path, python: str) -> None:
-    """Creates or replaces the scripts. Another terminal may be running them."""
+    """Creates the scripts, or replaces those that differ. Another terminal may be running them."""
     for (place, name), (option, value) in PROGRAMS.items():
         if IS_WINDOWS:
             file = f"{name}.cmd"
@@ -37,6 +37,8 @@ def write_programs(directory: Path, python: str) -> None:
             file = name
             preamble = MINIKUBE_PREAMBLE if place == FIRST else ""
             script = f'#!/bin/sh\n{preamble}exec {shlex.quote(python)} -P {option} "{value}" "$@"\n'
+        if is_current(directory / place / file, script):
+            continue
         try:
             (directory / place).mkdir(mode=0o700, parents=True, exist_ok=True)
             write_atomically(directory / place / file, os.fsencode(script), 0o700)
@@ -44,3 +46,11 @@ def write_programs(directory: Path, python: str) -> None:
             raise ServiceError(
                 f"{directory} cannot be written ({error.strerror}); choose another directory with --data-dir"
             ) from None
+
+
+def is_current(path: Path, script: str) -> bool:
+    """Whether a script needs no write. On a full disk, the user needs it for `minikube delete`."""
+    try:
+        return path.read_bytes() == os.fsencode(script) and os.access(path, os.X_OK)
+    except OSError:
+        return False
