@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Any
 from urllib.parse import quote
 
 import click
 
 from kubesim.cli.cluster.minikube_commands import note_addon
 from kubesim.cli.shared.completion_items import names_in
-from kubesim.cli.shared.service_options import output_option, print_json, profile_options
+from kubesim.cli.shared.output import is_minikube, minikube_output_option
+from kubesim.cli.shared.service_options import print_json, profile_options
 from kubesim.serve.control.client import ask
-from kubesim.serve.profiles.profile import existing_profile
+from kubesim.serve.profiles.profile import Profile, existing_profile
 
 AFTER_ENABLING = {
     "ingress": "kubesim: the admission webhook of ingress-nginx and its two Jobs are not simulated.",
@@ -41,7 +43,7 @@ def addons() -> None:
 
 @addons.command("list")
 @profile_options
-@output_option
+@minikube_output_option
 def list_(profile_name: str, home: Path, output: str) -> None:
     """List the addons, and whether they are enabled.
 
@@ -49,14 +51,35 @@ def list_(profile_name: str, home: Path, output: str) -> None:
     Example:
       kubesim addons list --output json
     """
-    found = ask(existing_profile(home, profile_name), "GET", "addons")["addons"]
+    profile = existing_profile(home, profile_name)
+    found = (
+        stored_addons(profile) if profile.pid() is None and is_minikube() else ask(profile, "GET", "addons")["addons"]
+    )
     if output == "json":
-        print_json(found)
+        print_json(as_minikube(found, profile) if is_minikube() else found)
         return
     width = max(len(addon["name"]) for addon in found)
     for addon in found:
-        state = "enabled" if addon["enabled"] else "disabled"
-        click.echo(f"{addon['name']:<{width}}  {state:<8}  {addon['purpose']}")
+        click.echo(f"{addon['name']:<{width}}  {state_of(addon):<8}  {addon['purpose']}")
+
+
+def stored_addons(profile: Profile) -> list[dict[str, Any]]:
+    """The addons of a stopped cluster, which minikube also lists."""
+    from kubesim.addons import ADDONS
+
+    enabled = profile.settings().addons
+    return [{"name": name, "enabled": name in enabled, "purpose": addon.purpose} for name, addon in ADDONS.items()]
+
+
+def as_minikube(found: list[dict[str, Any]], profile: Profile) -> dict[str, object]:
+    """The addons in minikube's JSON format."""
+    ordered = sorted(found, key=lambda addon: addon["name"])
+    return {addon["name"]: {"Profile": profile.name, "Status": state_of(addon)} for addon in ordered}
+
+
+def state_of(addon: dict[str, Any]) -> str:
+    """An addon's state in one word."""
+    return "enabled" if addon["enabled"] else "disabled"
 
 
 @addons.command("enable")

@@ -8,9 +8,10 @@ import click
 
 from kubesim.cli.cluster.status import show_nodes
 from kubesim.cli.shared.completion_items import names_in
+from kubesim.cli.shared.output import is_minikube
 from kubesim.cli.shared.service_options import checked_name, output_option, print_json, profile_options
 from kubesim.serve.control.client import ask
-from kubesim.serve.profiles.profile import existing_profile
+from kubesim.serve.profiles.profile import Profile, existing_profile
 
 
 @click.group(
@@ -36,13 +37,27 @@ def list_(profile_name: str, home: Path, output: str) -> None:
     Example:
       kubesim node list --output json
     """
-    nodes = ask(existing_profile(home, profile_name), "GET", "nodes")["nodes"]
+    profile = existing_profile(home, profile_name)
+    if output == "text" and is_minikube():
+        for name, address in node_addresses(profile).items():
+            click.echo(f"{name}\t{address}")
+        return
+    nodes = ask(profile, "GET", "nodes")["nodes"]
     if output == "json":
         print_json(nodes)
     elif nodes:
         show_nodes(nodes)
     else:
         click.echo("There are no nodes; `kubesim node add` adds one.", err=True)
+
+
+def node_addresses(profile: Profile) -> dict[str, str]:
+    """The address of each node. minikube also lists those of a stopped cluster."""
+    if profile.pid() is not None:
+        return {each["name"]: each["address"] for each in ask(profile, "GET", "nodes")["nodes"]}
+    from kubesim.serve.control.saved_nodes import machines_of
+
+    return {each.name: each.internal_ip() for each in machines_of(profile.settings(), {})}
 
 
 @node.command("add")

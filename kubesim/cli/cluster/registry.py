@@ -8,6 +8,7 @@ from typing import Any
 import click
 import msgspec
 
+from kubesim.cli.shared.output import is_minikube
 from kubesim.cli.shared.service_options import output_option, print_json, print_table, profile_options
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
@@ -223,6 +224,9 @@ def ls(profile_name: str, home: Path, output: str) -> None:
     images = ask(existing_profile(home, profile_name), "GET", "images")["images"]
     if output == "json":
         print_json(images)
+        return
+    if is_minikube():
+        click.echo("\n".join(sorted((one["name"] for one in images), reverse=True)))
         return
     rows = [(one["name"], f"{one['bytes'] / 1e6:.1f} MB", ", ".join(one["nodes"])) for one in images]
     print_table(("IMAGE", "SIZE", "NODES"), rows)

@@ -13,6 +13,7 @@ from kubesim.serve.profiles.minikube_port import HOST
 from kubesim.serve.profiles.profile import Profile
 
 COLUMNS = ("NAMESPACE", "NAME", "TARGET PORT", "URL")
+NO_NODE_PORT = "No node port"
 
 
 class NodePort(NamedTuple):
@@ -44,11 +45,22 @@ def node_ports_of(service: dict[str, Any], states: dict[int, dict[str, Any]]) ->
             yield NodePort(port, label, "", f"{port.text} uses {each['protocol']}; only TCP is open on {HOST}.")
 
 
+def as_minikube(service: dict[str, Any], states: dict[int, dict[str, Any]], formatted: Format) -> dict[str, object]:
+    """A Service as `minikube service list` prints it in JSON."""
+    ports = list(node_ports_of(service, states))
+    return {
+        "Namespace": service["metadata"]["namespace"],
+        "Name": service["metadata"]["name"],
+        "URLs": [formatted(each.url) for each in ports if each.url],
+        "PortNames": [each.label for each in ports] or [NO_NODE_PORT],
+    }
+
+
 def print_urls(services: Iterable[dict[str, Any]], states: dict[int, dict[str, Any]], formatted: Format) -> None:
     """Prints minikube's table, with one row for each node port."""
     rows = []
     for service in services:
         cells = [(each.label, each.url and formatted(each.url)) for each in node_ports_of(service, states)]
         metadata = service["metadata"]
-        rows += [(metadata["namespace"], metadata["name"], *each) for each in cells or [("No node port", "")]]
+        rows += [(metadata["namespace"], metadata["name"], *each) for each in cells or [(NO_NODE_PORT, "")]]
     print_table(COLUMNS, rows)

@@ -9,10 +9,13 @@ from typing import Any
 import click
 
 from kubesim.cli.main import FAILED
+from kubesim.cli.shared.completion_items import names_in
 from kubesim.cli.shared.default_profile import note_simulation
 from kubesim.cli.shared.output import is_minikube, minikube_output_option, print_json
 from kubesim.cli.shared.service_options import print_table, profile_options
 from kubesim.serve.control.client import ask
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.minikube_nodes import is_named
 from kubesim.serve.profiles.profile import existing_profile
 
 PARTS = ("Host", "Kubelet", "APIServer", "Kubeconfig")
@@ -30,9 +33,12 @@ FIELD = re.compile(r"\{\{\s*\.(\w+)\s*\}\}")
     "--format",
     "-f",
     "template",
-    help="A template that is printed for each node, as in minikube: {{.Name}} {{.Host}} {{.APIServer}}.",
+    help="A template for the first node's status, as in minikube: {{.Name}} {{.Host}} {{.APIServer}}.",
 )
-def status(profile_name: str, home: Path, output: str, template: str | None) -> int:
+@click.option(
+    "--node", "-n", metavar="NODE", shell_complete=names_in("nodes"), help="Show only this node, as minikube does."
+)
+def status(profile_name: str, home: Path, output: str, template: str | None, node: str | None) -> int:
     """Show a cluster's components, nodes and clock. The exit code is 1 if it is stopped.
 
     \b
@@ -45,10 +51,15 @@ def status(profile_name: str, home: Path, output: str, template: str | None) -> 
     if pid is not None:
         shown |= {"pid": pid, "server": f"https://127.0.0.1:{profile.settings().port}"}
         shown |= ask(profile, "GET", "status")
-    if template is not None or is_minikube():
+    if "problem" in shown:
+        click.echo(shown["problem"], err=True)
+    if template is not None or node is not None or is_minikube():
         if template is None and output == "text":
             note_simulation()
-        return show_as_minikube(minikube_statuses(shown, profile.readable_settings().nodes), output, template)
+        statuses = minikube_statuses(shown, profile.readable_settings().nodes)
+        if node is not None:
+            statuses = [status_of(node, statuses)]
+        return show_as_minikube(statuses if template is None else statuses[:1], output, template)
     if output == "json":
         print_json(shown)
     else:
@@ -74,6 +85,14 @@ def minikube_statuses(state: dict[str, Any], names: tuple[str, ...]) -> list[dic
     return told
 
 
+def status_of(node: str, statuses: list[dict[str, Any]]) -> dict[str, Any]:
+    """The status of the node with this name, or with a short name such as m02."""
+    for each in sorted(statuses, key=lambda each: each["Name"] != node):
+        if is_named(each["Name"], node):
+            return each
+    raise ServiceError(f'there is no node "{node}"; `kubesim node list` lists the nodes')
+
+
 def has_api_server(state: dict[str, Any]) -> bool:
     """Whether at least one API server runs."""
     return any(each["name"].startswith("apiserver") and each["state"] == "running" for each in state["components"])
@@ -84,8 +103,7 @@ def show_as_minikube(nodes: list[dict[str, Any]], output: str, template: str | N
     if template is not None:
         if "{{" in FIELD.sub("", template) or {*FIELD.findall(template)} - {"Name", *PARTS}:
             raise click.UsageError("--format takes text with " + ", ".join(f"{{{{.{n}}}}}" for n in ("Name", *PARTS)))
-        pieces = list(enumerate(FIELD.split(template)))  # Every second one is the name of a field.
-        click.echo("".join(node[piece] if place % 2 else piece for node in nodes for place, piece in pieces), nl=False)
+        click.echo(FIELD.sub(lambda field: nodes[0][field[1]], template), nl=False)
     elif output == "json":
         print_json(nodes if len(nodes) > 1 else nodes[0])
     else:

@@ -46,8 +46,8 @@ def print_json(value: object) -> None:
     """Prints a value as JSON, or as YAML with `--output yaml`."""
     from kubesim.api import json_codec
 
-    encoded = json_codec.dumps(value, indent=True)
     ctx = click.get_current_context(silent=True)
+    encoded = json_codec.dumps(value, indent=ctx is None or not is_minikube())  # Scripts grep minikube's one line.
     if ctx is None or ctx.meta.get(FORM) != "yaml":
         click.echo(encoded)
         return

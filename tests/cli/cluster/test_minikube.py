@@ -205,3 +205,25 @@ def test_a_minikube_command_without_an_effect_names_the_alternative(
     done = call(*line.split())
     assert (done.code, done.out) == (code, "")
     assert advice in done.err
+
+
+def test_scripts_get_minikubes_formats_also_from_a_stopped_cluster(
+    call: Call, home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    Profile(home).save(Settings(nodes=("minikube", "minikube-m02"), minikube_node="minikube", addons=("dns",)))
+    monkeypatch.setattr("sys.argv", ["minikube"])
+    assert call("status", "--format", "{{.Host}}").out == "Stopped"
+    assert call("status", "--format", "{{.Name}}", "-n", "m02").out == "minikube-m02"
+    assert 'there is no node "m03"' in call("status", "-n", "m03").err
+    assert '"Host":"Stopped"' in call("status", "-o", "json").out
+    assert call("node", "list").out == "minikube\t192.168.49.2\nminikube-m02\t192.168.49.3\n"
+    addons = json.loads(call("addons", "list", "-o", "json").out)
+    assert addons["dns"] == {"Profile": "kubesim", "Status": "enabled"}
+    assert addons["ingress"]["Status"] == "disabled"
+
+
+def test_minikube_lists_only_the_names_of_images(call: Call, running: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
+    images = [{"name": f"docker.io/library/{name}:1"} for name in "ab"]
+    monkeypatch.setattr("kubesim.cli.cluster.registry.ask", lambda *_: {"images": images})
+    monkeypatch.setattr("sys.argv", ["minikube"])
+    assert call("image", "ls", "-p", running.name).out == "docker.io/library/b:1\ndocker.io/library/a:1\n"

@@ -114,3 +114,11 @@ def test_the_ip_command_names_the_ports_that_do_not_work(
     for words in ("lab is not running", "does not reach the API server", "`minikube tunnel`", "clock is paused"):
         assert words in notices
     assert "API server" not in call("ip").err
+
+
+def test_minikube_lists_services_in_its_json_format(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sys.argv", ["minikube"])
+    first, web = json.loads(call("service", "list", "-o", "json").out)
+    assert first == {"Namespace": "default", "Name": "kubernetes", "URLs": [], "PortNames": ["No node port"]}
+    assert web["URLs"] == ["http://127.0.0.1:30080", "http://127.0.0.1:41000"]
+    assert web["PortNames"] == ["http/80", "tls/443"]
