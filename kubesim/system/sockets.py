@@ -1,4 +1,4 @@
-"""Connects an existing socket to a new one in the same process, and finds and reserves loopback ports."""
+"""Sockets: pairs within a process, free and reserved loopback ports, and the errors of connections."""
 
 from __future__ import annotations
 
@@ -11,6 +11,18 @@ from contextlib import contextmanager
 from kubesim.system import IS_WINDOWS
 
 CONNECT_SECONDS = 0.25  # Windows retries a refused connection for two seconds.
+WINSOCK_ERRORS = {  # `os.strerror` does not know these numbers.
+    10013: "permission denied",
+    10049: "cannot assign requested address",
+    10050: "network is down",
+    10051: "network is unreachable",
+    10053: "software caused connection abort",
+    10054: "connection reset by peer",
+    10060: "connection timed out",
+    10061: "connection refused",
+    10064: "host is down",
+    10065: "no route to host",
+}
 
 
 def pair_socket(client: socket.socket, connect: Callable[[socket.socket, object], object]) -> socket.socket:
@@ -76,6 +88,15 @@ def is_listening(port: int) -> bool:
     with socket.socket() as client:
         client.settimeout(CONNECT_SECONDS)
         return client.connect_ex(("127.0.0.1", port)) == 0
+
+
+def connection_problem(error: OSError) -> str:
+    """Why a connection has failed, in the same words on every system."""
+    if isinstance(error, ConnectionRefusedError):
+        return "connection refused"
+    if not error.errno:
+        return str(error)
+    return WINSOCK_ERRORS.get(error.errno) or os.strerror(error.errno).lower()
 
 
 def is_port_free(port: int) -> bool:

@@ -32,6 +32,7 @@ from kubesim.client.kubeconfig.credentials import Credentials, Pair
 from kubesim.client.kubeconfig.proxy import proxy_of
 from kubesim.client.kubeconfig.tls import tls_context
 from kubesim.sim import Tasks
+from kubesim.system.sockets import connection_problem
 
 CONNECT_SECONDS = 10.0
 REQUEST_SECONDS = 60.0
@@ -59,6 +60,7 @@ class HttpTransport:
         self._watches: dict[HttpWatch, None] = {}
         self.on_reachable: OnReachable | None = None
         self.is_reachable = True
+        self._has_connected = False
         self.patience = 1.0  # Loop seconds per real second; scales the timeouts, which are in real seconds.
         self._closed = False
         self._tasks = Tasks("http")
@@ -194,11 +196,15 @@ class HttpTransport:
 
     def _transport_error(self, error: Exception, *, definite: bool) -> TransportError:
         """Turns a connection error into a TransportError, and reports the loss."""
-        lost = TransportError(describe_error(error, self.access), definite=definite)
+        message = describe_error(error, self.access)
+        if not self._has_connected and "minikube" in self.access.provider and message.endswith("connection refused"):
+            message += "; run `minikube start`, or `minikube update-context` if minikube is running"
+        lost = TransportError(message, definite=definite)
         self._report_reachable(lost)
         return lost
 
     def _report_reachable(self, lost: TransportError | None) -> None:
+        self._has_connected |= lost is None
         if self.is_reachable == (lost is None) or self._closed:
             return
         self.is_reachable = lost is None
@@ -241,9 +247,7 @@ def describe_error(error: Exception, access: Access) -> str:
     if isinstance(error, aiohttp.ClientHttpProxyError):
         return f"the proxy {proxy} refused with code {error.status}"
     if isinstance(error, aiohttp.ClientConnectorError):
-        number = error.os_error.errno
-        why = os.strerror(number).lower() if number else str(error.os_error)
-        return f"dial {where}: connect: {why}"
+        return f"dial {where}: connect: {connection_problem(error.os_error)}"
     if isinstance(error, TimeoutError):
         return f"no answer from {where} in time"
     return f"the connection to {where} was lost ({str(error) or type(error).__name__})"

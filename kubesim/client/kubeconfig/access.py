@@ -20,8 +20,10 @@ from kubesim.api import go_yaml
 from kubesim.api.files import read_file
 from kubesim.client.kubeconfig.auth_provider import token_of
 from kubesim.client.kubeconfig.loading import Entry, Fields, Kubeconfig, KubeconfigError, TextLoader, text
+from kubesim.system.files import with_slashes
 
 EXEC_VERSIONS = ("client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1")
+STOPPED_MINIKUBE = ". A stopped minikube has no context; `minikube start` writes it"
 INTERACTIVE_MODES = ("Never", "IfAvailable", "Always")
 PLUGIN_EXTENSION = "client.authentication.k8s.io/exec"  # The cluster's extension that is passed to exec plugins.
 
@@ -87,7 +89,8 @@ def access_of(config: Kubeconfig, context: str = "") -> Access:
         )
     entry = config.contexts.get(name)
     if entry is None:
-        raise KubeconfigError(f'there is no context "{name}" in {config.where()}{available_contexts(config)}')
+        advice = STOPPED_MINIKUBE if name == "minikube" else ""
+        raise KubeconfigError(f'there is no context "{name}" in {config.where()}{available_contexts(config)}{advice}')
     cluster_name = text(entry.fields, "cluster", entry.file)
     user_name = text(entry.fields, "user", entry.file)
     cluster = config.clusters.get(cluster_name)
@@ -223,7 +226,7 @@ def plugin_of(plugin: object, what: str, file: Path) -> ExecConfig:
     mode = text(plugin, "interactiveMode", file) or ("" if version.endswith("/v1") else "IfAvailable")
     if mode not in INTERACTIVE_MODES:
         raise KubeconfigError(f"{what} in {file}: exec.interactiveMode must be {', '.join(INTERACTIVE_MODES)}")
-    if "/" in command and not Path(command).is_absolute():
+    if "/" in with_slashes(command) and not Path(command).is_absolute():
         command = str(resolve_path(file, command))
     variables = [item for item in plugin.get("env") or () if isinstance(item, dict)]
     return ExecConfig(

@@ -22,6 +22,7 @@ from kubesim.api.stored import Object
 from kubesim.client.kubeconfig.access import Access, ExecConfig
 from kubesim.client.kubeconfig.loading import KubeconfigError
 from kubesim.sim.clock import UNIX_EPOCH, wall_now
+from kubesim.system.processes import find_program
 
 
 class Issued(msgspec.Struct, frozen=True):
@@ -67,7 +68,7 @@ class ExecPlugin:
             )
         try:
             process = await asyncio.create_subprocess_exec(
-                config.command, *config.args, env=self._environment(interactive=interactive),
+                find_program(config.command), *config.args, env=self._environment(interactive=interactive),
                 stdin=None if interactive else asyncio.subprocess.DEVNULL,
                 stdout=asyncio.subprocess.PIPE,
             )  # fmt: skip

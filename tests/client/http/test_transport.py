@@ -310,6 +310,16 @@ def test_a_refused_connection_is_a_definite_failure_and_is_reported_once() -> No
     assert told == ["dial 127.0.0.1:1: connect: connection refused"]
 
 
+def test_a_minikube_that_refuses_the_first_connection_gets_advice() -> None:
+    async def main(_: Simulation) -> None:
+        transport = HttpTransport(Access("minikube", "c", "u", "http://127.0.0.1:1", provider="minikube.sigs.k8s.io"))
+        with pytest.raises(TransportError, match="connection refused; run `minikube start`"):
+            await Client(transport, "tester").list(DEPLOYMENTS)
+        await transport.close()
+
+    run_in_wall_time(main)
+
+
 def test_a_request_carries_the_token_and_the_impersonation_headers(answered: Served, tmp_path: Any) -> None:
     (tmp_path / "token").write_text("abc\n")
     seen: list[dict[str, Any]] = []

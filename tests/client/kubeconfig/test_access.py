@@ -63,7 +63,7 @@ def test_an_exec_plugin_configuration_is_parsed(write: Write, tmp_path: Path) ->
 
 
 def test_an_unknown_context_is_refused_with_a_list_of_the_known_ones(write: Write) -> None:
-    with pytest.raises(KubeconfigError, match=r'^there is no context "minikube" in .*/config; there is main$'):
+    with pytest.raises(KubeconfigError, match=r'^there is no context "minikube" in .*/config; there is main. A stop'):
         access_of(load(write()), "minikube")
 
 

@@ -145,3 +145,10 @@ def test_a_plugin_failure_gets_a_clear_error(script: str, config: dict[str, str]
 
 def test_the_output_needs_no_kind() -> None:
     assert parse(f"apiVersion: {V1}\nstatus: {{token: a}}".encode(), ExecConfig(V1, "login")).token == "a"
+
+
+def test_the_plugin_is_looked_up_as_a_shell_does(plugin: Plugin, monkeypatch: pytest.MonkeyPatch) -> None:
+    """On Windows, `which` also finds `login.cmd`, which the operating system would not."""
+    monkeypatch.setattr("shutil.which", {"login-plugin": sys.executable}.get)
+    asked = plugin(answer("{'token': 'abc'}"), command="login-plugin")
+    assert run_in_wall_time(lambda _: asked.credential()).token == "abc"
