@@ -13,13 +13,12 @@ from pathlib import Path
 from kubesim.api.errors import ApiError, ForbiddenError, NotFoundError, TransportError
 from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.stored import Object
-from kubesim.api.wire import Options
 from kubesim.client.client import Client
+from kubesim.client.pager import list_in_pages
 from kubesim.history.recording.scope import Scope
 from kubesim.interop.importing.errors import ImportingError
 from kubesim.kubectl import ManifestError, read_manifests
 
-PAGE = 500
 ACROSS_NAMESPACES = ("Pod", "Service")  # All Pods fill the nodes, and a Service may be in the wrong namespace.
 
 
@@ -58,18 +57,13 @@ async def fetch_readable(client: Client, namespace: str) -> tuple[list[Object], 
 
 
 async def _list(client: Client, row: Resource, namespace: str) -> list[Object]:
-    found: list[Object] = []
-    continue_ = ""
-    while True:
-        try:
-            page = await client.list(row, namespace if row.namespaced else "", Options(limit=PAGE, continue_=continue_))
-        except (NotFoundError, ForbiddenError):
-            raise
-        except (ApiError, TransportError) as error:
-            raise ImportingError(f"{row.plural} cannot be read: {error}") from None
-        found += [{**item.object, "apiVersion": row.api_version, "kind": row.kind} for item in page.items]
-        if not (continue_ := page.continue_):
-            return found
+    try:
+        items = await list_in_pages(client, row, namespace if row.namespaced else "")
+    except (NotFoundError, ForbiddenError):
+        raise
+    except (ApiError, TransportError) as error:
+        raise ImportingError(f"{row.plural} cannot be read: {error}") from None
+    return [{**item.object, "apiVersion": row.api_version, "kind": row.kind} for item in items]
 
 
 def read_objects(paths: Sequence[Path]) -> list[Object]:
