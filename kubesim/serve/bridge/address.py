@@ -13,6 +13,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from urllib.parse import parse_qsl, unquote, urlsplit
 
+from kubesim.system.tls import client_context
+
 PASSWORD_VARIABLE = "KUBESIM_MQTT_PASSWORD"
 PORTS = {"mqtt": 1883, "mqtts": 8883, "http": 8089}
 TLS_OPTIONS = ("cafile", "certfile", "keyfile")
@@ -48,7 +50,7 @@ class BrokerAddress:
         if not self.tls:
             return None
         try:
-            context = ssl.create_default_context(cafile=self.cafile)
+            context = client_context(cafile=self.cafile)
             if self.certfile:
                 context.load_cert_chain(self.certfile, self.keyfile)
         except (OSError, ssl.SSLError) as error:

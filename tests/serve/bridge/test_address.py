@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import ssl
+
 import pytest
 
 from kubesim.serve.bridge.address import AddressError, parse_address
@@ -49,3 +51,10 @@ def test_a_malformed_url_is_rejected_without_its_password(url: str) -> None:
     with pytest.raises(AddressError) as refused:
         parse_address(url, {})
     assert "secret" not in str(refused.value)
+
+
+def test_every_python_version_accepts_a_ca_without_a_key_usage() -> None:
+    """Python 3.13 changed the default flags."""
+    context = parse_address("mqtts://broker.example/room", {}).tls_context()
+    assert context.verify_flags == ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
+    assert (context.verify_mode, context.check_hostname) == (ssl.CERT_REQUIRED, True)
