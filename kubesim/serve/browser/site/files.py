@@ -1,6 +1,7 @@
 """The static files of a site, and a server to try them with.
 
     index.html, offline.js      stable file names
+    serve_site.py               a server for a classroom
     manual/                     the manual, which is a separate static site (manual.py)
     kubesim-HASH/               everything else; the name is a content hash, so browsers cache it forever
         shared/, site/, …       the scripts of kubesim/web/page; live/server.js re-exports site/server.js
@@ -41,6 +42,7 @@ import msgspec
 from kubesim.api.consent import is_inside
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.serve.browser.build import build_id
+from kubesim.serve.browser.site import serve_site
 from kubesim.serve.browser.site.artifacts import LargeFiles, drill_files, large_files, preview_files, record_lessons
 from kubesim.serve.browser.site.bundle import empty_zip, write
 from kubesim.serve.browser.site.drills import HOME_FILE, home_round
@@ -214,7 +216,12 @@ def site_files(catalog: Catalog, large: LargeFiles, steps: StepFiles, cdn: str) 
     page |= packed | editor_files() | steps.on_demand
     page["others/licences.txt"] = license_notices(packages | {name: wheel(name) for name in WHEELS})
     folder = f"kubesim-{hash_of(page)}"
-    top = {".nojekyll": b"", "offline.js": offline, "index.html": index_page(folder, catalog=catalog)}
+    top = {
+        ".nojekyll": b"",
+        "offline.js": offline,
+        "serve_site.py": Path(serve_site.__file__).read_bytes(),
+        "index.html": index_page(folder, catalog=catalog),
+    }
     return {f"{folder}/{name}": content for name, content in page.items()} | top
 
 
@@ -226,8 +233,7 @@ def hash_of(found: Files) -> str:
 class SiteHandler(SimpleHTTPRequestHandler):
     """Serves a directory without logging. Immutable files are compressed and cacheable, as on public hosts."""
 
-    # Python takes the types from the registry on Windows, where .js can be text/plain. Browsers reject such a module.
-    extensions_map = {".js": "text/javascript", ".css": "text/css"}  # noqa: RUF012
+    extensions_map = serve_site.TYPES
 
     def do_GET(self) -> None:
         """Handles one request."""
