@@ -30,6 +30,7 @@ from kubesim.etcd.revision_log import EMPTY_STORE_REVISION
 from kubesim.etcd.snapshot import install, state_of
 from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.wal import DamagedError, Log
+from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.tasks import next_turn
 from kubesim.system.files import replace_file
 
@@ -89,6 +90,7 @@ class Storage:
         self._has_crashed = bool(list_files(folder, LOG, self.index))
         self._log = self._read_logs()
         self._first = self.index - len(self._requests)  # The index at which the current WAL file starts.
+        self.synced_index = -1  # The requests up to it survive a power failure. A crash may have left unsynced ones.
         self._encoder = msgspec.msgpack.Encoder()
         self._log_is_large = asyncio.Event()
         self._saving = asyncio.Lock()  # Two snapshots at the same index would write to the same file.
@@ -145,6 +147,8 @@ class Storage:
             left.unlink()
         while True:
             await self._log_is_large.wait()
+            with suppress(StoppedError):  # The snapshot replaces a log that cannot be synced.
+                await off_loop(self.sync)  # Little is then left for the rotation, which syncs on the event loop.
             try:
                 await save()
             except EtcdError as error:
@@ -152,8 +156,10 @@ class Storage:
             self._log_is_large.clear()
 
     def sync(self) -> None:
-        """Syncs the WAL to disk, so that it survives a power failure."""
+        """Syncs the WAL to disk, so that it survives a power failure. It may be called in a thread."""
+        index = self.index
         self._log.sync()
+        self.synced_index = index
 
     async def save(self, machine: StateMachine, unix_ns: int) -> None:
         """Replaces the WAL with a snapshot of `machine`, which must have applied all of it. A failure loses no data."""
@@ -228,6 +234,8 @@ class Storage:
         """Starts a new WAL file, unless the current one is empty."""
         if self.index > self._first:
             old = self._log
+            with suppress(StoppedError):  # Otherwise a power failure could leave a gap before the new file.
+                old.sync()
             self._log = self._new_log()
             self._first = self.index
             old.close()

@@ -18,11 +18,12 @@ import errno
 import os
 from pathlib import Path
 from struct import Struct
+from threading import Lock
 from typing import NamedTuple
 from zlib import crc32
 
 from kubesim.etcd.errors import NoSpaceError, StoppedError
-from kubesim.system import IS_WINDOWS
+from kubesim.system.disk import sync_directory
 from kubesim.system.files import O_BINARY
 
 FRAME = Struct("<III")
@@ -57,7 +58,8 @@ class Log:
         self.path = path
         self.size = size
         self._failed = False
-        self._is_name_synced = False
+        self._synced_size: int | None = None  # None until the file's name is synced too.
+        self._lock = Lock()  # `sync` may run in a thread, and must not use a closed descriptor.
         self._file = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | O_BINARY, 0o600)
         os.ftruncate(self._file, size)
 
@@ -81,18 +83,26 @@ class Log:
 
         After a failed fsync the disk's content is unknown even if a retry succeeds, so the log rejects further writes.
         """
-        try:
-            (os.fdatasync if hasattr(os, "fdatasync") else os.fsync)(self._file)
-            if not self._is_name_synced:
-                sync_directory(self.path.parent)
-                self._is_name_synced = True
-        except OSError as error:
-            self._failed = True
-            raise StoppedError from error
+        with self._lock:
+            size = self.size
+            if size == self._synced_size:
+                return
+            if self._failed:
+                raise StoppedError
+            try:
+                (os.fdatasync if hasattr(os, "fdatasync") else os.fsync)(self._file)
+                if self._synced_size is None:
+                    sync_directory(self.path.parent)
+            except OSError as error:
+                self._failed = True
+                raise StoppedError from error
+            self._synced_size = size
 
     def close(self) -> None:
         """Closes the file."""
-        os.close(self._file)
+        with self._lock:
+            self._failed = True
+            os.close(self._file)
 
     def _roll_back(self, error: OSError | None) -> None:
         """Removes a partly written record and raises the matching error. A short write means that the disk is full."""
@@ -184,18 +194,3 @@ def has_zeroed_sector(content: bytes, start: int) -> bool:
 def is_all_zeros(content: bytes, start: int, end: int) -> bool:
     """Whether there are only zeros from `start` to `end`."""
     return content.count(0, start, end) == end - start
-
-
-def sync_directory(folder: Path) -> None:
-    """Syncs a directory's entries, which syncing a file does not do. File systems without support are ignored."""
-    if IS_WINDOWS:  # It cannot open a directory, and NTFS journals the entries.
-        return
-    try:
-        descriptor = os.open(folder, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
-    except OSError as error:
-        if error.errno not in (errno.EINVAL, errno.ENOTSUP, errno.EACCES):
-            raise

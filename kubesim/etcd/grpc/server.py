@@ -26,7 +26,7 @@ from kubesim.etcd.grpc.kv import KV
 from kubesim.etcd.grpc.lease import Lease
 from kubesim.etcd.grpc.maintenance import Maintenance
 from kubesim.etcd.grpc.membership import Cluster
-from kubesim.etcd.grpc.messages import METHODS
+from kubesim.etcd.grpc.messages import METHODS, Method
 from kubesim.etcd.grpc.metrics import Metrics
 from kubesim.etcd.grpc.served_member import ServedMember
 from kubesim.etcd.grpc.watch import Watch
@@ -44,18 +44,24 @@ SERVICES: dict[str, type] = {
     "v3lockpb.Lock": Lock,
     "v3electionpb.Election": Election,
 }
+READS = ("Range", "Status", "MemberList", "LeaseTimeToLive", "LeaseLeases")  # The frequent ones; a spare sync is safe.
+
+Sync = Callable[[], Awaitable[None]]
 
 
 class EtcdServer:
-    """Serves one member to clients; with `is_private`, only to this user's."""
+    """Serves one member to clients; with `is_private`, only to this user's.
 
-    def __init__(self, served: ServedMember, *, is_private: bool = False) -> None:
+    `sync` is awaited before a write is acknowledged, for a member that does not sync every write itself.
+    """
+
+    def __init__(self, served: ServedMember, *, is_private: bool = False, sync: Sync | None = None) -> None:
         self._served = served
         self._switch = PrivateSwitch if is_private else ProtocolSwitch
         metrics = Metrics(served)
         services = {name: make(served) for name, make in SERVICES.items()}
         self._functions = {
-            method.route: metrics.count_calls(method, with_leader_check(served, function))
+            method.route: metrics.count_calls(method, with_leader_check(served, with_sync(method, function, sync)))
             for method in METHODS
             if (function := getattr(services.get(method.service), function_name(method.name), None)) is not None
         }
@@ -90,6 +96,21 @@ def with_leader_check(served: ServedMember, function: Callable[..., Awaitable[An
         if CALLER.get().requires_leader and not served.leader_id:
             raise MEMBER_WITHOUT_LEADER
         return await function(*arguments)
+
+    return call
+
+
+def with_sync(
+    method: Method, function: Callable[..., Awaitable[Any]], sync: Sync | None
+) -> Callable[..., Awaitable[Any]]:
+    """Wraps a service method that may write, so that it responds only after `sync`."""
+    if sync is None or method.server_streams or method.name in READS:
+        return function
+
+    async def call(*arguments: Any) -> Any:
+        response = await function(*arguments)
+        await sync()
+        return response
 
     return call
 

@@ -61,6 +61,7 @@ class CheckpointWriter:
         self._written = Checkpoint()
         self._last_error = ""
         self._lock = Lock()  # The thread of a cancelled write may still run.
+        self._saving = asyncio.Lock()  # An older state must not overwrite a newer one.
         with suppress(OSError):  # A full disk could not store a later note about a failed write.
             profile.unsaved_file.touch()
 
@@ -79,7 +80,10 @@ class CheckpointWriter:
 
     async def save(self, *, is_final: bool = False) -> None:
         """Saves the current state."""
-        checkpoint = msgspec.structs.replace(await self._take(), is_final=is_final)
+        async with self._saving:
+            await self._save(msgspec.structs.replace(await self._take(), is_final=is_final))
+
+    async def _save(self, checkpoint: Checkpoint) -> None:
         if checkpoint == self._written:
             return
         try:

@@ -8,16 +8,17 @@ from __future__ import annotations
 
 from kubesim.etcd.balancer import Balancer, Etcd
 from kubesim.etcd.grpc.served_member import MemberGroup, Peer, ServedMember
-from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer
+from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer, Sync
 from kubesim.etcd.member import Member
 from kubesim.etcd.replica import EXTERNAL_CLIENT
 from kubesim.serve.errors import ServiceError
 
 
 class EtcdPorts:
-    """Serves the members of one etcd."""
+    """Serves the members of one etcd. The response to a write waits for `sync`."""
 
-    def __init__(self, etcd: Etcd) -> None:
+    def __init__(self, etcd: Etcd, sync: Sync | None = None) -> None:
+        self._sync = sync
         # The faults of the API server do not affect other clients.
         self._etcd = etcd if isinstance(etcd, Balancer) else etcd.with_source(EXTERNAL_CLIENT)
         self._servers: list[EtcdServer] = []
@@ -31,7 +32,7 @@ class EtcdPorts:
         ]
         group = MemberGroup(self._member, peers, etcd.cluster if isinstance(etcd, Balancer) else None)
         for number in range(len(peers)):
-            server = EtcdServer(ServedMember(group, number), is_private=True)
+            server = EtcdServer(ServedMember(group, number), is_private=True, sync=self._sync)
             try:
                 await server.start(LOOPBACK, port + number)
             except (OSError, OverflowError):

@@ -106,7 +106,7 @@ class HostWebhooks:
 
     def _save(self) -> None:
         try:
-            write_atomically(self._file, json_codec.dumps(self._approved))
+            write_atomically(self._file, json_codec.dumps(self._approved), syncs=True)
         except OSError as error:
             self._log("webhook_approvals_not_kept", error=str(error))
 

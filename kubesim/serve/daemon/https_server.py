@@ -44,6 +44,7 @@ from kubesim.serve.control.service_tunnel import TUNNEL, serve_tunnel
 from kubesim.serve.control.ssh import SHELL, serve_shell
 from kubesim.serve.daemon.component_metrics import ComponentMetrics
 from kubesim.serve.daemon.control_api import PREFIX, Control
+from kubesim.serve.daemon.durability import Durability
 from kubesim.serve.daemon.host_webhooks import HostWebhooks
 from kubesim.serve.daemon.request_faults import RequestFaults
 from kubesim.sim import Clock
@@ -76,10 +77,12 @@ class HttpsServer:
         audit: Sink | None = None,
         *,
         webhooks: HostWebhooks | None = None,
+        durability: Durability | None = None,
         owner: str = "",
         sends_probe_warnings: bool = False,
     ) -> None:
         self._webhooks = webhooks
+        self._durability = durability or Durability(None)
         self._owner = owner
         self._sends_probe_warnings = sends_probe_warnings
         self._cluster = cluster
@@ -161,9 +164,9 @@ class HttpsServer:
     def _intercept(self, server: ApiServer, request: web.BaseRequest, ask: SendRequest) -> SendRequest:
         if self._control.node_ports is not None:
             ask = partial(self._control.node_ports.open_before_response, ask)
-        if self._webhooks is None or SANDBOX_HEADER in request.headers:
-            return ask
-        return partial(self._webhooks.ask_as_operator, server, ask)
+        if self._webhooks is not None and SANDBOX_HEADER not in request.headers:
+            ask = partial(self._webhooks.ask_as_operator, server, ask)
+        return partial(self._durability.send, ask)
 
     async def _answer(self, request: web.BaseRequest) -> web.StreamResponse:
         """Calls the control API. An error becomes a Status, as in the Kubernetes API."""

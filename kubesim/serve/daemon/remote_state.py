@@ -41,6 +41,8 @@ class Lease(msgspec.Struct, frozen=True):
 class RemoteState:
     """The counterpart of `kubesim.serve.daemon.state.State`. Call `reach` first."""
 
+    storage = None  # That etcd syncs its own disk.
+
     def __init__(self, settings: Settings) -> None:
         self._urls = settings.etcd_servers
         self._clients = [client_of(url, settings) for url in self._urls.split(",")]

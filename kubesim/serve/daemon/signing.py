@@ -104,7 +104,7 @@ class RsaSigner:
 
         key = rsa.generate_private_key(EXPONENT, KEY_BITS)
         form = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-        write_atomically(self._file, key.private_bytes(*form))
+        write_atomically(self._file, key.private_bytes(*form), syncs=True)
         return key
 
 

@@ -31,7 +31,7 @@ class State:
         self._profile = profile
         self._log = log
         try:
-            self._storage = Storage(profile.etcd_folder)
+            self.storage = Storage(profile.etcd_folder)
         except ForeignDataError as error:
             raise ServiceError(str(error)) from None
         except DamagedError as error:
@@ -41,25 +41,25 @@ class State:
             ) from None
         except (OSError, EtcdError) as error:
             raise ServiceError(f"{profile.etcd_folder} cannot be written ({error}); free some disk space") from None
-        self._first_release = read_first_release(profile) if self._storage.is_new else None
-        self.is_new = self._storage.is_new and self._first_release is None  # The profile never had a cluster.
-        self.unix_ns = self._storage.unix_ns  # The cluster's last recorded time; 0 for a new one.
+        self._first_release = read_first_release(profile) if self.storage.is_new else None
+        self.is_new = self.storage.is_new and self._first_release is None  # The profile never had a cluster.
+        self.unix_ns = self.storage.unix_ns  # The cluster's last recorded time; 0 for a new one.
         if self._first_release is not None:
             self.unix_ns = self._first_release.unix_ns
-        self.found = recovery_notes(self._storage)  # Messages for the user about the last run's end.
+        self.found = recovery_notes(self.storage)  # Messages for the user about the last run's end.
 
     async def install(self, etcd: Etcd, *, survives_power_loss: bool) -> None:
         """Loads the state into a new etcd, which stores its writes here from now on."""
         if self._first_release is not None:
             assert isinstance(etcd, Member), "the first release knew no other"
             restore(etcd.machine, self._first_release)
-        etcd.attach_storage(self._storage, survives_power_loss=survives_power_loss)
+        etcd.attach_storage(self.storage, survives_power_loss=survives_power_loss)
         if self._first_release is not None:
             await etcd.save()
 
     async def keep_log_short(self, etcd: Etcd) -> None:
         """Replaces the log by a snapshot whenever it has grown long, until cancelled."""
-        await self._storage.snapshot_when_log_is_large(
+        await self.storage.snapshot_when_log_is_large(
             etcd.save, lambda error: self._log.write("snapshot_failed", error=str(error))
         )
 
