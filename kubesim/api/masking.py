@@ -17,8 +17,13 @@ from kubesim.api.stored import Object
 MASK = "REDACTED"
 ENCODED_MASK = b64encode(MASK.encode()).decode()  # For a command that decodes the value before it prints it.
 VALUE_FIELDS = ("data", "stringData")
-# The annotations in which kubectl and other tools keep a copy of the manifest.
-COPY_ANNOTATIONS = (LAST_APPLIED, "kapp.k14s.io/original", "objectset.rio.cattle.io/applied")
+# The annotations in which kubectl and other tools keep a copy of the manifest or of the command.
+COPY_ANNOTATIONS = (
+    LAST_APPLIED,
+    "kubernetes.io/change-cause",
+    "kapp.k14s.io/original",
+    "objectset.rio.cattle.io/applied",
+)
 
 LOGIN_FLAGS = ("--docker-username", "--docker-password", "--docker-email")
 LITERAL_FLAG = "--from-literal"

@@ -67,7 +67,7 @@ WRITES = [
     "replace -f encoded.yaml -o json",
     "apply --server-side -f list.yaml",
     "apply -k kustomized",
-    f"""patch secret db -p '{{"stringData": {{"password": "{VALUE}-4"}}}}'""",
+    f"""patch secret db -p '{{"stringData": {{"password": "{VALUE}-4"}}}}' --record""",
     f"""patch secrets/db --type=json --patch='[{{"op": "add", "path": "/data/k", "value": "{ENCODED}"}}]' -o yaml""",
     f"patch -f encoded.yaml -p'stringData: {{k: {VALUE}-5}}'",
     "label secret plain a=b -o yaml",

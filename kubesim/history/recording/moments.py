@@ -28,6 +28,7 @@ from kubesim.sim.clock import parse_timestamp_ns
 # Values of `Record.event`.
 FAULT = "fault"
 STEP = "step"
+REGISTRY = "registry_changed"
 PROGRAM = "program"  # What a user's program printed or did: its `name`, the `text` and the `style` of the line.
 FAULT_DETAILS = ("one_way", "oneWay", "seconds", "latency", "probability", "only")
 BREAKS = ("stop", "crash", "pause")  # The verbs of the faults after which a process does not run.

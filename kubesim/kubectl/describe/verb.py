@@ -15,6 +15,7 @@ from kubesim.api import resources as kinds
 from kubesim.api.errors import ApiError, NotFoundError
 from kubesim.api.masking import ENCODED_MASK
 from kubesim.api.resources import Resource
+from kubesim.api.stored import Object
 from kubesim.api.wire import Options
 from kubesim.kubectl.builder import Info, continue_on_error, has_files, list_objects, named, read, select
 from kubesim.kubectl.describe import access, config, network, storage, workloads
@@ -138,8 +139,7 @@ def queries_for(resource: Resource, obj: Fields) -> list[Query]:
 async def _description(session: Session, info: Info, *, with_events: bool) -> str:
     if info.resource.qualified == kinds.HORIZONTAL_POD_AUTOSCALERS.qualified:  # Always in its newest version.
         info = await read(session, info._replace(resource=kinds.HORIZONTAL_POD_AUTOSCALERS))
-    is_token = info.object.get("type") == "kubernetes.io/service-account-token"  # Other Secrets show only sizes.
-    obj = Fields(session.printable(info.object, ENCODED_MASK) if is_token else info.object)
+    obj = Fields(_printable(session, info.object))
     related = dict[str, list[Fields]]()
     refused = dict[str, str]()
     for query in queries_for(info.resource, obj):
@@ -156,6 +156,13 @@ async def _description(session: Session, info: Info, *, with_events: bool) -> st
         lines += events(await _events_of(session, info), context)
     session.objects.append(info.object)
     return aligned(escaped("\n".join(lines)))
+
+
+def _printable(session: Session, obj: Object) -> Object:
+    """Only a token is printed, so the other values of a Secret keep their sizes."""
+    masked = session.printable(obj, ENCODED_MASK)
+    shows_sizes = "data" in obj and obj.get("type") != "kubernetes.io/service-account-token"
+    return masked | {"data": obj["data"]} if shows_sizes else masked
 
 
 async def _ask(session: Session, query: Query) -> list[Fields]:

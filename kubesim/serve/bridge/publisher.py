@@ -15,8 +15,8 @@ from kubesim.api import json_codec
 from kubesim.api.masking import masked_registry_change
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change
+from kubesim.history.recording.moments import REGISTRY
 from kubesim.serve.bridge.topics import QOS_CLOCK, QOS_STATE, Fields, Message, Topics, encode_payload
-from kubesim.serve.control.images import REGISTRY
 from kubesim.sim import Mode, Record, SimLoop
 
 # Rules, decisions and the appendix have no topic. `_record` publishes trace records in another format.

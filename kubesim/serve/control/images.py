@@ -13,13 +13,12 @@ from kubesim.api.image_names import familiar, is_valid_image
 from kubesim.api.resources import PODS
 from kubesim.api.views import Pod
 from kubesim.cluster import SimCluster
+from kubesim.history.recording.moments import REGISTRY
 from kubesim.runtime.image_service import ImageService
 from kubesim.runtime.layers import library_manifest
 from kubesim.runtime.registry import Refusal
 
-# The names of trace events.
-REGISTRY = "registry_changed"
-IMAGE_LOADED = "image_loaded"
+IMAGE_LOADED = "image_loaded"  # A trace event.
 
 
 def list_images(cluster: SimCluster) -> dict[str, Any]:

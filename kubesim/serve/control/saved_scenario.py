@@ -29,7 +29,7 @@ from kubesim.cluster import SimCluster, kube_proxy_manifests
 from kubesim.controllers import ALLOCATING_CONTROLLERS
 from kubesim.defaults import STORAGE_ADDONS
 from kubesim.etcd import RangeRequest
-from kubesim.history.recording.moments import FAULT, Write
+from kubesim.history.recording.moments import FAULT, REGISTRY, Write
 from kubesim.history.scenario_writer import (
     MADE_ANEW,
     READY,
@@ -51,7 +51,7 @@ from kubesim.lessons.scenario.earlier_steps import SAVED_TITLE
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.runtime import Registries
 from kubesim.runtime.well_known_tags import absence_of, is_local_image
-from kubesim.serve.control.images import IMAGE_LOADED, REGISTRY
+from kubesim.serve.control.images import IMAGE_LOADED
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import Record
 from kubesim.sim.blocking_work import off_loop
