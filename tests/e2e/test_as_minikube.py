@@ -96,7 +96,7 @@ def test_a_script_for_minikube_runs(machine: Served) -> None:
     """Flags that do not apply are accepted with a notice. The exit code of `status` encodes what is stopped."""
     said = machine.run("minikube", "start", "-n", "2", "--force", "--wait=all", "--install-addons=false")
     assert said.count("has no effect") == 3
-    assert machine.run("minikube", "status", "-f", "{{.APIServer}} ") == "Running Irrelevant "
+    assert machine.run("minikube", "status", "-f", "{{.APIServer}} ") == "Running "
     assert machine.run("minikube", "ssh", "hostname") == "minikube\n"
     assert machine.kubesim("ssh", "-n", "m02", "--", "sudo", "hostname") == "minikube-m02\n"
     assert machine.run("minikube", "node", "add") == "node minikube-m03 is added\n"
