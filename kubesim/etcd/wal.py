@@ -24,7 +24,7 @@ from zlib import crc32
 
 from kubesim.etcd.errors import NoSpaceError, StoppedError
 from kubesim.system.disk import sync_directory
-from kubesim.system.files import O_BINARY
+from kubesim.system.files import O_BINARY, write_private
 
 FRAME = Struct("<III")
 COMPLEMENT = 0xFFFFFFFF
@@ -159,7 +159,7 @@ def repair(path: Path, *, keeps_rest: bool, may_be_torn: bool = False) -> bool:
             raise error
         content = path.read_bytes()
         if not damaged:
-            path.with_name(f"{path.name}{DAMAGED}").write_bytes(content)
+            write_private(path.with_name(f"{path.name}{DAMAGED}"), content)
         rest = content[error.end :] if keeps_rest and error.end is not None else b""
         path.write_bytes(content[: error.position] + rest)
         damaged = True

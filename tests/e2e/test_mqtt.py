@@ -172,6 +172,24 @@ def test_a_broker_with_password_and_tls_is_supported(
 
 
 @pytest.mark.full("programs")
+def test_a_classroom_gets_only_the_states_until_the_cluster_starts_with_mqtt(
+    broker: Broker, watch: Callable[..., Watcher], cluster: Served
+) -> None:
+    watcher = watch(broker)
+    private = ("registry", "private", "registry.test", "--username", "ada", "--password", "hunter2")
+    cluster.kubesim("start", "--nodes", "1", "--classroom", broker.url())
+    cluster.kubesim(*private)
+    cluster.kubesim("kubectl", "--", "run", "web", "--image=nginx")
+    until(lambda: bool(watcher.heard("/pods/default/web/")), "the Pod")
+    cluster.kubesim("stop")
+    until(lambda: watcher.latest("/bridge").fields["state"] == "offline", "the last message")
+    assert not watcher.heard("/trace/")
+    cluster.kubesim("start", "--mqtt", broker.url())
+    cluster.kubesim(*private)
+    until(lambda: any("REDACTED" in each.payload for each in watcher.heard("/trace/record")), "the registry")
+    assert not any("hunter2" in each.payload for each in watcher.heard("/"))
+
+
 @pytest.mark.parametrize("has_broker", [True, False])
 def test_a_teacher_sees_goals_hints_and_pod_errors(broker: Broker, tmp_path: Path, *, has_broker: bool) -> None:
     cluster = Served(tmp_path)

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 import msgspec
@@ -101,6 +101,7 @@ def start(
     profile_name: str,
     home: Path,
     *,
+    mqtt_trace: bool | None,
     replace: bool,
     in_dashboard: bool,
 ) -> None:
@@ -129,7 +130,7 @@ def start(
     elif can_continue and not (replace or mqtt):
         continue_step(profile, learned)
     else:
-        start_step(profile, learned, replace=replace, **classroom_settings(mqtt, student))
+        start_step(profile, learned, replace=replace, **classroom_settings(mqtt, student, has_trace=bool(mqtt_trace)))
     if in_dashboard:
         from kubesim.cli.learn.course_pages import open_in_background
 
@@ -334,7 +335,7 @@ def scenario_argument(learned: CourseProgress) -> str:
     return short_path(own.parent) if own else learned.at
 
 
-def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **classroom: str) -> None:
+def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **classroom: Any) -> None:
     """Runs a scenario, or starts the cluster of an exercise."""
     from kubesim.cli.learn.exercise_texts import print_prose
     from kubesim.cli.learn.run import run

@@ -88,6 +88,7 @@ def start(
     mqtt: str | None,
     student: str | None,
     *,
+    mqtt_trace: bool | None,
     replace: bool,
     allow_scripts: bool,
 ) -> None:
@@ -114,12 +115,14 @@ def start(
     if isinstance(found, Task) and not allow_scripts:
         scripts = [str(script.relative_to(found.folder)) for script in found.scripts()]
         confirm_scripts(f"The exercise in {found.folder} runs scripts", scripts)
-    open_exercise(profile, found, None, replace=replace, **classroom_settings(mqtt, student))
+    open_exercise(
+        profile, found, None, replace=replace, **classroom_settings(mqtt, student, has_trace=bool(mqtt_trace))
+    )
     print_for_profile(profile, "\n`kubesim exercise check` shows your progress; `kubesim exercise hint` gives a hint.")
 
 
 def open_exercise(
-    profile: Profile, found: Exercise | Task, course: CourseStep | None, *, replace: bool, **classroom: str
+    profile: Profile, found: Exercise | Task, course: CourseStep | None, *, replace: bool, **classroom: Any
 ) -> None:
     """Starts the exercise's cluster in the profile, and gives the student its question and files."""
     from kubesim.cli.learn.exercise_cluster import begin

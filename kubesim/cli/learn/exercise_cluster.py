@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import sys
 from pathlib import Path
+from typing import Any
 
 import click
 import msgspec
@@ -26,7 +27,7 @@ SCRIPTS_SHOWN = 5
 
 
 def begin(
-    profile: Profile, exercise: Exercise | Task, files: Path, course: CourseStep | None, **classroom: str
+    profile: Profile, exercise: Exercise | Task, files: Path, course: CourseStep | None, **classroom: Any
 ) -> None:
     """Replaces the profile's cluster with the exercise's initial state, and points kubectl at it.
 

@@ -6,6 +6,7 @@ import getpass
 import importlib.util
 import os
 import platform
+from typing import Any
 
 import click
 
@@ -26,7 +27,7 @@ def broker(url: str) -> BrokerAddress:
     return address
 
 
-def classroom_settings(url: str | None, student: str | None) -> dict[str, str]:
+def classroom_settings(url: str | None, student: str | None, *, has_trace: bool = False) -> dict[str, Any]:
     """The settings for joining a classroom, or leaving it with "". Warns if the teacher is unreachable."""
     if url is None:
         if student:
@@ -37,7 +38,8 @@ def classroom_settings(url: str | None, student: str | None) -> dict[str, str]:
 
         if why := try_post(address):
             click.echo(visible(f"Warning: cannot reach the classroom {address} ({why}); retrying."), err=True)
-    return {"mqtt": url, "student": student or f"{login_name()}@{platform.node().partition('.')[0]}"}
+    name = student or f"{login_name()}@{platform.node().partition('.')[0]}"
+    return {"mqtt": url, "mqtt_trace": has_trace, "student": name}
 
 
 def login_name() -> str:

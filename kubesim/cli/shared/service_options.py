@@ -6,6 +6,7 @@ import functools
 import math
 import re
 from collections.abc import Callable, Sequence
+from functools import wraps
 from pathlib import Path
 from typing import Any
 
@@ -154,7 +155,15 @@ def print_table(heads: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> None
 
 
 def classroom_options(command: Callable[..., Any]) -> Callable[..., Any]:
-    """Adds --mqtt, also called --classroom, and --student."""
+    """Adds --classroom, --mqtt and --student. The command gets either URL as `mqtt`, and `mqtt_trace` for --mqtt."""
+
+    @wraps(command)
+    def with_one_url(*arguments: Any, classroom: str | None, mqtt: str | None, **options: Any) -> Any:
+        if classroom is not None and mqtt is not None:
+            raise click.UsageError("--mqtt also publishes what --classroom does; specify only one of them")
+        if mqtt is not None:
+            return command(*arguments, mqtt=mqtt, mqtt_trace=bool(mqtt), **options)
+        return command(*arguments, mqtt=classroom, mqtt_trace=None if classroom is None else False, **options)
 
     def checked(_: click.Context, __: click.Parameter, name: str | None) -> str | None:
         if name and (len(name) > 64 or not name.isprintable() or any(sign in name for sign in "/+#")):
@@ -163,4 +172,7 @@ def classroom_options(command: Callable[..., Any]) -> Callable[..., Any]:
 
     url = 'Join a classroom: mqtt://BROKER:1883/ROOM or http://TEACHER:8089/ROOM; "" to leave.'
     student = click.option("--student", metavar="NAME", callback=checked, help="Your name in the classroom.")
-    return click.option("--mqtt", "--classroom", "mqtt", metavar="URL", help=url)(student(command))
+    mqtt = click.option(
+        "--mqtt", metavar="URL", help="Like --classroom, but also publish the trace, with whole objects."
+    )
+    return click.option("--classroom", metavar="URL", help=url)(mqtt(student(with_one_url)))

@@ -55,7 +55,10 @@ class CommandError(Exception):
 
 
 class Bus:
-    """Publishes a cluster and executes commands. `token` is None if no token is required."""
+    """Publishes a cluster and executes commands. `token` is None if no token is required.
+
+    Without `has_trace`, it publishes only the states, as a classroom needs them.
+    """
 
     def __init__(
         self,
@@ -64,7 +67,7 @@ class Bus:
         address: BrokerAddress,
         name: str,
         *,
-        has_trace: bool = True,
+        has_trace: bool,
         commands: bool,
         token: str | None,
         play: Play,

@@ -41,6 +41,16 @@ async def test_every_node_pod_and_component_has_a_retained_topic(cluster: SimClu
 
 
 @pytest.mark.cluster(nodes=1)
+async def test_without_the_trace_every_message_is_a_state(cluster: SimCluster) -> None:
+    outbox = Outbox()
+    Publisher(cluster, Topics("", "lesson"), outbox, has_trace=False).start()
+    await cluster.apply(POD)
+    cluster.faults.crash("node-1")
+    await cluster.run_for(5)
+    assert {message.retain for message in outbox.take(1000)} == {True}
+
+
+@pytest.mark.cluster(nodes=1)
 async def test_the_topic_of_a_deleted_object_is_cleared_with_an_empty_message(cluster: SimCluster) -> None:
     publisher, outbox = publishing(cluster)
     await cluster.apply(POD)
