@@ -30,6 +30,7 @@ from kubesim.etcd.grpc.messages import METHODS, Method
 from kubesim.etcd.grpc.metrics import Metrics
 from kubesim.etcd.grpc.served_member import ServedMember
 from kubesim.etcd.grpc.watch import Watch
+from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.tasks import next_turn
 from kubesim.system.peers import is_this_user
 
@@ -188,6 +189,7 @@ class PrivateSwitch(ProtocolSwitch):
     """Holds the first data of a connection back until it knows that the client is this user."""
 
     _is_admitted = False
+    _check: asyncio.Task[None]  # The event loop alone does not keep a task alive.
 
     def data_received(self, data: bytes) -> None:
         """Starts the check, or forwards the data of an admitted client."""
@@ -196,14 +198,13 @@ class PrivateSwitch(ProtocolSwitch):
             super().data_received(data)
             return
         self._transport.pause_reading()
-        ends = [self._transport.get_extra_info(name) for name in ("peername", "sockname")]
-        check = asyncio.get_running_loop().run_in_executor(None, is_this_user, *ends)
-        check.add_done_callback(partial(self._admit_or_refuse, self._transport, data))
+        self._check = asyncio.create_task(self._admit_or_refuse(self._transport, data))
 
-    def _admit_or_refuse(self, transport: asyncio.Transport, data: bytes, check: asyncio.Future[bool]) -> None:
+    async def _admit_or_refuse(self, transport: asyncio.Transport, data: bytes) -> None:
+        ends = [transport.get_extra_info(name) for name in ("peername", "sockname")]
+        self._is_admitted = await off_loop(partial(is_this_user, *ends))
         if transport.is_closing():
             return
-        self._is_admitted = check.result()
         if self._is_admitted:
             transport.resume_reading()
             self.data_received(data)
