@@ -111,7 +111,7 @@ spec:
       say: the kubelet reports CrashLoopBackOff
       timing:
         later: 15s
-        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
+        because: a real kubelet checks a crashed container only at intervals, with a random delay
     - eventually:
         get: pods
         selector: app=app
@@ -128,7 +128,7 @@ spec:
             status.containerStatuses[app].state.running: {exists: false}
         event: the crash
         later: 15s
-        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
+        because: a real kubelet checks a crashed container only at intervals, with a random delay
     - eventually:
         get: pods
         selector: app=app
@@ -143,8 +143,8 @@ spec:
             status.containerStatuses[app].restartCount: 6
             status.containerStatuses[app].state.running: {exists: false}
         event: the crash
-        later: 15s
-        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
+        later: 90s
+        because: a real kubelet reports the back-off only when it next checks the container, up to 90 s later
     - never:
         get: deployment/app
         where:

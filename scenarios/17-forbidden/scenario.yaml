@@ -121,4 +121,4 @@ spec:
       timing:
         tolerance: 12s
         later: 30s
-        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
+        because: a real kubelet checks a crashed container only at intervals, with a random delay

@@ -129,7 +129,7 @@ spec:
       say: it is killed again after the restart
       timing:
         later: 15s
-        because: before v1.35, a kubelet checks a crashed container only every 10 to 15 s
+        because: a real kubelet checks a crashed container only at intervals, with a random delay
     - never:
         get: pods
         where:

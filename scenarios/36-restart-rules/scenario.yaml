@@ -106,6 +106,9 @@ spec:
           status.containerStatuses[work].restartCount: {atLeast: 2}
       by: 60s
       say: exit code 42 causes a restart
+      timing:
+        later: 6s
+        because: a real kubelet checks a crashed container only at intervals, with a random delay
     - stays:
         get: pod/strict
         where:

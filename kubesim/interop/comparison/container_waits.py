@@ -97,9 +97,18 @@ def _stage_of(pod: Object, before: Stage, *, is_deleted: bool) -> Stage:
         return Stage.ENDED
     containers = field(pod, "status.containerStatuses") or ()
     if not containers or not all("running" in (each.get("state") or {}) for each in containers):
-        is_finishing = before is Stage.RUNNING and field(pod, "spec.restartPolicy") == "Never"
+        is_finishing = before is Stage.RUNNING and _never_restarts(pod)
         return Stage.RUNNING if is_finishing else Stage.STARTING
     return Stage.RUNNING if is_ready(pod) or before is Stage.RUNNING else Stage.PROBING
+
+
+def _never_restarts(pod: Object) -> bool:
+    """A container's restart policy and its rules override the policy of the Pod."""
+    containers = field(pod, "spec.containers") or ()
+    overrides = any(
+        each.get("restartPolicyRules") or each.get("restartPolicy", "Never") != "Never" for each in containers
+    )
+    return field(pod, "spec.restartPolicy") == "Never" and not overrides
 
 
 def _has_other_obstacle(pod: Object, before: Object) -> bool:

@@ -135,3 +135,15 @@ def test_more_seeds_do_not_widen_the_tolerance_for_a_failed_node(silences, statu
 @pytest.mark.parametrize(("back", "status"), [(50.5, "agrees"), (55, "differs")])
 def test_a_brief_gap_in_one_run_does_not_restart_a_lasting_state(back, status) -> None:
     assert row_of({"inTheEnd": READY}, [5, 50, back], [5]).status == status
+
+
+@pytest.mark.parametrize(("rules", "status"), [([{"action": "Restart"}], "agrees"), ([], "differs")])
+def test_a_restart_by_a_rule_is_a_wait_although_the_policy_is_never(rules, status) -> None:
+    def versions(restarted):
+        rows = [pod(time, is_ready=time != 10, restartPolicyRules=rules) for time in (1, 10, restarted)]
+        rows[1]["object"]["status"]["containerStatuses"][0]["state"] = {"terminated": {}}
+        for row in rows:
+            row["object"]["spec"]["restartPolicy"] = "Never"
+        return rows
+
+    assert row_of({"eventually": READY}, [16], [11], pods=(versions(16), versions(11))).status == status
