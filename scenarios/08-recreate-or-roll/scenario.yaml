@@ -10,6 +10,9 @@ spec:
     uses RollingUpdate, and one uses RollingUpdate with a preStop hook that waits five seconds. A client Pod sends ten
     requests per second to the Service of each.
   replayable: true
+  replay:
+    standIns:  # An image without a tag is pulled for every Pod, even after `minikube image load`.
+      busybox: {image: "busybox:1.36"}
   seed: 1
   parameters:
     rate: {title: Requests per second to the Deployment rolling, default: 10, min: 1, max: 100}

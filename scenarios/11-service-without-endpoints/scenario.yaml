@@ -10,6 +10,10 @@ spec:
     its Pods by label. If no Pod matches, it has no endpoints, and kube-proxy on every node installs a rule that rejects
     connections.
   replayable: true
+  replay:
+    standIns:  # An image without a tag is pulled for every Pod, even after `minikube image load`.
+      nginx: {image: "nginx:1.27"}
+      busybox: {image: "busybox:1.36"}
   seed: 1
   cluster:
     nodes: 2

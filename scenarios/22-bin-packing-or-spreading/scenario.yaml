@@ -13,6 +13,9 @@ spec:
   replay:
     minNodes: 3
     freeCpu: "6"
+    standIns:  # An image without a tag is pulled for every Pod, even after `minikube image load`.
+      nginx: {image: "nginx:1.27"}
+      busybox: {image: "busybox:1.36"}
   seed: 1
   parameters:
     nodes: {title: The number of nodes, default: 3, min: 1, max: 10}

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
+from contextlib import redirect_stdout
+from functools import partial
 from pathlib import Path
 
 import click
@@ -16,6 +19,7 @@ from kubesim.cli.inspect.report import write_page
 from kubesim.cli.main import FAILED, NO_VERDICT
 from kubesim.cli.shared.output_files import check_can_write
 from kubesim.cli.shared.service_options import print_json
+from kubesim.history.compare.expectation_rows import NOT_COMPARABLE
 from kubesim.history.compare.lesson_results import MARKS, LessonResult, is_success, verdict_of
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.runs import Report, not_compared
@@ -40,7 +44,7 @@ def compare_scenario(
         comparison = LessonComparison(
             request, {name: loaded}, rules, {name: directory}, print_message, reports_skips=False
         )
-        (result,) = comparison.run()
+        (result,) = comparison.run(partial(print_first_run, output))
     if result.report is not None:
         code = show(result.report, everything=everything, report=report, output=output)
     elif result.has_run:
@@ -65,7 +69,7 @@ def compare_lessons(request: RealRuns, names: Sequence[str], rules: Rules, *, re
         if not each.path.samefile(lessons[name].path):
             raise ComparisonError(f'{each.path} and {lessons[name].path} are both named "{name}"; rename one of them')
     with output_directory(request.keep) as directory:
-        results = lesson_results(request, lessons, rules, directory, print_message)
+        results = lesson_results(request, lessons, rules, directory, print_message, partial(print_first_run, output))
     show_results(results, report=report, output=output)
     return exit_code(results)
 
@@ -74,7 +78,7 @@ def selftest(request: RealRuns, rules: Rules, *, report: Path | None, output: st
     """Runs the self-test. Returns 1 if a lesson differs or fails with an error."""
     file = Path(f"kubesim-selftest-{request.context or 'current'}.zip".replace("/", "-"))
     check_can_write(file, "results")
-    results = run_selftest(request, rules, file, print_message)
+    results = run_selftest(request, rules, file, print_message, partial(print_first_run, output))
     show_results(results, report=report, output=output)
     click.echo(
         f"{file} contains the results and the recordings of both sides; review it before you share it.",
@@ -83,9 +87,20 @@ def selftest(request: RealRuns, rules: Rules, *, report: Path | None, output: st
     return exit_code(results)
 
 
+def print_first_run(output: str, report: Report) -> None:
+    """Prints the table of a run that is about to be repeated. With JSON, standard output has only the result."""
+    with redirect_stdout(sys.stdout if output == "text" else sys.stderr):
+        click.secho(f"\n{report.name}, first run", bold=True)
+        print_table(report)
+        click.echo()
+
+
 def exit_code(results: Sequence[LessonResult]) -> int:
     """The exit code for several lessons."""
-    if not is_success(results):
+    comparable = [result for result in results if result.status != NOT_COMPARABLE]
+    if all(result.status == "skipped" for result in comparable):
+        return FAILED if len(comparable) == len(results) else NO_VERDICT
+    if not is_success(comparable):
         return FAILED
     return NO_VERDICT if any(result.report and result.report.is_inconclusive for result in results) else 0
 
@@ -124,4 +139,6 @@ def print_results(results: Sequence[LessonResult], cluster: str) -> None:
 
 def needs_explanation(report: Report) -> bool:
     """Whether anything differs, even for a known reason or in one run only."""
-    return bool(report.differences) or any(row.status in ("explained", "varies") for row in report.expectations or ())
+    if report.differences or report.not_comparable:
+        return True
+    return any(row.status in ("explained", "varies") for row in report.expectations or ())

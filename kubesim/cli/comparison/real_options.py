@@ -18,6 +18,7 @@ from kubesim.system.interrupts import ignoring_closed_output
 if TYPE_CHECKING:
     from kubesim.interop.realcluster.plan import Plan
     from kubesim.interop.realcluster.session import Session
+    from kubesim.lessons.scenario import Loaded
     from kubesim.sim import Simulation
 
 Command = Callable[..., Any]
@@ -95,15 +96,18 @@ def print_message(text: str) -> None:
     click.echo(visible(text), err=True)
 
 
-def show_plan(session: Session, plan: Plan, title: str) -> None:
+def show_plan(session: Session, plan: Plan, loaded: Loaded) -> None:
     """Prints the steps of a dry run."""
-    click.echo(visible("\n".join(plan_lines(session, plan, title))))
+    click.echo(visible("\n".join(plan_lines(session, plan, loaded))))
 
 
-def plan_lines(session: Session, plan: Plan, title: str) -> Iterator[str]:
+def plan_lines(session: Session, plan: Plan, loaded: Loaded) -> Iterator[str]:
     """Describes what a run would do."""
     import shlex
 
+    from kubesim.interop.realcluster.requirements import real_image
+
+    title = loaded.scenario.spec.title
     yield f"{title}, on context {session.access.context} ({session.access.server}, {session.version.text})"
     yield f"driver {session.driver.name}; everything runs in a temporary namespace that is deleted at the end"
     yield "volumes that are provisioned for that namespace are deleted too, even with the policy Retain"
@@ -120,8 +124,8 @@ def plan_lines(session: Session, plan: Plan, title: str) -> Iterator[str]:
         yield f"impossible: {why}"
     for pod in plan.static_pods:
         yield f"written before the clock starts, as root and without admission control: {pod.text}"
-    if plan.images:
-        yield f"pulled before the clock starts, unless a node has them: {', '.join(plan.images)}"
+    if images := dict.fromkeys(real_image(loaded, image) for image in plan.images):
+        yield f"pulled before the clock starts, unless a node has them: {', '.join(images)}"
     for step in plan.steps:
         lines = [f"kubectl {line}" for line in step.kubectl]
         for act in step.acts:

@@ -11,6 +11,7 @@ from rich.table import Table
 from rich.text import Text
 
 from kubesim.cli.shared.terminal import Terminal
+from kubesim.history.compare.expectation_rows import NOT_COMPARABLE
 from kubesim.history.compare.lesson_results import MARKS
 from kubesim.history.compare.pair import step_actions
 from kubesim.history.compare.runs import Item, Report, side_description
@@ -21,7 +22,10 @@ STYLES = {
     "extra": "bold red", "varies": "dim",
 }  # fmt: skip
 ORDER = ("different", "missing", "extra", "later", "earlier", "same")
-ROW_STYLES = {"agrees": "dim", "explained": "yellow", "varies": "yellow", "differs": "bold red", "not recorded": "dim"}
+ROW_STYLES = {
+    "agrees": "dim", "explained": "yellow", "varies": "yellow", "differs": "bold red", "not recorded": "dim",
+    NOT_COMPARABLE: "yellow",
+}  # fmt: skip
 CELL_STYLES = {"✔": "green", "✘": "bold red", "≠": "bold red", "-": "dim"}
 VERDICT_WIDTH = 18
 BASIS_WIDTH = 76

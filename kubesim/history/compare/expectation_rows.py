@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
 
 from kubesim.api.stored import Object
 
-RowStatus = Literal["agrees", "explained", "varies", "differs", "not recorded"]
+RowStatus = Literal["agrees", "explained", "varies", "differs", "not recorded", "not comparable"]
+NOT_COMPARABLE: Final = "not comparable"  # It differs, but depends on a behavior that only the simulated side has.
 MARKS = {True: "✔", False: "✘", None: "-"}
 REACHED_CELLS = {True: "✘ yes", False: "no", None: "-"}  # To reach the state of a counterexample is a failure.
-REMARK_MARKS = {"explained": "≈ ", "varies": "≈ ", "differs": "✘ "}
+REMARK_MARKS = {"explained": "≈ ", "varies": "≈ ", "differs": "✘ ", NOT_COMPARABLE: "? "}
 
 
 class Observation(msgspec.Struct, frozen=True):
@@ -44,7 +45,7 @@ class Row(msgspec.Struct, frozen=True):
         """A mark for each side. `≠` means that both met the expectation, but at different times."""
         if self.is_counterexample:
             return ["✘" if side.is_met else "-" for side in (self.a, self.b)]
-        if self.status == "differs" and self.a.is_met and self.b.is_met:
+        if self.status in ("differs", NOT_COMPARABLE) and self.a.is_met and self.b.is_met:
             return ["≠", "≠"]
         return [MARKS[side.is_met] for side in (self.a, self.b)]
 

@@ -9,12 +9,13 @@ from typing import Literal
 import msgspec
 
 from kubesim.api.stored import Object
+from kubesim.history.compare.expectation_rows import NOT_COMPARABLE
 from kubesim.history.compare.recorded_run import AGAINST_KUBESIM
 from kubesim.history.compare.runs import Report, as_object, unchecked_note
 from kubesim.phrases import pluralize
 
-Status = Literal["agrees", "explained", "differs", "skipped", "not run"]
-MARKS = {"agrees": "✔", "explained": "≈", "differs": "✘", "skipped": "-", "not run": "✘"}
+Status = Literal["agrees", "explained", "differs", "not comparable", "skipped", "not run"]
+MARKS = {"agrees": "✔", "explained": "≈", "differs": "✘", NOT_COMPARABLE: "?", "skipped": "-", "not run": "✘"}
 
 
 class LessonResult(msgspec.Struct, frozen=True):
@@ -57,7 +58,7 @@ def is_success(results: Sequence[LessonResult]) -> bool:
 def verdict_of(results: Sequence[LessonResult]) -> str:
     """The verdict on the whole comparison, followed by the lessons that were left out."""
     counts = Counter(result.status for result in results)
-    compared = pluralize(len(results) - counts["skipped"] - counts["not run"], "lesson")
+    compared = pluralize(len(results) - counts["skipped"] - counts["not run"] - counts[NOT_COMPARABLE], "lesson")
     both = " and ".join(next((each.report.names for each in results if each.report), ("the real cluster", "kubesim")))
     if counts["differs"]:
         verdict = f"{both} differ in {counts['differs']} of {compared}."
@@ -65,6 +66,8 @@ def verdict_of(results: Sequence[LessonResult]) -> str:
         verdict = f"{both} agree in {compared}, apart from known differences in timing in {counts['explained']}."
     else:
         verdict = f"{both} agree in {compared}." if counts["agrees"] else "No lesson could be compared."
+    if counts[NOT_COMPARABLE]:
+        verdict += f" Not comparable: {counts[NOT_COMPARABLE]}."
     verdict += unchecked_note(sum(len(each.report.unchecked) for each in results if each.report))
     if any(each.report.is_against_kubesim for each in results if each.report):
         verdict += f" {AGAINST_KUBESIM}"

@@ -29,6 +29,7 @@ NO_SEED = -1  # The seed in the first line of a replay's recording.
 SIMULATED = "simulated"  # The entry of that line that marks a simulation with the same seed.
 REPLAY = "replay"  # The entry of that line with the real nodes and the adaptations to them.
 LESSON = "lesson"  # The entry with the scenario's expectations.
+WITHOUT_BEHAVIOURS = "withoutBehaviors"  # The entry of a simulated run that ignores what is described for these images.
 OTHER_PODS = "otherPods"  # The entry that marks a simulated run with the Pods of the real cluster's other namespaces.
 AGAINST_KUBESIM = "The cluster was a kubesim, so this result says nothing about real Kubernetes."
 VERBS = ("ADDED", "MODIFIED", "DELETED")

@@ -16,7 +16,7 @@ from typing import Literal
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.history.compare.expectation_rows import Row
+from kubesim.history.compare.expectation_rows import NOT_COMPARABLE, Row
 from kubesim.history.compare.findings import Finding, KnownDifference, Tolerance, known_for
 from kubesim.history.compare.object_histories import change_in_words, object_of
 from kubesim.history.compare.pair import Rules, compare_pair
@@ -31,6 +31,10 @@ REAL = "real"  # The labels of runs whose files are not kept, and the directorie
 SIMULATED = "simulated"
 VERDICTS = ("later", "earlier", "different", "missing", "extra")
 HEADLINES = {"agrees": "agree", "explained": "agree, apart from a known difference in timing", "differs": "differ"}
+BEHAVIOUR_ADVICE = (
+    "A real cluster ignores the container behaviors that the scenario describes. To compare what depends on them, add "
+    "an image that behaves that way to `replay.standIns`."
+)
 Times = tuple[float, ...]
 Identity = tuple[object, ...]  # A finding's identity, plus its number among equal findings.
 Place = tuple[int, str, str]  # Step, object and description of the change.
@@ -74,12 +78,15 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     # For each workload with affinity rules or spread constraints, the steps in which its placement was compared.
     placements: dict[str, tuple[int, ...]] = {}
     compares_events: bool = False  # Whether single events decide the verdict of a lesson too.
+    not_comparable: tuple[Item, ...] = ()  # The differences that depend on a behavior which the real side lacks.
 
     @property
-    def status(self) -> Literal["agrees", "explained", "differs"]:
+    def status(self) -> Literal["agrees", "explained", "differs", "not comparable"]:
         """A lesson is `explained` if a time differs by no more than the lesson allows for a stated reason."""
         if self.differences:
             return "differs"
+        if self.not_comparable:
+            return NOT_COMPARABLE
         return "explained" if any(row.status == "explained" for row in self.expectations or ()) else "agrees"
 
     @property
@@ -94,9 +101,9 @@ class Report(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def is_inconclusive(self) -> bool:
-        """Whether nothing differs, but the state of a counterexample could not be checked."""
-        rows = self.expectations or ()
-        return not self.differences and any(row.is_counterexample and row.status == "not recorded" for row in rows)
+        """Whether nothing differs, but something is not comparable, or a counterexample could not be checked."""
+        is_unchecked = any(row.is_counterexample and row.status == "not recorded" for row in self.expectations or ())
+        return not self.differences and (is_unchecked or bool(self.not_comparable))
 
     @property
     def is_against_kubesim(self) -> bool:
@@ -110,6 +117,8 @@ class Report(msgspec.Struct, frozen=True, dict=True):
             count = pluralize(len(self.differences), "detail")
             return f"The two runs differ in {count}." if self.differences else "The two runs match."
         both = " and ".join(self.names)
+        if self.status == NOT_COMPARABLE:
+            return f"{both} are not comparable in {count_in_words(self.not_comparable)}. Nothing else differs."
         if self.is_inconclusive:
             return f"The counterexample could not be checked. Otherwise, {both} {HEADLINES[self.status]}."
         return f"{both} {HEADLINES[self.status]}.{unchecked_note(len(self.unchecked))}"
@@ -127,6 +136,8 @@ class Report(msgspec.Struct, frozen=True, dict=True):
             )
         if self.looping:
             summary += f" Not compared at one instant, because of a loop on both sides: {', '.join(self.looping)}."
+        if self.not_comparable:
+            summary += f" {BEHAVIOUR_ADVICE}"
         if self.by_chance:
             summary += f" The state depends on chance. {' '.join(self.by_chance)}"
         if self.differences and sum(run.is_simulated for run in (*self.a, *self.b)) == 1:
@@ -136,7 +147,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
     @property
     def summary(self) -> str:
         """What a lesson's verdict rests on."""
-        rows = [row for row in self.expectations or () if row.status != "not recorded"]
+        rows = [row for row in self.expectations or () if row.status not in ("not recorded", NOT_COMPARABLE)]
         others = self.other_differences
         parts = []
         if differing := len(self.differences) - len(others):
@@ -152,6 +163,8 @@ class Report(msgspec.Struct, frozen=True, dict=True):
             told += f", {states}, and the placement of {'; '.join(placed)}" if placed else f" and {states}"
         if self.is_repeated:
             told += "; repeated once, because the first run differed"
+        if self.not_comparable:
+            told += ". Not comparable: " + "; ".join(dict.fromkeys(map(subject_of, self.not_comparable)))
         if self.unchecked:
             told += ". Not checked: " + "; ".join(self.unchecked)
         return told
@@ -194,6 +207,21 @@ def not_compared(reports: Sequence[Report]) -> str:
     left_out = [name for name, steps in placements if not steps] if len(reports) == 1 else []
     including = f", including that of {' and '.join(left_out)}" if left_out else ""
     return f"Not compared: other placement{including}, and the order of Pods."
+
+
+def subject_of(item: Item) -> str:
+    """The text of an expectation, or `Deployment/web in step 1`."""
+    finding = item.finding
+    return finding.what if finding.aspect == "expectation" else f"{finding.object} in step {finding.step}"
+
+
+def count_in_words(items: Sequence[Item]) -> str:
+    """`2 expectations and 1 detail of the steps`."""
+    expectations = sum(item.finding.aspect == "expectation" for item in items)
+    parts = [pluralize(expectations, "expectation")] if expectations else []
+    if details := len(items) - expectations:
+        parts.append(f"{pluralize(details, 'detail')} of the steps")
+    return " and ".join(parts)
 
 
 def steps_in_words(steps: Sequence[int]) -> str:
@@ -329,6 +357,8 @@ def as_object(report: Report, *, everything: bool = True) -> Object:
         found["repeated"] = report.is_repeated
     if report.is_against_kubesim:
         found["againstKubesim"] = True
+    if report.not_comparable:
+        found["notComparable"] = [item_object(item) for item in report.not_comparable]
     if report.by_chance:
         found["byChance"] = list(report.by_chance)
     if report.looping:

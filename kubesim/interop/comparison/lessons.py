@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from kubesim.history.compare.lesson_results import LessonResult
 from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.runs import Report
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.recordings import (
     SUFFIX,
@@ -27,6 +28,7 @@ from kubesim.lessons.scenario import Loaded, library, load_scenario
 from kubesim.sim import Simulation
 
 Progress = Callable[[str], None]
+ShowTable = Callable[[Report], None]
 
 
 def comparable_lessons(*, recorded: bool) -> dict[str, Loaded]:
@@ -38,10 +40,12 @@ def comparable_lessons(*, recorded: bool) -> dict[str, Loaded]:
 
 
 def lesson_results(
-    request: RealRuns, lessons: dict[str, Loaded], rules: Rules, directory: Path, progress: Progress
-) -> list[LessonResult]:
+    request: RealRuns, lessons: dict[str, Loaded], rules: Rules, directory: Path, progress: Progress,
+    show_first: ShowTable | None = None,
+) -> list[LessonResult]:  # fmt: skip
     """Records both sides of each lesson in a subdirectory of `directory`, and compares them."""
-    return LessonComparison(request, lessons, rules, {name: directory / name for name in lessons}, progress).run()
+    directories = {name: directory / name for name in lessons}
+    return LessonComparison(request, lessons, rules, directories, progress).run(show_first)
 
 
 class LessonComparison:
@@ -61,8 +65,11 @@ class LessonComparison:
         self._stalls: dict[str, list[str]] = {name: [] for name in lessons}
         self.replayed = {name: Replayed() for name in lessons}
 
-    def run(self) -> list[LessonResult]:
-        """Compares the lessons. One that differs in its only run is repeated once, because real clusters have races."""
+    def run(self, show_first: ShowTable | None = None) -> list[LessonResult]:
+        """Compares the lessons. One that differs in its only run is repeated once, because real clusters have races.
+
+        `show_first` receives the report of that run before the repetition starts.
+        """
         names = list(self._lessons)
         if self._request.recorded:
             for name in names:
@@ -73,6 +80,8 @@ class LessonComparison:
         differing = [name for name, result in results.items() if result.report and result.report.differences]
         if differing and self._request.runs == 1:
             for name in differing:
+                if show_first is not None and (report := results[name].report) is not None:
+                    show_first(report)
                 self._progress(f"{name}: {results[name].summary}; repeating it once")
             self._replay(differing)
             for name in differing:

@@ -17,6 +17,7 @@ from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import (
     OTHER_PODS,
     REPLAY,
+    WITHOUT_BEHAVIOURS,
     RecordingError,
     checked_lines,
     read_run,
@@ -25,9 +26,11 @@ from kubesim.history.compare.recorded_run import (
 from kubesim.history.compare.runs import REAL, SIMULATED, Report, compare_runs
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.request import RUNS_MAX
+from kubesim.system.files import make_private_directory, write_private
 
 SUFFIX = ".jsonl.gz"
 OTHER_PODS_PREFIX = "other-pods-"  # Of the files of simulated runs that only the comparison of placement reads.
+WITHOUT_BEHAVIOURS_PREFIX = "without-behaviors-"  # Of those that only show what depends on a described behavior.
 
 
 @contextmanager
@@ -43,7 +46,7 @@ def run_directories(directory: Path) -> tuple[Path, Path]:
     simulated = directory / SIMULATED
     try:
         for each in (real, simulated):
-            each.mkdir(parents=True, exist_ok=True)
+            make_private_directory(each)
     except OSError as error:
         raise ComparisonError(f"{directory}: cannot be written ({error.strerror})") from None
     if old := sorted((*real.glob("*.jsonl*"), *simulated.glob("*.jsonl*"))):
@@ -98,7 +101,7 @@ def as_options(changes: Sequence[str]) -> str:
 def save_recording(file: Path, recording: bytes) -> None:
     """Writes a recording, compressed and without a timestamp."""
     try:
-        file.write_bytes(gzip.compress(recording, mtime=0))
+        write_private(file, gzip.compress(recording, mtime=0))
     except OSError as error:
         raise ComparisonError(f"{file}: cannot be written ({error.strerror})") from None
 
@@ -111,11 +114,11 @@ def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Rep
         # The HTML report needs the rows of each side's first run.
         a, b = ([read_run(path, keeps_rows=has_replay or path == paths[0]) for path in paths] for paths in sides)
         with_other_pods = [run for run in (*a, *b) if OTHER_PODS in run.meta]
-        a, b = ([run for run in side if OTHER_PODS not in run.meta] for side in (a, b))
+        without_behaviours = [run for run in (*a, *b) if WITHOUT_BEHAVIOURS in run.meta]
+        a, b = ([run for run in side if not run.meta.keys() & {OTHER_PODS, WITHOUT_BEHAVIOURS}] for side in (a, b))
         if not a or not b:
-            raise RecordingError(
-                f"{with_other_pods[0].label} only supplements the other simulated runs; pass those too"
-            )
+            label = [*with_other_pods, *without_behaviours][0].label
+            raise RecordingError(f"{label} only supplements the other simulated runs; pass those too")
         report = compare_runs(a, b, rules)
     except RecordingError as error:
         raise ComparisonError(str(error)) from None
@@ -123,7 +126,7 @@ def compared(left: tuple[str, ...], right: tuple[str, ...], rules: Rules) -> Rep
         return report
     from kubesim.interop.comparison.verdict import judge_lesson
 
-    return judge_lesson(report, rules, with_other_pods)
+    return judge_lesson(report, rules, with_other_pods, without_behaviours)
 
 
 def without_paths(report: Report) -> Report:
@@ -135,7 +138,7 @@ def without_paths(report: Report) -> Report:
 def paths_of(places: tuple[str, ...]) -> list[Path]:
     """The recordings at these paths, without duplicates."""
     paths = list(dict.fromkeys(path for place in places for path in recordings_in(place)))
-    runs = sum(not path.name.startswith(OTHER_PODS_PREFIX) for path in paths)
+    runs = sum(not path.name.startswith((OTHER_PODS_PREFIX, WITHOUT_BEHAVIOURS_PREFIX)) for path in paths)
     if runs > RUNS_MAX:
         raise RecordingError(f"{runs} runs on one side; at most {RUNS_MAX} are compared")
     return paths

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from kubesim.interop.comparison.errors import ComparisonError
+from kubesim.interop.comparison.errors import ComparisonError, NoRegistryError
 
 if TYPE_CHECKING:
     from kubesim.client.kubeconfig import Access
@@ -37,7 +37,7 @@ class RealRuns(NamedTuple):
 def connect(request: RealRuns) -> Iterator[tuple[Access, Options]]:
     """Yields the cluster's credentials and the session's options, and turns errors into `ComparisonError`."""
     from kubesim.client.kubeconfig import KubeconfigError, access_of, load
-    from kubesim.interop.realcluster.errors import RealClusterError
+    from kubesim.interop.realcluster.errors import RealClusterError, UnavailableRegistryError
     from kubesim.interop.realcluster.session import Options
 
     options = Options(
@@ -46,5 +46,7 @@ def connect(request: RealRuns) -> Iterator[tuple[Access, Options]]:
     )  # fmt: skip
     try:
         yield access_of(load(request.kubeconfig), request.context), options
+    except UnavailableRegistryError as error:
+        raise NoRegistryError(str(error)) from None
     except (KubeconfigError, RealClusterError) as error:
         raise ComparisonError(str(error)) from None

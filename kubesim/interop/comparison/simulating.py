@@ -11,14 +11,21 @@ from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
 from kubesim.history.compare.pair import Rules
-from kubesim.history.compare.recorded_run import LESSON, OTHER_PODS, REPLAY, checked_lines, read_run
+from kubesim.history.compare.recorded_run import LESSON, OTHER_PODS, REPLAY, WITHOUT_BEHAVIOURS, checked_lines, read_run
 from kubesim.history.compare.runs import Report
 from kubesim.history.compare.settled_state import State
+from kubesim.interop.comparison.described_behaviours import images_with_lacking_behaviour, without_lacking_behaviours
 from kubesim.interop.comparison.errors import ComparisonError
 from kubesim.interop.comparison.observing import end_of, matches_from, states_before_steps
 from kubesim.interop.comparison.other_pods import other_pods_of, with_room_for
 from kubesim.interop.comparison.placement_rules import placements_of
-from kubesim.interop.comparison.recordings import OTHER_PODS_PREFIX, SUFFIX, compared, save_recording
+from kubesim.interop.comparison.recordings import (
+    OTHER_PODS_PREFIX,
+    SUFFIX,
+    WITHOUT_BEHAVIOURS_PREFIX,
+    compared,
+    save_recording,
+)
 from kubesim.interop.realcluster.fitting import simulated_counterpart, with_spec
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.outline import Outline
@@ -27,6 +34,7 @@ from kubesim.sim import run
 
 SEEDS_FOR_FREQUENCIES = 6
 SEEDS_WITH_OTHER_PODS = 6
+SEEDS_WITHOUT_BEHAVIOURS = 3
 SEEDS_IF_DIFFERENT = 12
 SEEDS_IF_BY_CHANCE = 30  # If those seeds have different results, the real one may be a rare one.
 LAST_INSTANT_SECONDS = 0.001  # The times in a recording are rounded.
@@ -58,6 +66,8 @@ def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: 
         return report
     if report.placements:
         simulate_with_other_pods(loaded, real, simulated)
+    if report.differences and (images := images_with_lacking_behaviour(loaded, report.b[0].rows)):
+        simulate_without_behaviours(loaded, real, simulated, images)
     if report.differences or report.depends_on_seed or report.placements or loaded.scenario.spec.counterexample:
         report = compare(SEEDS_FOR_FREQUENCIES)
     if report.differences:
@@ -99,6 +109,20 @@ def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> Non
             except SimulationError as error:  # These Pods make a drain fail. Later placements are not compared.
                 recording = error.recording
             save_recording(simulated / f"{OTHER_PODS_PREFIX}{number}-{index + 1}{SUFFIX}", recording)
+
+
+def simulate_without_behaviours(loaded: Loaded, real: Path, simulated: Path, images: Sequence[str]) -> None:
+    """Records runs in which these images have no described behavior, as on the real cluster."""
+    rows = list(checked_lines(min(real.glob(f"*{SUFFIX}"))))
+    counterpart = with_times_of(
+        rows, simulated_counterpart(without_lacking_behaviours(loaded), rows[0]["meta"][REPLAY])
+    )
+    for index in range(SEEDS_WITHOUT_BEHAVIOURS):
+        try:
+            recording = simulate(counterpart, loaded.scenario.spec.seed + index, Outline.of(loaded), undescribed=images)
+        except SimulationError:
+            continue  # The real cluster ran every step, so this run is unlike it.
+        save_recording(simulated / f"{WITHOUT_BEHAVIOURS_PREFIX}{index + 1}{SUFFIX}", recording)
 
 
 def predict(loaded: Loaded, replay: Object) -> list[State]:
@@ -144,15 +168,22 @@ def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:
     return with_spec(loaded, steps=steps, until=end_of(rows))
 
 
-def simulate(loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = ()) -> bytes:
-    """Records one run in virtual time. The recording contains `outline`, by which it is judged later."""
+def simulate(
+    loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = (), *, undescribed: Sequence[str] = ()
+) -> bytes:
+    """Records one run in virtual time. The recording contains `outline`, by which it is judged later.
+
+    The containers of the images in `undescribed` ignore the annotation `kubesim.dev/behavior`.
+    """
     recording = io.BytesIO()
 
     async def play() -> None:
-        played = ScenarioRun(loaded, lambda _: None, seed=seed, trace_to=recording)
+        played = ScenarioRun(loaded, lambda _: None, seed=seed, trace_to=recording, undescribed=undescribed)
         played.recording_meta = {LESSON: outline.as_object()}
         if other_pods:
             played.recording_meta[OTHER_PODS] = True
+        if undescribed:
+            played.recording_meta[WITHOUT_BEHAVIOURS] = list(undescribed)
         played.judged = []
         async with played.cluster:
             for pod in other_pods:

@@ -15,7 +15,7 @@ import msgspec
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import NotReachedError
 from kubesim.history.narration.events import What
-from kubesim.interop.realcluster.errors import RealClusterError, UnsuitableClusterError
+from kubesim.interop.realcluster.errors import RealClusterError, UnavailableRegistryError, UnsuitableClusterError
 from kubesim.interop.realcluster.interruption import run_uninterrupted
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.interop.realcluster.settling import Predict
@@ -84,6 +84,7 @@ class Batch:
         self._running: list[Demand] = []
         self._finished = asyncio.Event()
         self._free_milli_cpu = 0
+        self._registry_error: UnavailableRegistryError | None = None
         self.results = {name: Replayed() for name in scenarios}
 
     async def run(self, *, parallel: int, runs: int = 1) -> None:
@@ -92,7 +93,7 @@ class Batch:
         total = len(waiting)
         tasks = Tasks("batch")
         try:
-            while waiting or self._running:
+            while (waiting or self._running) and self._registry_error is None:
                 demand = next_to_start(waiting, self._running, self._free_milli_cpu)
                 if demand is None or len(self._running) >= parallel:
                     self._finished.clear()
@@ -106,10 +107,13 @@ class Batch:
                 await asyncio.sleep(STAGGER_SECONDS)
         finally:
             await run_uninterrupted(tasks.stop())  # Each replay cleans up.
+        if self._registry_error is not None:
+            raise self._registry_error
 
     async def _plan(self) -> list[Demand]:
-        """Checks all scenarios before the first one starts."""
+        """Checks all scenarios and pulls their images, before the first one starts."""
         demands = []
+        planned = []
         async with Session(self._sim, self._access, self._options, self._tell_once) as session:
             await session.clean_leftovers()
             for name, loaded in self._scenarios.items():
@@ -122,10 +126,13 @@ class Batch:
                     if self._reports_skips:
                         self._print(f"{name}: skipped: {error}")
                     continue
+                planned.append((loaded, plan))
                 spec = loaded.scenario.spec
                 runs_alone = bool(plan.disrupts) or spec.replay.free_cpu is not None
                 demands.append(Demand(name, spec.until, plan.milli_cpu, runs_alone))
                 self._free_milli_cpu = sum(node.free_milli_cpu for node in plan.real_nodes if node.is_schedulable)
+            if len(planned) > 1:  # A single replay pulls its images itself.
+                await session.pull_in_advance(planned)
         return demands
 
     async def _replay(self, demand: Demand, runs: int) -> None:
@@ -134,6 +141,8 @@ class Batch:
             for _ in range(runs):
                 self._save(demand.name, await self._record(demand.name))
             self._print(f"{demand.name}: finished")
+        except UnavailableRegistryError as error:
+            self._registry_error = error
         except (RealClusterError, ScenarioError, NotReachedError) as error:
             result.error = str(error)
             self._print(f"{demand.name}: aborted: {error}")

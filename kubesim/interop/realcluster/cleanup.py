@@ -16,7 +16,7 @@ from contextlib import suppress
 from kubesim.api.conditions import is_ready
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.meta import field
-from kubesim.api.resources import BY_PLURAL, LEASES, NAMESPACES, NODES, Resource
+from kubesim.api.resources import BY_PLURAL, LEASES, NAMESPACES, NODES, PODS, Resource
 from kubesim.api.stored import Stored
 from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
@@ -33,6 +33,7 @@ from kubesim.system.processes import is_running
 GONE_SECONDS_MAX = 90
 READY_SECONDS_MAX = 90  # For each of two attempts to start a node.
 POLL_SECONDS = 1.0
+DISCOVERY_FAILURE = "NamespaceDeletionDiscoveryFailure"  # The namespace controller cannot finish while this is true.
 # A node can be Ready although these have not been undone, so their commands must succeed. They can be repeated.
 MUST_SUCCEED = (RUNTIME, STATIC_PODS, *COMPONENTS)
 
@@ -157,16 +158,34 @@ async def delete_namespace(client: Client, namespace: str, tell: Tell) -> None:
 
 
 async def wait_until_deleted(client: Client, namespace: str, tell: Tell) -> None:
-    """Waits until a namespace is gone, or reports that it is still terminating."""
+    """Waits until a namespace is gone, or reports why it is still terminating."""
+    obstacles: dict[str, str] = {}
     try:
         async with asyncio.timeout(GONE_SECONDS_MAX):
             while True:
-                await client.get(NAMESPACES, namespace)
+                conditions = field((await client.get(NAMESPACES, namespace)).object, "status.conditions") or ()
+                obstacles = {each["type"]: each.get("message", "") for each in conditions if each["status"] == "True"}
+                # The controller still deletes the Pods, which would count as the load of their nodes in the next run.
+                if DISCOVERY_FAILURE in obstacles and not (await client.list(PODS, namespace)).items:
+                    break
                 await asyncio.sleep(POLL_SECONDS)
     except NotFoundError:
         return
     except TimeoutError:
-        tell(f"clean up: namespace {namespace} is still terminating; the cluster will finish deleting it")
+        pass
+    tell(f"clean up: namespace {namespace} {why_terminating(obstacles)}")
+
+
+def why_terminating(obstacles: dict[str, str]) -> str:
+    """Explains the messages of a namespace's true conditions, which are given by type."""
+    if DISCOVERY_FAILURE in obstacles:
+        return (
+            f"stays Terminating until you fix or delete the unavailable APIService (`kubectl get apiservices`): "
+            f"{obstacles[DISCOVERY_FAILURE]}"
+        )
+    if obstacles:
+        return f"is still terminating: {'; '.join(obstacles.values())}"
+    return "is still terminating; the cluster will finish deleting it"
 
 
 def manual_commands(

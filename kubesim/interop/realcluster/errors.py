@@ -21,6 +21,10 @@ class UnsuitableClusterError(RealClusterError):
         self.summary = summary
 
 
+class UnavailableRegistryError(RealClusterError):
+    """A registry has refused a pull or could not be reached, so a run would have no verdict."""
+
+
 class LostConnectionError(RealClusterError):
     """The connection was lost or stalled during a run, so its result must not be used."""
 

@@ -15,8 +15,9 @@ from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations, undo_of
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
-from kubesim.interop.realcluster.drivers.driver import COMPONENTS, CONTROL_PLANE, RUNTIME
+from kubesim.interop.realcluster.drivers.driver import COMPONENTS, CONTROL_PLANE, RUNTIME, STATIC_PODS, UNDOES
 from kubesim.interop.realcluster.drivers.minikube import MINIKUBE
+from kubesim.interop.realcluster.drivers.programs import program_needed
 from kubesim.interop.realcluster.errors import THE_SCENARIO
 from kubesim.interop.realcluster.fitting import (
     CpuFit,
@@ -35,7 +36,7 @@ from kubesim.interop.realcluster.requirements import (
     pod_specs_in,
     requirements_of,
 )
-from kubesim.interop.realcluster.static_pods import StaticPod, static_pods_of, why_impossible
+from kubesim.interop.realcluster.static_pods import StaticPod, static_pods_of, why_impossible, write_commands
 from kubesim.interop.realcluster.storage import REPLACED_ADDONS
 from kubesim.kubectl import parse_command
 from kubesim.kubectl.command import Command
@@ -88,6 +89,8 @@ class Plan(msgspec.Struct, frozen=True):
     real_nodes: list[RealNode] = []  # The nodes that are Ready and not cordoned.
     control_plane: str = ""  # The node that runs the control plane, if there is exactly one.
     images: list[str] = []  # Under the scenario's names.
+    always_pulled: list[str] = []  # See `Requirements`.
+    pulled_by_kubesim: set[str] | None = None  # Of `images`; None if only a run of the scenario can tell.
     milli_cpu: int = 0  # See `Requirements`.
     cpu: CpuFit = CpuFit()
     min_version: str = ""
@@ -136,7 +139,7 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
     plan = make_plan(loaded, driver, targets, len(schedulable))
     return msgspec.structs.replace(
         plan,
-        lacks=runtime_needed(plan, driver, cluster, new_cluster),
+        lacks=[*runtime_needed(plan, driver, cluster, new_cluster), *programs_needed(plan, driver, targets)],
         nodes=nodes,
         aliases={f"other-{name}": name for name in unused if name in nodes},
         adaptations=adaptations_of(loaded, cpu),
@@ -144,6 +147,7 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
         real_nodes=available,
         control_plane=control_plane,
         images=required.images,
+        always_pulled=required.always_pulled,
         milli_cpu=required.milli_cpu,
         cpu=cpu,
         min_version=settings.min_version,
@@ -158,6 +162,18 @@ def runtime_needed(plan: Plan, driver: Driver, cluster: Sequence[RealNode], new_
     if not others or driver.name == "exec":
         return []
     return [f"needs containerd; {new_cluster.advice}"]
+
+
+def programs_needed(plan: Plan, driver: Driver, nodes: dict[str, str]) -> list[str]:
+    """Says if a program for the faults, for their cleanup or for the static Pods cannot be used."""
+    commands = []
+    for act in (act for step in plan.steps for act in step.acts):
+        undo = act.operation._replace(verb=UNDOES.get(act.operation.verb, ""))
+        commands += [*act.commands, *(driver.commands(undo, nodes[undo.node]) or ())]
+    for number, pod in enumerate(plan.static_pods):
+        commands += write_commands(driver, Operation(STATIC_PODS, "write", nodes[pod.node]), number, pod.manifest)
+    programs = dict.fromkeys(command[0] for command in commands)
+    return list(filter(None, map(program_needed, programs)))
 
 
 def nodes_needed(required: Requirements, present: int, tool: str, new_cluster: NewCluster) -> str:

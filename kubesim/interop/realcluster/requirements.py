@@ -10,6 +10,7 @@ from typing import Any
 import msgspec
 
 from kubesim.api import json_codec
+from kubesim.api.image_names import default_pull_policy
 from kubesim.api.stored import Object
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.interop.realcluster.static_pods import static_pods_of
@@ -34,6 +35,7 @@ class Requirements(msgspec.Struct, frozen=True):
     faulted_nodes: list[str]  # The nodes that a fault targets. They must not run the control plane.
     min_nodes: int  # The number of schedulable nodes.
     milli_cpu: int  # An estimate of the most CPU that its Pods request at one time.
+    always_pulled: list[str]  # The images that a node pulls even if it has them.
 
 
 def requirements_of(loaded: Loaded) -> Requirements:
@@ -54,7 +56,30 @@ def requirements_of(loaded: Loaded) -> Requirements:
     moves_pods = bool(faulted) or any(command.words[0] == "drain" for command in commands)
     min_nodes = max(spec.replay.min_nodes, len(named), min(len(nodes), 2) if moves_pods else 1)
     images = [*images_in(manifests), *(image for command in commands for image in images_of_command(command))]
-    return Requirements(list(dict.fromkeys(images)), named, faulted, min_nodes, peak_milli_cpu(manifests, commands))
+    return Requirements(
+        images=list(dict.fromkeys(images)),
+        named_nodes=named,
+        faulted_nodes=faulted,
+        min_nodes=min_nodes,
+        milli_cpu=peak_milli_cpu(manifests, commands),
+        always_pulled=always_pulled(loaded, manifests, commands),
+    )
+
+
+def always_pulled(loaded: Loaded, manifests: list[Object], commands: list[Command]) -> list[str]:
+    """The images that a container has with the pull policy Always, which is the default without a tag."""
+    policies = [(each["image"], each.get("imagePullPolicy")) for each in containers_in(manifests)]
+    for command in commands:
+        policies += [(image, command.flag("image-pull-policy")) for image in command.flags.get("image", ())]
+    return [
+        image for image, policy in policies if (policy or default_pull_policy(real_image(loaded, image))) == "Always"
+    ]
+
+
+def real_image(loaded: Loaded, image: str) -> str:
+    """The image that a real cluster runs for one of the scenario."""
+    stand_in = loaded.scenario.spec.replay.stand_ins.get(image)
+    return stand_in.image if stand_in else image
 
 
 def checks_of(loaded: Loaded) -> list[Check]:
@@ -83,10 +108,15 @@ def pod_specs_in(value: Any) -> Iterator[Object]:
 
 def images_in(manifests: list[Object]) -> Iterator[str]:
     """Yields the images of all containers in the manifests."""
+    return (container["image"] for container in containers_in(manifests))
+
+
+def containers_in(manifests: list[Object]) -> Iterator[Object]:
+    """Yields all containers in the manifests that have an image."""
     for spec in pod_specs_in(manifests):
         for container in (*(spec.get("initContainers") or ()), *spec["containers"]):
             if isinstance(container, dict) and isinstance(container.get("image"), str):
-                yield container["image"]
+                yield container
 
 
 def images_of_command(command: Command) -> list[str]:

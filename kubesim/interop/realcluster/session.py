@@ -12,8 +12,8 @@ is lost or stalls, a run raises LostConnectionError instead of returning a resul
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from contextlib import closing
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager, closing
 from functools import partial
 from types import TracebackType
 from typing import Self, TypeVar
@@ -64,16 +64,18 @@ from kubesim.interop.realcluster.journal import Journal, Undo
 from kubesim.interop.realcluster.new_cluster import new_cluster_for
 from kubesim.interop.realcluster.node_repair import NodeBefore, repair_patch
 from kubesim.interop.realcluster.plan import Plan, fit_plan
-from kubesim.interop.realcluster.preparation import Pull, missing_images, pull_images, reserve_cpu
+from kubesim.interop.realcluster.preparation import Pull, pull_images, pulls_for, reserve_cpu
 from kubesim.interop.realcluster.progress import kubesim_warning
 from kubesim.interop.realcluster.real_flags import fit_flags, is_default, read_flags, required_flags
 from kubesim.interop.realcluster.renamed_connection import RenamedConnection
 from kubesim.interop.realcluster.renaming import RenamedTransport, Substitutions
+from kubesim.interop.realcluster.requirements import real_image
 from kubesim.interop.realcluster.safety import check_permissions
 from kubesim.interop.realcluster.settling import Predict, settle
 from kubesim.interop.realcluster.stage import USER_AGENT, RealStage
 from kubesim.interop.realcluster.static_pods import mirror_names, write_commands
 from kubesim.interop.realcluster.storage import HOST_PATH_VALUES, storage_needed
+from kubesim.interop.realcluster.wanted_images import WantedImages
 from kubesim.kubectl.remote import RemoteConnection, access_of
 from kubesim.kubectl.session import OWN_USER
 from kubesim.lessons.scenario import Line, Loaded, RunResult
@@ -258,25 +260,37 @@ class Session:
 
     async def run(self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]) -> Result:
         """Prepares the scenario's namespace and nodes, and calls `work` with them and with their description."""
+        async with self._using_new_namespace(loaded.scenario.metadata.name):
+            return await self._run_in_namespace(loaded, plan, work)
+
+    async def pull_in_advance(self, scenarios: Sequence[tuple[Loaded, Plan]]) -> None:
+        """Pulls the images of scenarios that other sessions will run. Raises UnavailableRegistryError."""
+        wanted = WantedImages(scenarios, self.access.context)
+        _, plan = scenarios[0]
+        if pulls := pulls_for(plan.real_nodes, wanted):
+            async with self._using_new_namespace("images"):
+                await pull_images(self.client, self._namespace, pulls, wanted, self._tell)
+
+    @asynccontextmanager
+    async def _using_new_namespace(self, name: str) -> AsyncIterator[None]:
+        """Creates the session's namespace, and shows other machines that it is in use. Closing deletes it."""
         suffix = self._sim.chance.uid().replace("-", "")[:SUFFIX_DIGITS]
-        self._namespace = safety.run_namespace(loaded.scenario.metadata.name, suffix)
+        self._namespace = safety.run_namespace(name, suffix)
         self._cleanup = self._cleanup or PendingCleanup()
         run = safety.run_of(self._namespace)
         await self._create_namespace(self._namespace, run, {safety.OWNER_ANNOTATION: cleaning.owner()})
         self._journal = Journal(self.client, self._namespace, self.driver.name)
         async with Tasks("heartbeat") as tasks:
             tasks.spawn(send_heartbeats(self.client, self._namespace, self.speed), "heartbeat")
-            return await self._run_in_namespace(loaded, plan, work)
+            yield
 
     async def _run_in_namespace(
         self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]
     ) -> Result:
         run = safety.run_of(self._namespace)
         settings = loaded.scenario.spec.replay
-        real_images = {
-            image: settings.stand_ins[image].image if image in settings.stand_ins else image for image in plan.images
-        }
-        failed_pulls = await self._prepare(plan, list(real_images.values()), run)
+        real_images = {image: real_image(loaded, image) for image in plan.images}
+        failed_pulls = await self._prepare(plan, WantedImages([(loaded, plan)], self.access.context), run)
         namespaces = {name: self._related_namespace(name) for name in settings.namespaces}
         names = plan.nodes | plan.aliases | mirror_names(plan.static_pods, plan.nodes)
         values = HOST_PATH_VALUES if settings.host_path_storage else {}
@@ -306,10 +320,9 @@ class Session:
         """Describes a stall that was too short to abort the run, but may have shifted its times; "" if it had none."""
         return self._monitor.stall if self._monitor is not None else ""
 
-    async def _prepare(self, plan: Plan, images: list[str], run: str) -> list[Pull]:
+    async def _prepare(self, plan: Plan, wanted: WantedImages, run: str) -> list[Pull]:
         """Pulls the images and reserves surplus CPU. Returns the pulls that failed."""
-        schedulable = [node for node in plan.real_nodes if node.is_schedulable]
-        pulls = [] if are_hollow(plan.real_nodes) else missing_images(schedulable, images)
+        pulls = pulls_for(plan.real_nodes, wanted)
         if not pulls and not plan.cpu.reserved_milli_cpu:
             return []
         assert self._journal is not None, "the journal is created with the namespace"
@@ -318,7 +331,7 @@ class Session:
             await self._journal.about_to_create(NAMESPACES, namespace)
             await self._create_namespace(namespace, run, {})
             await reserve_cpu(self.client, namespace, plan.cpu.reserved_milli_cpu)
-            return await pull_images(self.client, namespace, pulls, self._tell) if pulls else []
+            return await pull_images(self.client, namespace, pulls, wanted, self._tell) if pulls else []
         except (ApiError, TransportError) as error:
             raise RealClusterError(f"the nodes cannot be prepared for the replay: {error}") from None
 

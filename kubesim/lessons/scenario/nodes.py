@@ -51,11 +51,19 @@ def with_own_addresses(nodes: Sequence[NodeConfig]) -> tuple[NodeConfig, ...]:
     )
 
 
-def cluster_of(scenario: Scenario, seed: int, folder: Path, defaults: Defaults = DEFAULTS, **more: Any) -> SimCluster:
-    """Builds the scenario's cluster without booting it. `more` is passed to SimCluster."""
+def cluster_of(
+    scenario: Scenario,
+    seed: int,
+    folder: Path,
+    defaults: Defaults = DEFAULTS,
+    *,
+    undescribed: Sequence[str] = (),
+    **more: Any,
+) -> SimCluster:
+    """Builds the scenario's cluster without booting it. `more` is for SimCluster, and `undescribed` for Profile."""
     spec = scenario.spec.cluster
     behaviours = {image: behaviour(found) for image, found in spec.images.items()}
-    profile = msgspec.structs.replace(PROFILES[spec.behavior], behaviours=behaviours)
+    profile = msgspec.structs.replace(PROFILES[spec.behavior], behaviours=behaviours, undescribed=tuple(undescribed))
     scheduler = scheduler_of(scenario, folder)
     described = {
         "behavior": profile,

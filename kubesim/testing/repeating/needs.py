@@ -114,7 +114,7 @@ class Needs:
         await session.check(plan)
         if self._writes_cluster_wide:
             await check_permissions(session.client, session.access, cluster_wide=True)
-        return msgspec.structs.replace(plan, images=list(self._images))
+        return msgspec.structs.replace(plan, images=list(self._images), pulled_by_kubesim=self.pulled_images)
 
     def _add_cluster(self, rehearsal: Rehearsal) -> None:
         cluster = rehearsal.simulated

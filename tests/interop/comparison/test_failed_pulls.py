@@ -9,6 +9,7 @@ import pytest
 from kubesim.api import json_codec
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.runs import Report
+from kubesim.interop.comparison.errors import NoRegistryError
 from kubesim.interop.comparison.recordings import SUFFIX, run_directories, save_recording
 from kubesim.interop.comparison.simulating import compare_with_simulation, predict, simulate
 from kubesim.lessons.scenario import Loaded, load_scenario
@@ -36,9 +37,9 @@ def deleted(image: str) -> str:
     return f'cluster.registries=[{{delete: "{image}"}}]'
 
 
-def compare(directory: Path, image: str) -> Report:
+def compare(directory: Path, image: str, on_real: str = "") -> Report:
     real, simulated = run_directories(directory)
-    stand_in = scenario(directory, image, deleted(image))
+    stand_in = scenario(directory, image, on_real or deleted(image))
     first, _, rest = simulate(stand_in, 99, Outline()).partition(b"\n")
     row = json_codec.loads(first)
     row["meta"] |= {"seed": -1, "replay": {"cluster": "minikube"}}
@@ -67,3 +68,8 @@ def test_the_prediction_has_only_those_missing_tags_that_the_real_nodes_have_pul
     )
     assert failed[-1] == predict(scenario(tmp_path, "nginx:1.161", deleted("nginx:1.161")), {})[-1]
     assert failed[-1] != pulled[-1]
+
+
+def test_a_registry_that_refuses_during_the_run_gives_no_verdict(tmp_path: Path) -> None:
+    with pytest.raises(NoRegistryError, match="toomanyrequests"):
+        compare(tmp_path, "nginx", "cluster.registries=[{limit: docker.io, pulls: 0}]")

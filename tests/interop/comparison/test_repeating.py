@@ -48,7 +48,12 @@ def test_a_lesson_differs_only_if_its_repetition_does_too(
 
     monkeypatch.setattr(Batch, "run", replay)
     monkeypatch.setattr(lessons, "connect", lambda _: nullcontext((None, None)))
-    (result,) = lessons.lesson_results(RealRuns(), {NAME: load_scenario(library()[NAME])}, Rules(), tmp_path, print)
+    shown = []
+    (result,) = lessons.lesson_results(
+        RealRuns(), {NAME: load_scenario(library()[NAME])}, Rules(), tmp_path, print,
+        lambda report: shown.append((report.status, len(remaining))),
+    )  # fmt: skip
+    assert shown == ([("differs", 1)] if len(runs) == 2 else [])
     assert (result.status, remaining) == (status, [])
     assert ("repeated once" in result.summary) == (len(runs) == 2 and status != "not run")
     assert ("had no response for 5 s" in result.summary) == (status == "not run")

@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.cli.cluster.minikube_env.programs import FIRST, write_programs
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import CommandFailedError, Operation, choose, operations, undo_of
 from kubesim.interop.realcluster.drivers.driver import KUBELET, LINK, NODE, run_command
+from kubesim.interop.realcluster.drivers.programs import program_needed
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.lessons.scenario.schema import Fault
 from kubesim.sim import Simulation
@@ -249,3 +251,24 @@ def test_a_command_that_is_cancelled_while_it_starts_runs_to_its_end(tmp_path: P
 
     asyncio.run(main())
     assert (tmp_path / "done").exists()
+
+
+def test_the_minikube_of_minikube_env_is_never_run(
+    stand_ins: Asked, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert program_needed("minikube") == ""
+    write_programs(tmp_path, "python")
+    monkeypatch.setenv("PATH", str(tmp_path / FIRST), prepend=":")
+    assert "use a terminal without `kubesim minikube-env`" in program_needed("minikube")
+    with pytest.raises(CommandFailedError, match="needs the real minikube"):
+        asyncio.run(run_command(["minikube", "node", "start", "m02"]))
+
+
+def test_a_command_uses_the_docker_daemon_from_before_docker_env(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("DOCKER_HOST", "inside")
+    monkeypatch.setenv("DOCKER_TLS_VERIFY", "1")
+    command = ["sh", "-c", "echo $DOCKER_HOST,$DOCKER_TLS_VERIFY"]
+    assert asyncio.run(run_command(command)) == "inside,1"
+    monkeypatch.setenv("MINIKUBE_ACTIVE_DOCKERD", "minikube")
+    monkeypatch.setenv("MINIKUBE_EXISTING_DOCKER_HOST", "host")
+    assert asyncio.run(run_command(command)) == "host,"

@@ -13,7 +13,7 @@ import pytest
 
 from kubesim.api.conditions import has_terminated
 from kubesim.api.errors import ForbiddenError, ServiceUnavailableError, TransportError
-from kubesim.api.resources import DEPLOYMENTS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
+from kubesim.api.resources import DEPLOYMENTS, NAMESPACES, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from kubesim.api.wire import Request
 from kubesim.cli.comparison import replay
 from kubesim.cli.comparison.real_options import reporting_failed_cleanups
@@ -117,6 +117,7 @@ def target(cluster, tmp_path, monkeypatch):
     monkeypatch.setattr(session, "HttpTransport", lambda _: made)
     for module in (session, cleanup):
         monkeypatch.setattr(module, "run_command", made.run_command)
+    monkeypatch.setattr("kubesim.interop.realcluster.plan.program_needed", lambda _: "")
     return made
 
 
@@ -444,3 +445,26 @@ async def test_only_the_server_decides_whether_it_is_a_kubesim(target, capsys, t
     assert err.startswith('warning: context "kind-test" is a kubesim cluster') == is_kubesim
     assert ("The cluster was a kubesim" in out) == is_kubesim
     assert ('"cluster":"kubesim"' in (tmp_path / "run.jsonl").read_text()) == is_kubesim
+
+
+async def test_the_cleanup_names_an_unavailable_api_service_instead_of_waiting(target) -> None:
+    service = {"name": "missing", "namespace": "default"}
+    spec = {"group": "a.example.com", "version": "v1", "service": service, "insecureSkipTLSVerify": True}
+    spec |= {"groupPriorityMinimum": 100, "versionPriority": 100}
+    head = {"apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService", "metadata": {"name": "v1.a.example.com"}}
+    await target.cluster.apply({**head, "spec": spec})
+    await target.replay(target.scenario(CREATE, until="20s"))
+    assert target.cluster.sim.clock.now_ns() / 1e9 < cleanup.GONE_SECONDS_MAX
+    assert (await target.cluster.client.list(PODS)).items == []
+    reports = [message for message in target.messages if "stays Terminating" in message]
+    assert len(reports) == 2
+    assert all("a.example.com/v1" in report for report in reports)
+
+
+async def test_the_cleanup_names_the_finalizer_that_keeps_a_namespace(target) -> None:
+    client = target.cluster.client
+    await client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "held"}})
+    metadata = {"name": "a", "namespace": "held", "finalizers": ["example.com/hold"]}
+    await target.cluster.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
+    await cleanup.delete_namespace(client, "held", target.messages.append)
+    assert "example.com/hold in 1 resource instances" in target.messages[-1]

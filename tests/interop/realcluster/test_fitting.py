@@ -28,6 +28,7 @@ from kubesim.interop.realcluster.preparation import missing_images, pull_error, 
 from kubesim.interop.realcluster.requirements import requirements_of
 from kubesim.interop.realcluster.session import describe_replay
 from kubesim.interop.realcluster.static_pods import StaticPod, mirror_names, why_impossible
+from kubesim.interop.realcluster.wanted_images import WantedImages
 from kubesim.lessons.scenario import Loaded, library, load_scenario, run_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.sim import run
@@ -162,7 +163,7 @@ def test_an_image_that_no_node_can_pull_gets_one_warning() -> None:
 
     async def main() -> None:
         async with SimCluster(nodes=2, strict_images=True) as cluster:
-            failed = await pull_images(cluster.client, "default", pulls, messages.append)
+            failed = await pull_images(cluster.client, "default", pulls, WantedImages([], "test"), messages.append)
             assert sorted(failed) == pulls
 
     run(main)

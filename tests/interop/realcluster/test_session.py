@@ -495,3 +495,17 @@ def test_logs_and_exec_reach_a_container_over_http(tmp_path: Path) -> None:
 def is_running(cluster: SimCluster, name: str) -> bool:
     pod = cluster.get(PODS, f"default/{name}")
     return pod is not None and pod.object["status"]["phase"] == "Running"
+
+
+@pytest.mark.parametrize(
+    "commands", ["{crash: no-such-program, restart: sh}", "{crash: sh, restart: ./no-such-program}"]
+)
+def test_a_missing_program_of_the_driver_is_refused_before_anything_is_created(tmp_path: Path, commands: str) -> None:
+    async def main() -> None:
+        async with playground(tmp_path) as here:
+            (tmp_path / "driver.yaml").write_text(f"node: {commands}")
+            with pytest.raises(RealClusterError, match=r"needs the driver's program (\./)?no-such-program, which is"):
+                await here.play(skip_impossible=True)
+            assert not any(text.startswith("clean up") for text in here.told)
+
+    play(main)

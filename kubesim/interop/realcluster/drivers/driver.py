@@ -7,6 +7,7 @@ node-2 control-plane`). A driver supports an operation if it has a template for 
 from __future__ import annotations
 
 import asyncio
+import os
 import shlex
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -14,8 +15,9 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kubesim.interop.realcluster.drivers.programs import host_environment, real_minikube_needed
 from kubesim.lessons.scenario.schema import Fault
-from kubesim.system.processes import detached, split_command
+from kubesim.system.processes import detached, find_program, split_command
 
 OUTPUT_SHOWN = 300
 CONTROL_PLANE = "control-plane"
@@ -159,10 +161,12 @@ async def run_command(command: Sequence[str]) -> str:
 
 async def _run_to_end(command: Sequence[str]) -> str:
     shown = shlex.join(command)
+    if need := real_minikube_needed(command[0]):  # `--clean-up` has no plan that would have checked it.
+        raise CommandFailedError(f"`{shown}` {need}")
     try:
         process = await asyncio.create_subprocess_exec(
-            *command, stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.STDOUT, **detached(),
+            find_program(command[0]), *command[1:], stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE,
+            stderr=asyncio.subprocess.STDOUT, env=host_environment(os.environ), **detached(),
         )  # fmt: skip
     except OSError as error:
         raise CommandFailedError(f"`{shown}` cannot be run ({error.strerror})") from None
