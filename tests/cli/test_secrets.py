@@ -17,10 +17,15 @@ from hypothesis import strategies as st
 
 from kubesim.api import yaml_writer
 from kubesim.api.resources import SECRETS
+from kubesim.client.kubeconfig import Access
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import RecordingWriter, read_recording
 from kubesim.history.recording.moments import follow
 from kubesim.history.scenario_writer import SECRETS_NOTICE, scenario_named, write_files
+from kubesim.interop.realcluster.drivers import choose
+from kubesim.interop.realcluster.fitting import without_skipped_commands
+from kubesim.interop.realcluster.plan import make_plan
+from kubesim.interop.realcluster.session import describe_replay
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.serve.bridge.publisher import Outbox, Publisher
@@ -190,6 +195,14 @@ def test_a_comparison_does_not_record_a_parameter_that_goes_into_a_secret() -> N
     write_scenario(parameters={"A": "a", "B": "b"}, steps=[{"kubectl": commands}])
     loaded = load_scenario(Path("scenario.yaml"), (f"parameters.A={VALUE}", "parameters.B=web"))
     assert Outline.of(loaded).changes == ["parameters.A=REDACTED", "parameters.B=web"]
+
+
+def test_a_replay_describes_a_skipped_command_without_its_value() -> None:
+    write_scenario(steps=[{"kubectl": [WRITES[0], f"{WRITES[0]} -n kube-public"]}])
+    loaded = load_scenario(Path("scenario.yaml"))
+    plan = make_plan(loaded, choose("auto", Access("minikube", "c", "u", "https://127.0.0.1:1")), {}, 3)
+    assert not leaks(f"{plan.impossible} {describe_replay(plan, {}, [])}")
+    assert without_skipped_commands(loaded, plan.impossible_commands).scenario.spec.steps[0].kubectl == [WRITES[0]]
 
 
 def test_no_message_has_a_value_but_the_saved_scenario_does_and_runs(call: Call, directory: Path) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Collection, Sequence
 import msgspec
 
 from kubesim.api.conditions import is_ready
+from kubesim.api.masking import masked_command
 from kubesim.api.meta import field
 from kubesim.api.quantity import milli, value
 from kubesim.api.quota.amounts import pod_requests, texts
@@ -157,9 +158,10 @@ def seconds_until_start(spec: Spec, unix_seconds: float) -> float:
 
 
 def without_skipped_commands(loaded: Loaded, more: Collection[str] = ()) -> Loaded:
-    """The scenario without the commands of `replay.skipCommands` and of `more`."""
+    """The scenario without the commands of `replay.skipCommands` and of `more`, which are masked."""
     spec = loaded.scenario.spec
-    skipped = {*spec.replay.skip_commands, *more}
+    lines = (line for step in spec.steps for line in step.kubectl)
+    skipped = {*spec.replay.skip_commands, *more, *(line for line in lines if masked_command(line) in more)}
     steps = [
         step.model_copy(update={"kubectl": [line for line in step.kubectl if line not in skipped]})
         for step in spec.steps

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 import msgspec
 
+from kubesim.api.masking import masked_command
 from kubesim.api.quantity import milli
 from kubesim.api.resources import BY_KIND, NAMESPACES, Resource, find_resource
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations, undo_of
@@ -108,7 +109,7 @@ class Plan(msgspec.Struct, frozen=True):
 
     @property
     def impossible_commands(self) -> list[str]:
-        """The kubectl commands that --skip-impossible skips."""
+        """The kubectl commands that --skip-impossible skips, masked for the recording."""
         return [line for step in self.steps for line in step.impossible_commands]
 
     @property
@@ -201,7 +202,7 @@ def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
         found.append("the container runtime is stopped gracefully instead of crashing")
     if settings.host_path_storage and "network-disk" in loaded.scenario.spec.cluster.addons:
         found.append("minikube's hostPath provisioner replaces the addon network-disk")
-    found += [f"`kubectl {line}` is skipped" for line in settings.skip_commands]
+    found += [f"`kubectl {masked_command(line)}` is skipped" for line in settings.skip_commands]
     if cpu.percent < 100:
         found.append(f"CPU requests are scaled to {cpu.percent}%, because the nodes have less free CPU than it expects")
     if cpu.reserved_milli_cpu:
@@ -225,12 +226,13 @@ def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: in
 
 def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int, step: Step) -> PlannedStep:
     """Plans one step."""
-    planned = PlannedStep(index, when_of(step), list(step.kubectl), [], [], [])
+    planned = PlannedStep(index, when_of(step), list(map(masked_command, step.kubectl)), [], [], [])
     for line in step.kubectl:
+        shown = masked_command(line)
         reasons = len(planned.impossible)
-        check_command(loaded, parse_command(line), line, planned)
+        check_command(loaded, parse_command(line), shown, planned)
         if len(planned.impossible) > reasons:
-            planned.impossible_commands.append(line)
+            planned.impossible_commands.append(shown)
     if step.registry:
         planned.impossible.append("image registries can only be changed in a simulation")
     if step.etcd:
