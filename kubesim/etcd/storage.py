@@ -32,6 +32,7 @@ from kubesim.etcd.state_machine import StateMachine
 from kubesim.etcd.wal import DamagedError, Log
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.tasks import next_turn
+from kubesim.system.disk import sync_directory
 from kubesim.system.files import replace_file
 
 FORMAT = 2  # `kubesim.etcd.snapshot` reads format 1.
@@ -81,7 +82,7 @@ class Storage:
             raise ForeignDataError(folder)
         if not folder.is_dir():
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            wal.sync_directory(folder.parent)
+            sync_directory(folder.parent)
         self.folder = folder
         self.torn = 0  # The size of an incomplete last record (a torn write), which was never acknowledged.
         self._header, self._keys = self._read_snapshot()
@@ -288,6 +289,6 @@ def atomic_file(path: Path) -> Iterator[Log]:
             yield file
             file.sync()
         replace_file(temporary, path)
-        wal.sync_directory(path.parent)  # Must precede the deletion of the files that this one replaces.
+        sync_directory(path.parent)  # Must precede the deletion of the files that this one replaces.
     finally:
         temporary.unlink(missing_ok=True)

@@ -20,7 +20,6 @@ from kubesim.etcd import (
     RangeRequest,
     TxnRequest,
     WatchRequest,
-    wal,
 )
 from kubesim.etcd.storage import KEYS_PER_RECORD, LOG, SNAPSHOT, ForeignDataError, Storage, discard_damaged
 from kubesim.etcd.wal import DamagedError, Log
@@ -215,7 +214,8 @@ async def test_directory_entries_are_synced_before_anything_depends_on_them(
 ) -> None:
     """After a power failure, a file may be missing if its directory was not synced."""
     synced: list[list[str]] = []
-    monkeypatch.setattr(wal, "sync_directory", lambda folder: synced.append(files(folder)))
+    for module in ("wal", "storage"):
+        monkeypatch.setattr(f"kubesim.etcd.{module}.sync_directory", lambda folder: synced.append(files(folder)))
     member = started(sim, tmp_path, survives_power_loss=True)
     await write_a_little(member)
     assert synced == [[LOG]], "once, before the first answer"

@@ -412,10 +412,11 @@ def exercise_settings(profile: Profile) -> Settings:
 
 def current_exercise(profile: Profile) -> Exercise | Task:
     """A profile's exercise. Raises ServiceError if it has none."""
-    from kubesim.serve.courses.exercise import read_exercise
+    from kubesim.serve.courses.exercise import read_exercise, stored_consent
     from kubesim.serve.courses.step_files import checked_settings
 
-    return read_exercise(Path(checked_settings(exercise_settings(profile)).exercise))
+    settings = checked_settings(exercise_settings(profile))
+    return read_exercise(Path(settings.exercise), stored_consent(settings))
 
 
 def exercise_named(name: str) -> Exercise | Task:

@@ -19,6 +19,7 @@ from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.serve.checkpoint.reading import read_checkpoint
 from kubesim.serve.control.client import ask
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.courses.hints import forget_hints
@@ -31,7 +32,6 @@ from kubesim.serve.courses.progress import (
     save_position,
 )
 from kubesim.serve.courses.step_files import step_consent
-from kubesim.serve.daemon.checkpoint_file import read_checkpoint
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import words_in
 from kubesim.serve.profiles.profile import Profile, Settings, write_atomically

@@ -15,7 +15,7 @@ from typing import Any
 
 import msgspec
 
-from kubesim.api.consent import TRUSTED, Consent
+from kubesim.api.consent import RUNS_PYTHON, TRUSTED, Consent
 from kubesim.api.errors import BadRequestError
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.kubectl.shell import StudentShell
@@ -33,7 +33,7 @@ from kubesim.serve.courses.profile_flag import with_profile_flag
 from kubesim.serve.courses.progress import mark_loaded_step_done
 from kubesim.serve.courses.task_run import TaskProgress
 from kubesim.serve.errors import ServiceError
-from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.serve.shell_commands import PAGE_COMMANDS
 from kubesim.web.markdown import render, render_inline, render_question
 
@@ -47,6 +47,20 @@ def read_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise | Task:
         return read_task(path) or load_exercise(path, consent)
     except ScenarioError as error:
         raise ServiceError(str(error)) from None
+
+
+def stored_consent(settings: Settings) -> Consent:
+    """The consent for the exercise of a cluster, whose files may have got Python since it was started."""
+    if settings.course or settings.exercise_may_run_python:  # `step_files.checked_settings` checks a course's step.
+        return TRUSTED
+    file = Path(settings.exercise)
+
+    def ask(action: str, subject: str) -> None:
+        if action == RUNS_PYTHON:
+            advice = "if you trust it, start it again with `kubesim exercise start`"
+            raise ScenarioError(f"{file} now {action} ({subject}), which you have not allowed; {advice}")
+
+    return Consent(file.parent, ask)
 
 
 class ServedExercise:

@@ -6,9 +6,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from kubesim.api.consent import RUNS_PYTHON, Consent
 from kubesim.defaults import STORAGE_ADDONS
 from kubesim.lessons.exercise import Exercise, Task
-from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.lessons.scenario.nodes import nodes_of, scheduler_of
 from kubesim.serve.courses.task_run import TaskRun, task_run
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import daemon
@@ -35,9 +36,18 @@ def settings_of(exercise: Exercise | Task, files: Path, seed: int = 0) -> Settin
         exercise=str(path.absolute()),
         exercise_files=str(files),
         exercise_scripts=isinstance(exercise, Task),
+        exercise_may_run_python=isinstance(exercise, Exercise) and runs_python(exercise),
         control_plane_pods=isinstance(exercise, Exercise) and exercise.spec.control_plane_pods,
         seed=seed,
     )
+
+
+def runs_python(exercise: Exercise) -> bool:
+    """Whether the scheduler of an exercise, which has been loaded with consent, has plugins in Python."""
+    actions = []
+    start = exercise.start
+    scheduler_of(start.scenario, start.folder, Consent(start.folder, lambda action, _: actions.append(action)))
+    return RUNS_PYTHON in actions
 
 
 def renew(

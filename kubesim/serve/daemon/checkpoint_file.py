@@ -1,23 +1,15 @@
-"""Reads a profile's checkpoint, and rewrites it while the cluster runs.
-
-Release 0.3.0 stored only the shared volumes and the initial state of an exercise, in two other files. They are read if
-there is no checkpoint, and removed once there is one.
-"""
+"""Rewrites a profile's checkpoint while the cluster runs, and removes the files of release 0.3.0 that it replaces."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from pathlib import Path
 from threading import Lock
-from typing import TypeVar
 
 import msgspec
 
-from kubesim.serve.checkpoint.files import SavedFolder
-from kubesim.serve.checkpoint.state import Checkpoint, SavedExercise, encode
-from kubesim.serve.errors import ServiceError
+from kubesim.serve.checkpoint.state import Checkpoint, encode
 from kubesim.serve.profiles.profile import Profile, write_atomically
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.wall_timers import WallTimers, wall_time
@@ -26,29 +18,6 @@ from kubesim.sim.wall_timers import WallTimers, wall_time
 PERIOD_SECONDS_MIN = 1.0
 PERIOD_SECONDS_MAX = 30.0
 PERIOD_PER_DURATION = 20  # A large cluster spends at most about 5 % of its time on checkpoints.
-Content = TypeVar("Content")
-
-
-def read_checkpoint(profile: Profile) -> Checkpoint:
-    """The profile's last checkpoint. Raises ServiceError if it is corrupted."""
-    if (found := _read(profile.checkpoint_file, Checkpoint)) is not None:
-        return found
-    initial_state = b""
-    with suppress(FileNotFoundError):
-        initial_state = profile.initial_state_file.read_bytes()
-    disks = _read(profile.volumes_file, dict[str, SavedFolder]) or {}
-    return Checkpoint(disks=disks, exercise=SavedExercise(initial_state))
-
-
-def _read(path: Path, kind: type[Content]) -> Content | None:
-    try:
-        return msgspec.msgpack.decode(path.read_bytes(), type=kind)
-    except FileNotFoundError:
-        return None
-    except (OSError, ValueError, msgspec.MsgspecError) as error:
-        raise ServiceError(
-            f"{path} cannot be read ({error}); remove it to start with empty volumes and nodes, and the same objects"
-        ) from None
 
 
 class CheckpointWriter:

@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
+import io
 import json
 import socket
+from contextlib import nullcontext
 from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
 from kubesim.cli.shared import trust
+from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.courses.exercise_cluster import settings_of
+from kubesim.serve.daemon.serve import Service
+from kubesim.serve.errors import ServiceError
+from kubesim.serve.profiles.profile import Profile
 from tests.cli.cluster.test_component import KUBECONFIG
 from tests.cli.conftest import Call, Files
 from tests.serve.daemon.test_host_webhooks import webhook
@@ -226,6 +233,21 @@ def test_without_a_terminal_every_command_needs_the_option_to_import_python(
     assert (code != 0, "I run" in out) == (True, False)
     assert "if you trust it, add --allow-scripts" in out + err
     assert "I run" in call(*command.split(), "--allow-scripts").out
+
+
+@pytest.mark.parametrize("had_python", [False, True])
+def test_python_that_an_exercise_gets_after_its_start_does_not_run(
+    tmp_path: Path, call: Call, had_python: bool
+) -> None:
+    file = Path(scenario_with(tmp_path)) / "exercise.yaml"
+    file.write_text(EXERCISE if had_python else EXERCISE.replace(", schedulerConfig: scheduler.yaml", ""))
+    profile = Profile(tmp_path / "home", "exercise")
+    profile.save(settings_of(load_exercise(file), tmp_path))
+    file.write_text(EXERCISE)
+    code, out, err = call("exercise", "question", "--data-dir", str(profile.home))
+    assert (code == 0, "I run" in out, "not allowed" not in err) == (had_python,) * 3
+    with nullcontext() if had_python else pytest.raises(ServiceError, match="not allowed"):
+        Service(profile, profile.settings(), print, io.StringIO())
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ from kubesim.api.wire import Request
 from kubesim.etcd import Member
 from kubesim.etcd.messages import PutRequest, RangeRequest
 from kubesim.etcd.storage import Storage
-from kubesim.serve.daemon.checkpoint_file import read_checkpoint
+from kubesim.serve.checkpoint.reading import read_checkpoint
 from kubesim.serve.daemon.durability import Durability
 from kubesim.serve.profiles import certificates
 from kubesim.serve.profiles.profile import Profile, Settings
