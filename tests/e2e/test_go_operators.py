@@ -120,7 +120,7 @@ def test_a_finding_of_the_command_can_be_replayed(binaries: Path) -> None:
     assert (found.exit_code, result["passed"], result["time"]) == (1, False, "virtual")
     (finding,) = result["findings"]
     assert (finding["faults"], finding["reproducible"]) == (["crash after write 1"], True)
-    replayed = invoke("test", "replay", finding["file"])
+    replayed = invoke("test", "replay", finding["file"], "--allow-scripts")
     assert replayed.exit_code == 1
     assert finding["reason"] in replayed.stdout
 

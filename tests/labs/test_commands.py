@@ -22,6 +22,7 @@ SOLVES_BOTH_STAGES = "import time\nfrom api import create\ncreate('one')\ncreate
 @pytest.fixture(autouse=True)
 def _in_an_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBESIM_HOME", str(tmp_path / "home"))
+    trust.remember_trust(tmp_path / "home" / trust.TRUSTED_LIST, tmp_path / "teacher" / "configmaps")
     monkeypatch.chdir(tmp_path)
 
 
@@ -88,6 +89,7 @@ def test_watch_checks_the_failed_stage_first_after_each_change(call: Call, monke
 def test_a_teachers_lab_runs_only_with_consent(
     lab_directory: Path, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    Path("home", trust.TRUSTED_LIST).unlink()
     (lab_directory / "lab.py").write_text("print('it ran')")
     monkeypatch.setattr(trust, "has_terminal", lambda: True)
     monkeypatch.setattr("click.confirm", lambda *_, **__: False)
@@ -96,6 +98,7 @@ def test_a_teachers_lab_runs_only_with_consent(
         code, out, err = call("lab", *arguments)
         assert (code, out) == (2, "")
         assert "runs Python on this machine (lab.py), and you do not trust it" in err
+        assert "must define `LAB" in call("lab", *arguments, "--allow-scripts").err
 
 
 def test_a_missing_client_library_is_named_with_its_extra(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -80,7 +80,7 @@ def test_the_copy_of_a_built_in_step_needs_nothing_outside_its_directory(call: C
         exercise = load_exercise(file, consent)
         assert exercise.name == "mine"
         assert not list(unfilled_placeholders(exercise.start))
-        assert kind == "exercise" or call("exercise", "test", "01-mine").code == 0
+        assert kind == "exercise" or call("exercise", "test", "01-mine", "--allow-scripts").code == 0
         return
     assert not list(unfilled_placeholders(load_scenario(file, consent=consent)))
     assert not (directory / "narration.txt").exists()

@@ -19,6 +19,7 @@ import pytest
 
 from kubesim.api.errors import BadRequestError
 from kubesim.cli.shared import trust
+from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.site.outcome_cache import directory_hash
@@ -174,24 +175,31 @@ def test_the_least_recently_watched_run_is_dropped(pages: PageFiles, monkeypatch
     assert recorded == ["replicas=1", "replicas=2", "replicas=3", "replicas=2"]
 
 
-def test_a_command_warns_once_about_the_python_of_a_step(course: Path, monkeypatch, capsys) -> None:
-    add_python(course / "one")
+def test_a_command_warns_once_about_a_file_outside_the_course(course: Path, monkeypatch, capsys) -> None:
+    (course.parent / "outside.md").touch()
+    (course / "one/lesson.md").symlink_to(course.parent / "outside.md")
     monkeypatch.chdir(course)
     with click.Context(click.Command("start")):
         trust.with_course_consent(Catalog(course))
         trust.load_with_consent("./one")
-    assert capsys.readouterr().err.count("runs Python") == 1
+    assert capsys.readouterr().err.count("reads files outside") == 1
+
+
+def with_allowed_scripts(catalog: Catalog) -> Catalog:
+    command = click.command()(allow_scripts_option(lambda: None))
+    with command.make_context("open", ["--allow-scripts"]):
+        return trust.with_course_consent(catalog)
 
 
 def test_a_plugin_that_exits_is_an_error_of_its_lesson(course: Path, pages: PageFiles) -> None:
     add_filter(course / "one", "raise SystemExit(3)")
-    pages.catalog = trust.with_course_consent(pages.catalog)
+    pages.catalog = with_allowed_scripts(pages.catalog)
     assert "SystemExit: 3" in pages.problems("lesson/one")["errors"][0].message
 
 
 def test_the_server_stops_while_a_lesson_is_being_recorded(course: Path) -> None:
     add_filter(course / "one", "import time; print('running', flush=True); time.sleep(600)")
-    command = (sys.executable, "-m", "kubesim.cli.main", "course", "open", "--url", str(course))
+    command = (sys.executable, "-m", "kubesim.cli.main", "course", "open", "--url", "--allow-scripts", str(course))
     browser = build_opener(ProxyHandler({}), HTTPCookieProcessor())
     with ThreadPoolExecutor(1) as pool, subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
         try:
@@ -268,13 +276,13 @@ def test_a_link_that_leaves_the_course_needs_consent(course: Path, name: str) ->
         current_version(Catalog(course), "lesson/one")
 
 
-def test_one_answer_covers_the_course_and_a_warning_only_what_it_names(course: Path, monkeypatch) -> None:
+def test_one_answer_covers_the_course_and_the_option_only_what_it_names(course: Path, monkeypatch) -> None:
     add_python(course / "one")
-    warned = trust.with_course_consent(Catalog(course))
+    allowed = with_allowed_scripts(Catalog(course))
     add_python(course / "two")
-    assert current_version(warned, "lesson/one")
+    assert current_version(allowed, "lesson/one")
     with pytest.raises(ScenarioError, match="not allowed"):
-        current_version(warned, "lesson/two")
+        current_version(allowed, "lesson/two")
     questions = []
     monkeypatch.setattr(trust, "has_terminal", lambda: True)
     monkeypatch.setattr("click.confirm", lambda text, **_: questions.append(text.splitlines()[-1]) or True)
