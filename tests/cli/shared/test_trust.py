@@ -14,6 +14,9 @@ import pytest
 from kubesim.cli.shared import trust
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.browser.journal import OpeningError, Start
+from kubesim.serve.browser.links import pack_directory
+from kubesim.serve.browser.tab_cluster import file_for
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.daemon.serve import Service
 from kubesim.serve.errors import ServiceError
@@ -21,6 +24,7 @@ from kubesim.serve.profiles.profile import Profile
 from tests.cli.cluster.test_component import KUBECONFIG
 from tests.cli.conftest import Call, Files
 from tests.serve.daemon.test_host_webhooks import webhook
+from tests.serve.tiny_experiment import SCENARIO as EXPERIMENT
 
 PLUGIN = """\
 from kubesim.scheduler.framework.interface import Plugin
@@ -281,6 +285,18 @@ def test_a_scenario_calls_no_webhook_url_without_consent(tmp_path: Path, call: C
         code, _, err = call("run", str(lesson), *options, "--speed", "1000")
     assert code == 2
     assert "kubesim blocks this call to the network of your machine" in err
+
+
+def test_the_settings_of_a_download_cannot_select_python(tmp_path: Path) -> None:
+    shared = tmp_path / "tiny"
+    shared.mkdir()
+    text = EXPERIMENT.replace("default: 1}", "default: 1}\n    config: {title: A, values: [a, b], default: a}")
+    (shared / "scenario.yaml").write_text(text.replace("{nodes: 1}", '{nodes: 1, schedulerConfig: "${config}"}'))
+    (shared / "a").write_text(SCHEDULER.partition("profiles")[0])
+    (shared / "b").write_text(SCHEDULER.replace("mine.py", "module"))
+    start = Start(shared=pack_directory(shared), settings=("config=b",))
+    with pytest.raises(OpeningError, match="contains Python code"):
+        file_for(start, tmp_path)
 
 
 def test_control_sequences_in_a_scenario_are_escaped(files: Files, call: Call) -> None:
