@@ -33,7 +33,7 @@ FIELD = re.compile(r"\{\{\s*\.(\w+)\s*\}\}")
     "--format",
     "-f",
     "template",
-    help="A template for the first node's status, as in minikube: {{.Name}} {{.Host}} {{.APIServer}}.",
+    help="A template that is printed for each node, with minikube's fields: {{.Name}} {{.Host}} {{.APIServer}}.",
 )
 @click.option(
     "--node", "-n", metavar="NODE", shell_complete=names_in("nodes"), help="Show only this node, as minikube does."
@@ -53,13 +53,15 @@ def status(profile_name: str, home: Path, output: str, template: str | None, nod
         shown |= ask(profile, "GET", "status")
     if "problem" in shown:
         click.echo(shown["problem"], err=True)
-    if template is not None or node is not None or is_minikube():
+    if template is not None or node or is_minikube():
         if template is None and output == "text":
             note_simulation()
         statuses = minikube_statuses(shown, profile.readable_settings().nodes)
-        if node is not None:
+        if node:
             statuses = [status_of(node, statuses)]
-        return show_as_minikube(statuses if template is None else statuses[:1], output, template)
+        elif template is not None and is_minikube():
+            statuses = statuses[:1]
+        return show_as_minikube(statuses, output, template)
     if output == "json":
         print_json(shown)
     else:
@@ -103,7 +105,7 @@ def show_as_minikube(nodes: list[dict[str, Any]], output: str, template: str | N
     if template is not None:
         if "{{" in FIELD.sub("", template) or {*FIELD.findall(template)} - {"Name", *PARTS}:
             raise click.UsageError("--format takes text with " + ", ".join(f"{{{{.{n}}}}}" for n in ("Name", *PARTS)))
-        click.echo(FIELD.sub(lambda field: nodes[0][field[1]], template), nl=False)
+        click.echo("".join(filled(template, node) for node in nodes), nl=False)
     elif output == "json":
         print_json(nodes if len(nodes) > 1 else nodes[0])
     else:
@@ -114,6 +116,11 @@ def show_as_minikube(nodes: list[dict[str, Any]], output: str, template: str | N
     if any(node["Host"] == "Stopped" for node in nodes):
         return HOST_DOWN + CLUSTER_DOWN + KUBECONFIG_WRONG
     return CLUSTER_DOWN if any("Stopped" in (node["Kubelet"], node["APIServer"]) for node in nodes) else 0
+
+
+def filled(template: str, node: dict[str, Any]) -> str:
+    """A template with the values of a node's status."""
+    return FIELD.sub(lambda field: node[field[1]], template)
 
 
 def show(state: dict[str, Any]) -> None:

@@ -222,6 +222,13 @@ def test_scripts_get_minikubes_formats_also_from_a_stopped_cluster(
     assert addons["ingress"]["Status"] == "disabled"
 
 
+def test_kubesim_prints_a_status_template_for_each_node(call: Call, home: Path) -> None:
+    Profile(home).save(Settings(nodes=("a", "b")))
+    assert call("status", "--format", "{{.Name}} ").out == "a b "
+    assert call("status", "--format", "{{.Name}} ", "--node", "b").out == "b "
+    assert call("status", "--format", "{{.Name}} ", "--node", "").out == "a b "
+
+
 def test_minikube_lists_only_the_names_of_images(call: Call, running: Profile, monkeypatch: pytest.MonkeyPatch) -> None:
     images = [{"name": f"docker.io/library/{name}:1"} for name in "ab"]
     monkeypatch.setattr("kubesim.cli.cluster.registry.ask", lambda *_: {"images": images})
