@@ -20,6 +20,7 @@ import msgspec
 
 from kubesim.api import json_codec
 from kubesim.api.files import read_lines
+from kubesim.api.masking import masked_step
 from kubesim.api.stored import Object
 from kubesim.history.recording import Outcome, facts, ordered_outcome
 from kubesim.phrases import pluralize
@@ -139,7 +140,8 @@ def run_of(lines: Sequence[Object], label: str) -> RecordedRun:
     for line in lines:
         if line.get("kind") == "Node":
             nodes.setdefault(line["name"], line["object"])
-    steps = tuple((float(line["t"]), line["step"]) for line in lines if "step" in line)
+    # A step must equal its masked form in another recording.
+    steps = tuple((float(line["t"]), masked_step(line["step"])) for line in lines if "step" in line)
     exits = {line["n"]: line["exit"] for line in lines if "exit" in line}
     return RecordedRun(label, lines[0]["meta"], outcome, nodes, steps, exits, delay_of(lines))
 

@@ -7,6 +7,7 @@ from itertools import pairwise, product
 
 from msgspec.structs import replace
 
+from kubesim.api.masking import MASK
 from kubesim.history.compare.expectation_rows import Observation, Row
 from kubesim.history.compare.pair import Rules, step_words
 from kubesim.interop.comparison.observing import observe_counterexample
@@ -25,6 +26,7 @@ from kubesim.lessons.scenario.schema import Counterexample, Timing
 
 NOT_AT_ONE_INSTANT = "not checked: {} keeps changing on both sides"
 TRANSIENT = "not checked: the state is transient, and these runs do not end at its exact instant"
+MASKED = "not checked: a recording lacks the values of Secrets"
 JUST_AFTER_WINDOW = "both sides reach it at about the same time, one just after its deadline"
 
 
@@ -168,7 +170,10 @@ def compare_counterexample(counterexample: Counterexample, a: Side, b: Side, *, 
 def compare_output(step: int, a: Side, b: Side) -> Row:
     """Compares what the commands of a step printed."""
     start, action = a.run.steps[step]
-    text = f'{step_words({"kubectl": action.get("kubectl")})} prints "{a.outputs[step]}"'
+    command = step_words({"kubectl": action.get("kubectl")})
+    if MASK in a.outputs[step] or MASK in b.outputs[step]:
+        return Row(f"{command} prints the same", Observation(None), Observation(None), "not recorded", MASKED)
+    text = f'{command} prints "{a.outputs[step]}"'
     ours = Observation(True, start)
     theirs = Observation(a.outputs[step] == b.outputs[step], b.run.steps[step][0])
     if theirs.is_met:
