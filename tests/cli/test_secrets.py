@@ -187,7 +187,14 @@ def test_the_error_of_a_failed_step_has_no_value(call: Call) -> None:
     write_scenario(steps=[{"kubectl": [WRITES[0], WRITES[0]]}])
     ran = call("run", ".")
     assert 'secrets "db" already exists' in ran.err
-    assert not leaks(ran.out + ran.err)
+    assert not leaks(ran.err)
+
+
+def test_a_run_that_is_not_recorded_shows_the_values(call: Call) -> None:
+    write_scenario(steps=[{"kubectl": [WRITES[0], "get secret db -o yaml"]}])
+    shown = call("run", ".").out
+    assert f"--from-literal=password={VALUE}" in shown
+    assert f"password: {ENCODED}" in shown
 
 
 def test_a_comparison_does_not_record_a_parameter_that_goes_into_a_secret() -> None:

@@ -342,7 +342,7 @@ class StagedRun:
         for line in step.kubectl:
             typed = await with_names(self._kubectl, line) if step.by_name else line
             command = f"kubectl {masked_command(typed)}"
-            self.narrator.say("you", command, "step")
+            self.narrator.say("you", command if self._kubectl.masks_secrets else f"kubectl {typed}", "step")
             with because(command), lenient_syntax(self.loaded.consent.warn):
                 if unfinished := await self._command_within_run(number, step, line, typed):
                     return unfinished
