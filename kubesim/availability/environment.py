@@ -47,7 +47,6 @@ NOT_SHOWN = (
     "This scenario does not show the failure, so the application can appear to work: it applies hooks together with "
     "the other objects, has no NetworkPolicies, and sends no requests."
 )
-# Deployment tools keep a copy of the whole object in these annotations.
 FILE_FLAGS = (
     "-f",
     "-k",
