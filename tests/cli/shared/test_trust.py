@@ -11,6 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from kubesim.cli import pre_commit
 from kubesim.cli.shared import trust
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.scenario import ScenarioError
@@ -85,6 +86,11 @@ def test_without_a_terminal_python_needs_the_option_every_time(foreign: Files, c
     code, out, err = call("run", foreign.scenario)
     assert (code, out) == (2, "")
     assert err.endswith("runs Python on this machine (mine.py:Mine); if you trust it, add --allow-scripts\n")
+
+
+def test_a_pre_commit_hook_passes_the_option_on(foreign: Files) -> None:
+    assert pre_commit.check_files("scenario", ["--allow-scripts", str(foreign.scenario)]) == 0
+    assert pre_commit.check_files("scenario", [str(foreign.scenario)]) == 2
 
 
 def test_untrusted_refuses_python_and_show_never_runs_it(foreign: Files, call: Call) -> None:
