@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from kubesim.cli.main import INTERRUPTED
-from kubesim.cli.shared.context_options import kubeconfig_options
+from kubesim.cli.shared.context_options import allow_context_option, kubeconfig_options
 from kubesim.cli.shared.service_options import Number
 from kubesim.cli.visible import visible
 from kubesim.system.interrupts import ignoring_closed_output
@@ -44,8 +44,7 @@ def real_options(command: Command) -> Command:
     decorators = (
         click.option("--driver", default="auto", show_default=True, metavar="NAME",
                      help="The driver for node faults: minikube, kind, k3d, kubesim, exec:FILE or none."),
-        click.option("--allow-context", "allowed", multiple=True, metavar="NAME",
-                     help="Allow this context even if it does not look like a test cluster."),
+        allow_context_option,
         click.option("--allow-disruption", is_flag=True, help="Allow steps that affect the whole cluster."),
         click.option("--skip-impossible", is_flag=True, help="Skip the steps that the driver does not support."),
         click.option("--any-version", is_flag=True, help="Accept any Kubernetes version."),
