@@ -125,6 +125,9 @@ class Session:
         self.outgoing.close()
 
 
+WrapSession = Callable[[Session], Session]
+
+
 def session_pair(head: dict[str, Any] | None = None) -> tuple[Session, Session]:
     """The two ends of a new session."""
     there = Pipe()

@@ -15,7 +15,7 @@ from aiohttp import web
 from multidict import CIMultiDict
 
 from kubesim.api.errors import BadRequestError
-from kubesim.api.session import Session
+from kubesim.api.session import Session, WrapSession
 from kubesim.api.wire import Credential, Request
 from kubesim.apiserver.http.api import HttpResponse, causes_of, parse_query, user_agent_of
 from kubesim.apiserver.http.body import read_body
@@ -62,10 +62,13 @@ TUNNEL = f"SPDY/3.1+{FORWARD}"  # SPDY tunneled in WebSocket messages.
 class ConnectHandler:
     """Handles the connect requests of one HTTP server, and tracks their open sessions."""
 
-    def __init__(self, server: ApiServer, metrics: Metrics, timeouts: RequestTimeouts) -> None:
+    def __init__(
+        self, server: ApiServer, metrics: Metrics, timeouts: RequestTimeouts, wrap_session: WrapSession | None
+    ) -> None:
         self._server = server
         self._metrics = metrics
         self._timeouts = timeouts
+        self._wrap_session = wrap_session or (lambda session: session)
         self._open: dict[Session, None] = {}
         self._tasks = Tasks("connections")
 
@@ -141,7 +144,7 @@ class ConnectHandler:
     async def _session(self, http: web.BaseRequest, request: Request) -> web.StreamResponse:
         """Serves exec and attach. An invalid request is rejected before the upgrade."""
         check_protocol(http, SESSIONS, V4)
-        session = await self._connect(request)
+        session = self._wrap_session(await self._connect(request))
         if not wants_websocket(http) and not wants_spdy(http):
             session.close()
             raise BadRequestError(UPGRADE_REQUIRED)

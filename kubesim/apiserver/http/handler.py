@@ -19,6 +19,7 @@ from kubesim.api.errors import (
     NotFoundError,
     TransportError,
 )
+from kubesim.api.session import WrapSession
 from kubesim.api.stored import Object
 from kubesim.api.wire import Credential, Request
 from kubesim.apiserver.http.api import (
@@ -69,6 +70,7 @@ class RequestHandler:
         revise: Revise = unchanged,
         intercept: Intercept | None = None,
         *,
+        wrap_session: WrapSession | None = None,
         sends_probe_warnings: bool = False,
     ) -> None:
         self.on_unexpected_error: Callable[[Exception, str], None] = log_failed_request
@@ -83,7 +85,7 @@ class RequestHandler:
         self._timeouts = RequestTimeouts(server.sim.loop, timers)
         self._pacer = ResponsePacer(timers)
         self._watches = WatchHandler(server, timers, metrics, self._api, self._timeouts, self._pacer)
-        self._connections = ConnectHandler(server, metrics, self._timeouts)
+        self._connections = ConnectHandler(server, metrics, self._timeouts, wrap_session)
         self._audit = None if audit is None else AuditLog(server, credentials, audit)
         self._busy = 0
         self._idle: asyncio.Future[None] | None = None

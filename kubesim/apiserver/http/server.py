@@ -19,6 +19,7 @@ from aiohttp import ClientConnectionResetError, web
 from aiohttp.http_exceptions import HttpProcessingError
 from prometheus_client.registry import Collector
 
+from kubesim.api.session import WrapSession
 from kubesim.apiserver.http.api import Intercept
 from kubesim.apiserver.http.audit import Sink
 from kubesim.apiserver.http.credentials import Credentials, CredentialSource
@@ -44,7 +45,8 @@ class HttpServer:
 
     `credentials` extracts a request's credential, by default a token or client certificate. `wrap` is a middleware
     around the handler, for routes outside the Kubernetes API. `revise` may modify a response before it is sent, and
-    `intercept` sees the decoded request and response. `audit` receives the audit log. `collectors` add to /metrics.
+    `intercept` sees the decoded request and response. `wrap_session` wraps the client's end of an exec or attach
+    session. `audit` receives the audit log. `collectors` add to /metrics.
     With `sends_probe_warnings`, every client is warned about probes that always pass, not only the built-in kubectl.
     """
 
@@ -57,6 +59,7 @@ class HttpServer:
         wrap: Callable[[Handle], Handle] | None = None,
         revise: Revise = unchanged,
         intercept: Intercept | None = None,
+        wrap_session: WrapSession | None = None,
         audit: Sink | None = None,
         collectors: Sequence[Collector] = (),
         sends_probe_warnings: bool = False,
@@ -68,6 +71,7 @@ class HttpServer:
         self._collectors = collectors
         self._revise = revise
         self._intercept = intercept
+        self._wrap_session = wrap_session
         self._sends_probe_warnings = sends_probe_warnings
         self._wrap = wrap or (lambda handle: handle)
         self._timers: WallTimers | None = None
@@ -85,7 +89,7 @@ class HttpServer:
         self._server.measure = metrics.instrument
         self._handler = handler = RequestHandler(
             self._server, self._credentials, timers, metrics, self._audit, self._revise, self._intercept,
-            sends_probe_warnings=self._sends_probe_warnings,
+            wrap_session=self._wrap_session, sends_probe_warnings=self._sends_probe_warnings,
         )  # fmt: skip
         handle = self._wrap(handler.handle)
         idle = IdleConnections(timers, lambda: connections.connections)

@@ -10,7 +10,7 @@ import re
 from aiohttp import web
 
 from kubesim.api.errors import ForbiddenError
-from kubesim.api.session import session_pair
+from kubesim.api.session import WrapSession, session_pair
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.apiserver.http.api import parse_query
 from kubesim.apiserver.http.options import exec_options
@@ -23,7 +23,9 @@ from kubesim.sim import Tasks
 SHELL = re.compile("/kubesim/v1/nodes/([^/]+)/ssh")
 
 
-async def serve_shell(http: web.BaseRequest, cluster: SimCluster, user: User, name: str) -> web.StreamResponse:
+async def serve_shell(
+    http: web.BaseRequest, cluster: SimCluster, user: User, name: str, wrap_session: WrapSession
+) -> web.StreamResponse:
     """Serves one shell, from the WebSocket upgrade until it exits. Raises ApiError if the node is unknown or off."""
     if MASTERS not in user.groups:
         raise ForbiddenError(f'User "{user.name}" cannot {http.method.lower()} path "{http.path}"')
@@ -35,5 +37,5 @@ async def serve_shell(http: web.BaseRequest, cluster: SimCluster, user: User, na
         theirs, ours = session_pair()
         socket = await upgrade(http, SESSIONS)
         tasks.spawn(run_shell(cluster, node, options.get("command") or ["sh"], ours, tty="tty" in options), "shell")
-        await serve_session(Channels(socket), theirs, {"stdout": True}, tasks)
+        await serve_session(Channels(socket), wrap_session(theirs), {"stdout": True}, tasks)
     return socket

@@ -13,7 +13,9 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
+from kubesim.api import json_codec
 from kubesim.api.errors import InternalError
+from kubesim.api.session import ERROR, Frame, Session
 from kubesim.api.stored import Object
 from kubesim.api.wire import Request, Response
 from kubesim.apiserver.http.api import SendRequest
@@ -40,6 +42,7 @@ class Durability:
         self._storage = storage
         self._lock = asyncio.Lock()
         self._is_profile_synced = False
+        self._save_checkpoint: Callable[[], Awaitable[None]] | None = None  # None until the cluster is ready.
 
     async def sync(self) -> None:
         """Waits until all writes so far are on disk. Concurrent callers share one sync. Raises StoppedError."""
@@ -70,12 +73,28 @@ class Durability:
         """Makes the control commands that write wait for the disk."""
         if self._storage is None:
             return
+        self._save_checkpoint = save_checkpoint
         for name in WRITING_COMMANDS:
             commands[name] = followed_by(commands[name], self._sync_or_fail)
         # Loaded images and the files of the dashboard's editor are in the checkpoint.
         commands["POST images"] = followed_by(commands["POST images"], save_checkpoint)
         commands["POST terminal/*"] = partial(self._serve_editor, commands["POST terminal/*"], save_checkpoint)
         commands["POST terminal"] = partial(self._exchange, commands["POST terminal"])
+
+    def wrap_session(self, session: Session) -> Session:
+        """The client's end of an ssh or exec session, whose output waits for the disk."""
+        return HeldSession(session, self._release)
+
+    async def _release(self, frame: Frame) -> Frame:
+        """Output acknowledges a program's writes to etcd. The exit status also acknowledges its files."""
+        if frame.channel == ERROR and self._save_checkpoint is not None:
+            await self._save_checkpoint()
+        try:
+            await self._sync_or_fail()
+        except InternalError as error:
+            if frame.channel == ERROR:
+                return Frame(ERROR, json_codec.dumps(error.status()))
+        return frame
 
     async def _exchange(self, command: Command, body: Object) -> Object:
         """A terminal acknowledges a write by printing. A poll that finds no output needs no sync."""
@@ -101,6 +120,19 @@ class Durability:
                 f"the write cannot be synced to disk ({error.__cause__ or error}); check the disk, "
                 "then run `kubesim stop` and `kubesim start`"
             ) from None
+
+
+class HeldSession(Session):
+    """An end of a session that receives each frame only after `release` has returned it."""
+
+    def __init__(self, session: Session, release: Callable[[Frame], Awaitable[Frame]]) -> None:
+        super().__init__(session.incoming, session.outgoing, session.head)
+        self._release = release
+
+    async def receive(self) -> Frame | None:
+        """The next frame; None once the other end has closed the session."""
+        frame = await super().receive()
+        return None if frame is None else await self._release(frame)
 
 
 def followed_by(command: Command, finish: Callable[[], Awaitable[None]]) -> Command:

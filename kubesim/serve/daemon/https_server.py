@@ -122,6 +122,7 @@ class HttpsServer:
             wrap=self._beside,
             revise=self._revise,
             intercept=partial(self._intercept, server),
+            wrap_session=self._durability.wrap_session,
             audit=self._audit,
             collectors=(self._metrics,),
             sends_probe_warnings=self._sends_probe_warnings,
@@ -176,7 +177,7 @@ class HttpsServer:
                 raise UnauthorizedError("Unauthorized")
             user = self._authenticator.authenticate(credential)
             if shell := SHELL.fullmatch(request.path):
-                return await serve_shell(request, self._cluster, user, shell[1])
+                return await serve_shell(request, self._cluster, user, shell[1], self._durability.wrap_session)
             if tunnel := TUNNEL.fullmatch(request.path):
                 return await serve_tunnel(request, self._cluster, user, f"{tunnel[1]}/{tunnel[2]}", int(tunnel[3]))
             body = await body_of(request, BODY_BYTES_MAX)

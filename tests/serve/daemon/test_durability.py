@@ -17,6 +17,7 @@ import pytest
 
 from kubesim.api.errors import InternalError
 from kubesim.api.resources import CONFIG_MAPS
+from kubesim.api.session import ERROR, STDOUT, session_pair
 from kubesim.api.wire import Request
 from kubesim.etcd import Member
 from kubesim.etcd.messages import PutRequest, RangeRequest
@@ -73,12 +74,16 @@ async def post(running, url, body, **options):
         assert response.ok
 
 
-async def over_https(running, profile):
+def tls_of(profile):
     files = certificates.files_of(profile.folder)
     context = ssl.create_default_context(cafile=files.authority)
     context.load_cert_chain(files.admin, files.admin_key)
+    return context
+
+
+async def over_https(running, profile):
     url = f"https://127.0.0.1:{profile.settings().port}/api/v1/namespaces/default/configmaps"
-    await post(running, url, {"metadata": {"name": "mine"}}, ssl=context)
+    await post(running, url, {"metadata": {"name": "mine"}}, ssl=tls_of(profile))
     return b"/registry/configmaps/default/mine"
 
 
@@ -136,6 +141,31 @@ def test_a_saved_file_and_a_loaded_image_survive(disk: Disk, tmp_path: Path) -> 
 
     _, after = power_failure_after(write, disk, tmp_path, Settings(nodes=("node-1",)))
     assert serve(after, lambda running: running.type("cat mine.yaml")) == "saved"
+
+
+@pytest.mark.parametrize("path", ["kubesim/v1/nodes/node-1/ssh", "api/v1/namespaces/default/pods/mine/exec"])
+def test_what_a_session_has_written_survives(path: str, disk: Disk, tmp_path: Path) -> None:
+    volume = {"name": "host", "hostPath": {"path": "/data"}}
+    container = {"name": "a", "image": "nginx", "volumeMounts": [{"name": "host", "mountPath": "/data"}]}
+    pod = {"metadata": {"name": "mine"}, "spec": {"containers": [container], "volumes": [volume]}}
+
+    async def write(running, profile):
+        server = f"https://127.0.0.1:{profile.settings().port}"
+        await post(running, f"{server}/api/v1/namespaces/default/pods", pod, ssl=tls_of(profile))
+        running.cluster.sim.loop.virtual()
+        await running.cluster.run_for(30)
+        await running.cluster.etcd.put(PutRequest(b"mine", b""))  # As etcdctl in the session would.
+        running.cluster.sim.loop.pace(1.0)
+        query = {"command": ["sh", "-c", "echo saved > /data/mine"], "stdout": "1"}
+        options = {"params": query, "protocols": ["v5.channel.k8s.io"], "ssl": tls_of(profile)}
+        async with aiohttp.ClientSession() as session, session.ws_connect(f"{server}/{path}", **options) as socket:
+            assert b"Success" in [message.data async for message in socket][-1]
+
+    async def read(running):
+        return b"mine" in await keys_of(running), await running.type("kubesim ssh node-1 cat /data/mine")
+
+    _, after = power_failure_after(write, disk, tmp_path, Settings(nodes=("node-1",)))
+    assert serve(after, read) == (True, "saved")
 
 
 @pytest.mark.parametrize(
@@ -210,4 +240,16 @@ async def test_a_write_that_cannot_be_synced_is_never_acknowledged(sim, tmp_path
     for _ in range(2):
         with pytest.raises(InternalError, match="cannot be synced to disk"):
             await durability.send(AsyncMock(), Request("create", CONFIG_MAPS))
+    await member.end()
+
+
+async def test_a_session_that_cannot_be_synced_shows_its_output_and_fails(sim, tmp_path: Path, monkeypatch) -> None:
+    member, durability = started(sim, tmp_path)
+    monkeypatch.setattr(os, "fdatasync", Mock(side_effect=OSError(errno.EIO, "I/O error")), raising=False)
+    client, program = session_pair()
+    client = durability.wrap_session(client)
+    program.send(STDOUT, b"OK")
+    program.send(ERROR, b'{"status": "Success"}')
+    assert await client.receive() == (STDOUT, b"OK")
+    assert b"cannot be synced to disk" in (await client.receive()).data
     await member.end()
