@@ -11,6 +11,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Callable, Iterator
+from threading import Lock
 
 import msgspec
 
@@ -23,6 +24,7 @@ from kubesim.apiserver.crd.conversion import conversion_hook
 from kubesim.apiserver.http.api import SendRequest
 from kubesim.cluster import SimCluster
 from kubesim.serve.profiles.profile import Profile, write_atomically
+from kubesim.sim.blocking_work import off_loop
 
 RESOURCES = (MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS, CUSTOM_RESOURCE_DEFINITIONS)
 PLURALS = frozenset(resource.plural for resource in RESOURCES)
@@ -45,6 +47,7 @@ class HostWebhooks:
         self._log = log
         self._approved: Approvals = {}
         self._has_booted = False
+        self._saving = Lock()  # Concurrent requests save in different threads.
 
     def restore(self, *, is_new: bool) -> None:
         """Reads the approvals of the last run, once the cluster has booted."""
@@ -76,10 +79,10 @@ class HostWebhooks:
         before = server.latest(request.resource, request.name) if request.verb != "create" else None
         response = await ask(request)
         if response.stored is not None:
-            self._approve(request, before, response.stored)
+            await self._approve(request, before, response.stored)
         return response
 
-    def _approve(self, request: Request, before: Stored | None, after: Stored) -> None:
+    async def _approve(self, request: Request, before: Stored | None, after: Stored) -> None:
         """Updates the approvals.
 
         An existing unapproved URL stays unapproved, as controllers write back others' objects.
@@ -95,9 +98,9 @@ class HostWebhooks:
         }
         if approved != known:
             live = {uid_of(stored) for stored in self._objects()}
-            self._approved = {other: urls for other, urls in self._approved.items() if other in live}
-            self._approved[uid] = approved
-            self._save()
+            kept = {other: urls for other, urls in self._approved.items() if other in live}
+            self._approved = {**kept, uid: approved}
+            await off_loop(self._save)
 
     def _objects(self) -> Iterator[Stored]:
         if (server := self._cluster.apiserver) is not None:
@@ -106,7 +109,8 @@ class HostWebhooks:
 
     def _save(self) -> None:
         try:
-            write_atomically(self._file, json_codec.dumps(self._approved), syncs=True)
+            with self._saving:
+                write_atomically(self._file, json_codec.dumps(self._approved), syncs=True)
         except OSError as error:
             self._log("webhook_approvals_not_kept", error=str(error))
 

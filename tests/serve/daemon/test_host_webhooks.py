@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+import threading
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -109,6 +111,15 @@ async def test_only_a_webhook_that_an_operator_wrote_is_called(cluster: SimClust
         await kubectl(shell, "delete validatingwebhookconfiguration w")
         await kubectl(shell, "create -f -", webhook())
         assert not await is_called(operator)
+
+
+async def test_an_approval_is_synced_off_the_event_loop(cluster: SimCluster, profile: Profile, monkeypatch) -> None:
+    threads = set()
+    async with served(cluster, profile) as operator:
+        monkeypatch.setattr(os, "fsync", lambda _: threads.add(threading.current_thread()))
+        await kubectl(operator, "create -f -", webhook())
+    assert threads
+    assert threading.current_thread() not in threads
 
 
 async def test_an_operators_update_keeps_an_approval_but_does_not_grant_one(
