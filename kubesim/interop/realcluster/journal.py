@@ -71,7 +71,7 @@ class Journal:
             return
         if self._owns(existing) or (request.verb == "create" and not request.subresource):
             return  # The API server answers a create request with AlreadyExists.
-        if resource == NODES and Operation(NODE, "restart", name) in self.undo.repairs():
+        if resource == NODES and request.verb == "delete" and Operation(NODE, "restart", name) in self.undo.repairs():
             return  # A stopped node may also be deleted: its kubelet registers it again when the cleanup starts it.
         if resource != NODES or request.verb == "delete":
             raise RefusedWriteError(

@@ -9,11 +9,14 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from kubesim.api.resources import NODES
 from kubesim.api.stored import Stored
+from kubesim.api.wire import Request
 from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.cleanup import is_abandoned, manual_commands
-from kubesim.interop.realcluster.drivers import choose
-from kubesim.interop.realcluster.journal import Undo, read_undo
+from kubesim.interop.realcluster.drivers import Operation, choose
+from kubesim.interop.realcluster.drivers.driver import NODE
+from kubesim.interop.realcluster.journal import Journal, Undo, read_undo
 from kubesim.interop.realcluster.node_repair import NodeBefore, differences, node_before, repair_commands, repair_patch
 
 OURS = {"key": "dedicated", "value": "x", "effect": "NoSchedule"}
@@ -56,6 +59,16 @@ async def test_the_manual_commands_undo_only_the_changes_of_the_run(cluster) -> 
     for command in repair_commands("node-1", before, may_be_new=False):
         await cluster.kubectl(command)
     assert differences(old, node_before(cluster.get("nodes", "node-1").object)) == [("label", "mine")]
+
+
+async def test_the_cordon_and_taint_of_a_stopped_node_are_undone(cluster) -> None:
+    journal = Journal(cluster.client, "default", "minikube")
+    await journal.record(Operation(NODE, "stop", "node-1"))
+    body = cluster.get("nodes", "node-1").object
+    changed = body | {"spec": body["spec"] | {"unschedulable": True, "taints": [OURS]}}
+    await journal.about_to_write(Request("update", NODES, name="node-1", body=changed))
+    assert repair_patch(changed, journal.undo.nodes["node-1"]) == {"spec": {"unschedulable": None, "taints": []}}
+    await journal.about_to_write(Request("delete", NODES, name="node-1"))  # It is not refused.
 
 
 def namespace(**annotations: str) -> dict[str, Any]:
