@@ -12,6 +12,7 @@ Upstream: --service-account-signing-key-file, --cluster-signing-{cert,key}-file;
 from __future__ import annotations
 
 import hashlib
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -48,6 +49,7 @@ class RsaSigner:
     def __init__(self, file: Path) -> None:
         self._file = file
         self._loaded: rsa.RSAPrivateKey | None = None
+        self._unsaved_pem = b""
 
     def key_id(self) -> str:
         """The hash of the public key."""
@@ -85,6 +87,10 @@ class RsaSigner:
     def _key(self) -> rsa.RSAPrivateKey:
         if self._loaded is None:
             self._loaded = self.load() or self._make()
+        if self._unsaved_pem:
+            with suppress(OSError):  # On a full disk, Pods still need tokens. The next use tries again.
+                write_atomically(self._file, self._unsaved_pem, syncs=True)
+                self._unsaved_pem = b""
         return self._loaded
 
     def load(self) -> rsa.RSAPrivateKey | None:
@@ -104,7 +110,7 @@ class RsaSigner:
 
         key = rsa.generate_private_key(EXPONENT, KEY_BITS)
         form = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-        write_atomically(self._file, key.private_bytes(*form), syncs=True)
+        self._unsaved_pem = key.private_bytes(*form)
         return key
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from kubesim.serve.control import full_disk
 from kubesim.serve.daemon.serve import run_service
+from kubesim.serve.daemon.signing import RsaSigner
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import certificates
 from kubesim.serve.profiles.profile import Settings
@@ -48,3 +49,12 @@ def test_a_cluster_that_cannot_store_its_ports_does_not_start(profile, monkeypat
     monkeypatch.setattr("kubesim.serve.profiles.profile.write_atomically", no_space)
     with pytest.raises(ServiceError, match=r"cannot start: the disk of .* is full"):
         run_service(profile, profile.settings(), lambda _: None, io.StringIO())
+
+
+def test_the_first_token_is_signed_and_its_key_is_stored_once_there_is_space(tmp_path, monkeypatch):
+    signer = RsaSigner(tmp_path / "sa.key")
+    with monkeypatch.context() as patch:
+        patch.setattr("kubesim.serve.daemon.signing.write_atomically", no_space)
+        signature = signer.sign(b"token")
+    assert signer.verify(b"token", signature)
+    assert RsaSigner(tmp_path / "sa.key").verify(b"token", signature)
