@@ -95,8 +95,8 @@ def step_findings(a: RecordedRun, b: RecordedRun, rules: Rules) -> Iterator[Find
     for number in range(max(len(a.steps), len(b.steps))):
         (at_a, step_a), (at_b, step_b) = (run.steps[number] if number < len(run.steps) else (0, {}) for run in (a, b))
         about = f"Step/{number}"
-        if not step_a or not step_b:
-            verdict: Verdict = "missing" if step_a else "extra"
+        if number >= min(len(a.steps), len(b.steps)):
+            verdict: Verdict = "missing" if number < len(a.steps) else "extra"
             yield Finding(verdict, "step", number, about, "the step", step_words(step_a), step_words(step_b))
             continue
         verdict = "same" if step_actions(step_a) == step_actions(step_b) else "different"

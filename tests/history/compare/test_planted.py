@@ -7,10 +7,11 @@ from typing import Any
 import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from kubesim.history.compare.findings import Finding
 from kubesim.history.compare.object_histories import object_of
-from kubesim.history.compare.pair import Rules
+from kubesim.history.compare.pair import Rules, step_findings
 from kubesim.history.compare.recorded_run import run_of
 from kubesim.history.compare.runs import Report, compare_runs
 from kubesim.history.recording import Entry
@@ -199,3 +200,9 @@ def test_each_failure_of_a_node_is_measured_from_its_own_last_heartbeat() -> Non
         return lines
 
     assert not compare_runs([run_of(failing_twice(0), "a")], [run_of(failing_twice(9), "b")], Rules()).differences
+
+
+def test_a_step_whose_commands_were_all_skipped_is_not_missing() -> None:
+    empty = replace(source(BUSY[0]).run, steps=((0.0, {}),))
+    assert [each.verdict for each in step_findings(empty, empty, Rules())] == ["same"]
+    assert [each.verdict for each in step_findings(empty, replace(empty, steps=()), Rules())] == ["missing"]
