@@ -19,8 +19,11 @@ TOO_SLOW = "the pull did not finish in time"
 # In the words of containerd, Docker and CRI-O. 401, 403 and 404 are missing: registries use them for unknown images.
 UNAVAILABLE_REGISTRY = re.compile(
     r"toomanyrequests:|too many requests|rate limit|rate exceeded|registry is unavailable"
-    r"|(?:status(?: code)?:?|:) (?:429|50[0234])\b(?![.:/-])"
-    r"|failed to do request|pinging container registry|dial tcp|read tcp|proxyconnect|x509: |: tls: |handshake timeout"
+    r"|(?:status|code|registry|HTTP|:) (?:408|429|50[0234]|52\d)\b(?![.:/-])"
+    # Docker's first request names no image. A proxy's refusal has only the status text.
+    r'|/v2/": |": (?:Forbidden|Proxy Authentication Required|Service Unavailable|Bad Gateway|Gateway Time-?out)'
+    r"|failed to do request|pinging container registry|(?:dial|read|write) (?:tcp|udp)|proxyconnect"
+    r"|x509: |: tls: |handshake timeout|http2: |stream error: "
     rf"|deadline exceeded|request canceled|context canceled|unexpected EOF|: EOF|HTTP response to HTTPS|{TOO_SLOW}",
     re.IGNORECASE,
 )
