@@ -28,6 +28,7 @@ BOOT_SECONDS = 10  # Of a simulated cluster.
 RUNTIMES = ("containerd", "docker", "cri-o")
 TOPOLOGY = "topology.kubernetes.io/"
 CONTROL_PLANE_LABELS = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
+NO_ACTION: Object = {"fault": None, "etcd": None, "registry": []}  # The defaults of these fields of a step.
 
 
 class RealNode(msgspec.Struct, frozen=True):
@@ -169,6 +170,17 @@ def without_skipped_commands(loaded: Loaded, more: Collection[str] = ()) -> Load
     return with_spec(loaded, steps=steps)
 
 
+def without_skipped(loaded: Loaded, replay: Object) -> Loaded:
+    """The scenario without the commands and other actions that the replay with this description skips."""
+    loaded = without_skipped_commands(loaded, replay.get("skippedCommands", ()))
+    skipped = replay.get("skippedActions", {})
+    steps = [
+        step.model_copy(update={name: NO_ACTION[name] for name in skipped.get(str(number), ())})
+        for number, step in enumerate(loaded.scenario.spec.steps)
+    ]
+    return with_spec(loaded, steps=steps)
+
+
 def with_spec(loaded: Loaded, **fields: object) -> Loaded:
     """The scenario with other values for some fields of its spec."""
     spec = loaded.scenario.spec.model_copy(update=fields)
@@ -177,7 +189,7 @@ def with_spec(loaded: Loaded, **fields: object) -> Loaded:
 
 def simulated_counterpart(loaded: Loaded, replay: Object) -> Loaded:
     """The scenario on the cluster that `replay` describes, which is that entry of a real recording's first line."""
-    spec = without_skipped_commands(loaded, replay.get("skippedCommands", ())).scenario.spec
+    spec = without_skipped(loaded, replay).scenario.spec
     changes: Object = {"behavior": "hollow"} if replay.get("hollow") else {}
     if replay.get("nodes"):
         written = spec.cluster.nodes if isinstance(spec.cluster.nodes, list) else []

@@ -77,6 +77,7 @@ class PlannedStep(msgspec.Struct, frozen=True):
     impossible: list[str]
     disrupts: list[str]  # Why it affects the whole cluster.
     impossible_commands: list[str] = []
+    impossible_actions: dict[str, str] = {}  # The step's other impossible fields, each with a description.
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -111,6 +112,12 @@ class Plan(msgspec.Struct, frozen=True):
     def impossible_commands(self) -> list[str]:
         """The kubectl commands that --skip-impossible skips, masked for the recording."""
         return [line for step in self.steps for line in step.impossible_commands]
+
+    @property
+    def left_out(self) -> list[str]:
+        """Describes everything in the steps that --skip-impossible skips."""
+        actions = (text for step in self.steps for text in step.impossible_actions.values())
+        return [*(f"kubectl {line}" for line in self.impossible_commands), *actions]
 
     @property
     def disrupts(self) -> list[str]:
@@ -235,8 +242,10 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int,
             planned.impossible_commands.append(shown)
     if step.registry:
         planned.impossible.append("image registries can only be changed in a simulation")
+        planned.impossible_actions["registry"] = f"registry in step {index}"
     if step.etcd:
         planned.impossible.append("the etcd of a real cluster is never saved or restored")
+        planned.impossible_actions["etcd"] = f"etcd {step.etcd}"
     if step.fault is None:
         return planned
     verb = step.fault.verbs[0]
@@ -259,6 +268,8 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int,
         else:
             planned.acts.append(PlannedFault(operation, commands))
             planned.disrupts.append(f"{operation.text} ({shlex.join(commands[0])})")
+    if not planned.acts:
+        planned.impossible_actions["fault"] = found[0].text if found else f"{verb} in step {index}"
     return planned
 
 

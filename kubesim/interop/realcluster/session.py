@@ -56,7 +56,7 @@ from kubesim.interop.realcluster.fitting import (
     node_spec,
     real_nodes,
     seconds_until_start,
-    without_skipped_commands,
+    without_skipped,
 )
 from kubesim.interop.realcluster.heartbeat import send_heartbeats
 from kubesim.interop.realcluster.interruption import PendingCleanup, never_failing
@@ -222,13 +222,12 @@ class Session:
         With `predict`, each step waits until the cluster has settled, and only the recording can be judged.
         With `needs_verdict`, an expectation that fails after a short stall raises LostConnectionError.
         """
-        impossible = plan.impossible_commands
-        for line in impossible:
-            self._tell(f"left out: kubectl {line}")
+        for action in plan.left_out:
+            self._tell(f"left out: {action}")
 
         async def replay(stage: RealStage, description: Object) -> RunResult:
             played = StagedRun(
-                without_skipped_commands(loaded, impossible), narrate, stage, lambda fault: self.inject(plan, fault),
+                without_skipped(loaded, description), narrate, stage, lambda fault: self.inject(plan, fault),
                 trace_to=trace_to, everything=everything,
             )  # fmt: skip
             played.server = self.version.text
@@ -473,11 +472,14 @@ def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[
         nodes.append(node_spec(node, names.get(node.name, node.name), plan.cpu, cached))
     nodes.sort(key=lambda node: node["name"])
     adaptations = [*plan.warnings, *plan.adaptations]
-    adaptations += [f"`kubectl {line}` is skipped" for line in plan.impossible_commands]
+    adaptations += [f"`{action}` is skipped" for action in plan.left_out]
     return {
         "nodes": nodes,
         "hollow": are_hollow(plan.real_nodes),
         "flags": plan.flags,
         "adaptations": adaptations,
         "skippedCommands": plan.impossible_commands,
+        "skippedActions": {
+            str(step.number): [*step.impossible_actions] for step in plan.steps if step.impossible_actions
+        },
     }

@@ -289,3 +289,12 @@ async def test_a_recording_needs_permission_for_every_kind_that_it_watches(targe
             await namespace_recording.attach(
                 sim, target.access, "default", print, sim.loop.create_future(), seconds=1, any_version=False
             )
+
+
+@pytest.mark.parametrize("action", [{"fault": {"crash": "node-2"}}, {"registry": {"down": "quay.io"}}])
+def test_a_comparison_skips_impossible_faults_on_both_sides(tmp_path, action) -> None:
+    loaded = Target(None, tmp_path).scenario({"kubectl": "get pods"}, action)
+    plan = make_plan(loaded, choose("none", Target.access), {}, 3)
+    first, second = simulated_counterpart(loaded, session.describe_replay(plan, {}, [])).scenario.spec.steps
+    assert (first.kubectl, second.fault, second.registry) == (["get pods"], None, [])
+    assert len(plan.left_out) == 1
