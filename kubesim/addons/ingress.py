@@ -239,7 +239,9 @@ class IngressController(Controller):
             "x-forwarded-port": str(connection.port), "x-forwarded-proto": scheme, "x-forwarded-scheme": scheme,
             "x-real-ip": connection.source, "x-scheme": scheme,
         }  # fmt: skip
-        passed = HttpCall(call.method, path, headers, call.body, tls=route.backend_tls)
+        passed = HttpCall(
+            call.method, path, headers, call.body, tls=route.backend_tls, chain=call.chain, is_probe=call.is_probe
+        )
         reply, unanswered = await self._pass_on(pod, connection, route, passed, endpoint)
         return msgspec.structs.replace(reply, route=msgspec.structs.replace(taken, reply=unanswered))
 

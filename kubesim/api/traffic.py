@@ -10,8 +10,9 @@ deadline.
 
 from __future__ import annotations
 
+from asyncio import CancelledError
 from collections.abc import Callable
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -53,6 +54,8 @@ AT_NETWORK = "network"  # It was lost between two machines.
 AT_INGRESS = "ingress"
 AT_API_SERVER = "apiserver"
 AT_POD = "pod"  # A Pod or a port of a node.
+AT_CALLER = "caller"  # A server did not make a call, because its calls would never end.
+LOOP_DETECTED = 508  # The HTTP status of such a call.
 
 
 def kernel_of(node: str) -> str:
@@ -70,6 +73,13 @@ def program_of(namespace: str, pod: str) -> str:
     return f"program/{namespace}/{pod}"
 
 
+class CallChain(NamedTuple):
+    """The calls that servers have made for one request of a client."""
+
+    waiting: tuple[object, ...]  # Identifies each call that waits for its response, the earliest first.
+    total: list[int]  # The number of all calls, which every tier shares.
+
+
 class HttpCall(msgspec.Struct, frozen=True):
     """An HTTP request, with header names in lower case.
 
@@ -85,6 +95,9 @@ class HttpCall(msgspec.Struct, frozen=True):
     tls: bool = False
     server_name: str = ""  # The requested host name (SNI), for a server with several certificates.
     check: Callable[[str], str] | None = None
+    chain: CallChain | None = None  # Set if a server sends it while it handles a request.
+    is_probe: bool = False  # Whether a probe has caused it, so that the server makes no `calls`.
+    needs_only_server: bool = False  # Whether a response such as 404 counts as an open connection.
 
     def distrust(self, certificates: str) -> str:
         """Why the client rejects a server with these certificates; "" if it accepts it."""
@@ -158,6 +171,15 @@ class IngressRoute(msgspec.Struct, frozen=True):
     rule: str = ""  # Its host and path.
 
 
+class FailedCall(NamedTuple):
+    """A connection or lookup that failed while the Pod `pod` ("namespace/name") on `node` handled a request."""
+
+    node: str
+    pod: str
+    request: Connection | Name
+    result: Reply | Addresses
+
+
 class Reply(msgspec.Struct, frozen=True):
     """The outcome of a connection, and the address that answered."""
 
@@ -179,6 +201,19 @@ class Reply(msgspec.Struct, frozen=True):
     hop: str = AT_POD  # Where it ended.
     service: str = ""  # For a failure: "namespace/name" of the Service whose rules matched.
     route: IngressRoute | None = None
+    failed_call: FailedCall | None = None  # Why the server responded with an error, or did not respond in time.
+    call_seconds: float = 0.0  # How long the server waited for its calls.
+
+
+def attach_reply(error: CancelledError, reply: Reply) -> None:
+    """Tells a client that has stopped waiting how far its connection got."""
+    error.args = (*error.args, reply)
+
+
+def attached_reply(error: BaseException | None) -> Reply | None:
+    """The latest reply that `attach_reply` has added to an error, if any."""
+    last = error.args[-1] if error is not None and error.args else None
+    return last if isinstance(last, Reply) else None
 
 
 class Name(msgspec.Struct, frozen=True):

@@ -6,6 +6,8 @@ from typing import Literal
 
 import msgspec
 
+from kubesim.containers.call_targets import parse_call
+
 MINIMUM_PERIOD_SECONDS = 0.1  # Every line up to the current time is computed when the log is read.
 DESCRIBED_CPU_MILLI = 10  # The default of a behaviour that a user writes.
 IDLE_CPU_MILLI = 1  # For all other programs. Real idle servers use less, which the metrics API rounds up to 1m.
@@ -47,6 +49,11 @@ class Answer(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=
     every: int = 1  # Applies to every nth request, for intermittent errors.
     from_request: int = 1  # Applies from this request on.
     delay_seconds: float = 0.0  # How long the server takes to send it, also to a probe.
+    calls: tuple[str, ...] | None = None  # None: those of the behaviour.
+
+    def __post_init__(self) -> None:
+        for entry in self.calls or ():
+            parse_call(entry)
 
 
 class Dependency(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
@@ -105,6 +112,7 @@ class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fiel
     processes: int = 1
     processes_per_second: float = 0.0  # Simulates a fork bomb.
     http: tuple[Answer, ...] = ()  # HTTP responses; if empty, those of the image.
+    calls: tuple[str, ...] | None = None  # What it calls before each HTTP response; see `calls.py`.
     depends_on: tuple[Dependency, ...] = ()
     log: tuple[LogLine, ...] = ()
     has_trap: bool = False  # Its script has a SIGTERM trap that must be run.
@@ -117,6 +125,13 @@ class Behaviour(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fiel
                 raise ValueError(f"{camel} must not be negative")
         if not (0 <= self.exit_code <= 255 and 0 <= self.stop_exit_code <= 255):
             raise ValueError("an exit code must be between 0 and 255")
+        for entry in self.calls or ():
+            parse_call(entry)
+
+    @property
+    def has_only_calls(self) -> bool:
+        """Whether it sets nothing but `calls`, so that the container is otherwise what it would be without it."""
+        return self.calls is not None and self == Behaviour(calls=self.calls)
 
     def exits_by_itself(self, attempt: int) -> bool:
         """Whether instance number `attempt` (from 0) exits without being stopped."""

@@ -87,8 +87,14 @@ class Container(msgspec.Struct):
     ends: bool = False  # Whether it is expected to exit: in a Job, an init container or a hook.
     explains_empty_log: bool = False  # Whether to log a notice if its program is not simulated.
     programs: Callable[[], Programs] = dict  # Its programs that are connected to the simulation, such as etcdctl.
+    calls: tuple[str, ...] = ()  # What it calls before an HTTP response, unless that response has `calls`.
     lacks: str = ""  # The Service that it needs and cannot reach.
     pod_limits: Mapping[str, str | float] = {}  # These apply where the container has no limit.
+
+    @property
+    def makes_calls(self) -> bool:
+        """Whether any of its HTTP responses needs a call."""
+        return bool(self.calls) or any(answer.calls for answer in self.behaviour.http)
 
     def limit(self, resource: str) -> int | None:
         """The container's limit, or else the Pod's, in millicores or bytes; None if there is no limit."""

@@ -268,7 +268,7 @@ def custom_image(behaviour: Behaviour) -> KnownImage | None:
     like = known_image(config.like, DESCRIBED_CPU_MILLI) or KnownImage(size_mb=10, base="debian")
     said = {name: value for name, value in msgspec.structs.asdict(config).items() if value is not None}
     programs = (*like.programs, *said.pop("programs"), *(config.entrypoint or config.cmd or ())[:1])
-    does = msgspec.structs.replace(behaviour, image=None, http=(), log=())
+    does = msgspec.structs.replace(behaviour, image=None, http=(), log=(), calls=None)
     if config.entrypoint or config.cmd or behaviour.http:  # It runs a different program than `like`.
         like = KnownImage(size_mb=like.size_mb, base=like.base, user=like.user, working_dir=like.working_dir)
     if config.needs:

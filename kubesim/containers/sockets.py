@@ -9,7 +9,9 @@ from __future__ import annotations
 import asyncio
 from typing import Protocol
 
-from kubesim.api.traffic import LOST, Addresses, Connection, Name, Reply, containers_on, kernel_of
+from msgspec.structs import replace
+
+from kubesim.api.traffic import LOST, Addresses, Connection, HttpCall, Name, Reply, containers_on, kernel_of
 from kubesim.containers.program import Dial, Lookup
 from kubesim.sim import Network
 
@@ -52,10 +54,13 @@ class Sockets:
                     wanted.name, wanted.source, wanted.namespace, type=wanted.type, asks_cluster=wanted.asks_cluster,
                     server=wanted.server, searches=wanted.searches, dots=wanted.dots, is_query=wanted.is_query,
                 )  # fmt: skip
-                found: Addresses = await self._network.request(self._node, kernel_of(self._node), question)
-                return found
+                return await self._ask(question)
         except TimeoutError:
             return Addresses(reason="timeout")
+
+    async def _ask(self, question: Name) -> Addresses:
+        found: Addresses = await self._network.request(self._node, kernel_of(self._node), question)
+        return found
 
     async def _dial(self, wanted: Dial) -> Reply:
         connection = Connection(
@@ -64,9 +69,25 @@ class Sockets:
         limit = wanted.seconds or CONNECT_SECONDS
         try:
             async with asyncio.timeout(limit):
-                reply: Reply = await self._network.request(self._node, kernel_of(self._node), connection)
-                if reply.outcome == LOST:
-                    await asyncio.sleep(limit)  # The sender is not notified of a lost packet.
-                return reply
+                return await self._send(connection, limit)
         except TimeoutError:
             return Reply(LOST, reason="timeout", address=wanted.address, port=wanted.port)
+
+    async def _send(self, connection: Connection, seconds: float) -> Reply:
+        reply = await self._request_kernel(connection)
+        if reply.outcome == LOST:
+            await asyncio.sleep(seconds)  # The sender is not notified of a lost packet.
+        return reply
+
+    async def _request_kernel(self, connection: Connection) -> Reply:
+        reply: Reply = await self._network.request(self._node, kernel_of(self._node), connection)
+        return reply
+
+
+class ProbeSockets(Sockets):
+    """The network access of probes. The servers that they reach make no `calls`."""
+
+    async def _send(self, connection: Connection, seconds: float) -> Reply:
+        if isinstance(connection.data, HttpCall):
+            connection = replace(connection, data=replace(connection.data, is_probe=True))
+        return await super()._send(connection, seconds)

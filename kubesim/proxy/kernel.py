@@ -46,6 +46,8 @@ from kubesim.api.traffic import (
     HttpCall,
     Name,
     Reply,
+    attach_reply,
+    attached_reply,
     containers_on,
     kernel_of,
 )
@@ -210,9 +212,10 @@ class Kernel:
         began_ns = self._sim.clock.now_ns()
         try:
             reply = await (self._apply_and_count if is_counted else self._apply)(connection, verdict)
-        except asyncio.CancelledError:  # The client has stopped waiting.
+        except asyncio.CancelledError as error:  # The client has stopped waiting.
+            reply = self._timed_out(connection, verdict, attached_reply(error))
+            attach_reply(error, reply)
             if sender and self._sim.clock.now_ns() - began_ns >= SHORTEST_TIMEOUT_NS:
-                reply = self._timed_out(connection, verdict)
                 self._shared.attempts.note_connection(sender, connection, reply, entry=self.name)
             raise
         if service and not reply.service and is_failure(reply):
@@ -233,13 +236,20 @@ class Kernel:
         )
         return msgspec.structs.replace(reply, notice=notice)
 
-    def _timed_out(self, connection: Connection, verdict: Verdict) -> Reply:
+    def _timed_out(self, connection: Connection, verdict: Verdict, further: Reply | None) -> Reply:
+        """The outcome for a client that has stopped waiting. `further` is what a later hop has reported."""
         service = verdict.service.partition(":")[0]
         node = self.routes.node_of(verdict.address)
-        return Reply(
+        reply = Reply(
             LOST, source=connection.source, address=verdict.address, port=verdict.port, node=node, hop=AT_NETWORK,
             service=service,
         )  # fmt: skip
+        if further is None or (call := further.failed_call) is None:
+            return reply
+        namespace, _, pod = call.pod.partition("/")
+        return msgspec.structs.replace(
+            reply, hop=AT_POD, node=call.node, namespace=namespace, pod=pod, failed_call=call
+        )
 
     def _is_localhost_node_port(self, connection: Connection) -> bool:
         """Only in iptables mode does a node serve its node ports on 127.0.0.1 too."""

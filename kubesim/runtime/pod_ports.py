@@ -36,6 +36,7 @@ from kubesim.containers.server_notices import protocol_notice, undeclared_port_n
 from kubesim.containers.sockets import Sockets
 from kubesim.containers.web_servers import Page
 from kubesim.runtime.cri import Container, ContainerState
+from kubesim.runtime.handler_sockets import HandlerSockets
 from kubesim.runtime.http_handler import answer_http, page_for
 from kubesim.runtime.program_runner import run_program
 from kubesim.runtime.request_queue import Handling
@@ -50,6 +51,7 @@ NO_HTTP = (
 
 LOOPBACK = "127.0.0.1"
 ANY_ADDRESS = "0.0.0.0"
+NOT_IMPLEMENTED = 501  # The server works, but not for this method.
 EXITED_FIRST = "the program exited before it responded"
 
 
@@ -104,7 +106,7 @@ class PodPorts:
         """Returns the reply after the program's latency. If the program exits first, the connection is reset."""
         seconds = container.behaviour.answer_seconds
         if container.behaviour.request_cpu_milliseconds:  # The time in the queue is part of the latency.
-            seconds -= self._sim.clock.now() - began
+            seconds -= self._sim.clock.now() - began - reply.call_seconds
         if seconds <= 0 or connection.probing or reply.outcome != ANSWERED:
             return reply
         await asyncio.sleep(seconds)
@@ -195,16 +197,20 @@ class PodPorts:
         if handling is Handling.ABORTED:
             return self._without(connection, RESET, EXITED_FIRST)
         request = HttpRequest(asked.method, asked.path, asked.headers, connection.source, asked.body)
+        sockets = HandlerSockets(self._sim.network, self._node, "/".join(self._name(uid)), connection)
         answer = await answer_http(
-            self._sim.clock, self._runtime, container, handler, request, self._sockets, probing=connection.probing
-        )
+            self._sim.clock, self._runtime, container, handler, request, sockets,
+            port=connection.port, probing=connection.probing, makes_calls=not asked.is_probe,
+        )  # fmt: skip
         if answer is None and container.state is ContainerState.RUNNING:
             return self._without(connection, LOST, "the program accepted the request but never responds")
         if answer is None:
             return self._without(connection, RESET, EXITED_FIRST)
+        if asked.needs_only_server and (400 <= answer.code < 500 or answer.code == NOT_IMPLEMENTED):
+            return self._reply(connection, uid, container, CONNECTED)
         return self._reply(
             connection, uid, container, ANSWERED, code=answer.code, headers=answer.headers, body=answer.body,
-            certificates=certificates,
+            certificates=certificates, failed_call=sockets.cause_of(answer.code), call_seconds=sockets.seconds,
         )  # fmt: skip
 
     def _reply(self, connection: Connection, uid: str, container: Container, outcome: str, **more: Any) -> Reply:

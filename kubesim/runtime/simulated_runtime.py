@@ -26,7 +26,7 @@ from kubesim.containers.profile import Profile
 from kubesim.containers.program import Dial, Lookup
 from kubesim.containers.running_container import RunningContainer
 from kubesim.containers.server_notices import protocol_notice
-from kubesim.containers.sockets import Sockets
+from kubesim.containers.sockets import ProbeSockets, Sockets
 from kubesim.containers.web_servers import Response
 from kubesim.runtime.cluster_view import ClusterView
 from kubesim.runtime.cri import (
@@ -88,6 +88,7 @@ class SimulatedRuntime(RuntimeService):
             disk_bytes=disk_bytes, disks=disks, cpu_milli=cpu_milli,
         )  # fmt: skip
         self._sockets = Sockets(sim.network, node)
+        self._probe_sockets = ProbeSockets(sim.network, node)
         self._environment_of: EnvironmentOf | None = None
         self._cluster: ClusterView | None = None
         self._streaming = StreamingServer(sim.clock, self, self._sockets)
@@ -119,7 +120,7 @@ class SimulatedRuntime(RuntimeService):
             return None
         inside = self.running_container(container)
         inside.files.saw_volume = False
-        played = run_exec_probe(inside, container, words, self._sockets)
+        played = run_exec_probe(inside, container, words, self._probe_sockets)
         if inside.files.saw_volume:  # Refresh the volumes, so that the next probe sees changes.
             self._sim.loop.create_task(self.refresh(container.pod_uid), name=f"volumes/{container.name}")
         return played
@@ -177,7 +178,7 @@ class SimulatedRuntime(RuntimeService):
         return response if isinstance(response, HttpAnswer) else partial(self._wait_for, inside.container, response)
 
     async def _wait_for(self, container: Container, response: Response) -> HttpAnswer:
-        answer = await finish_response(self._sim.clock, self, container, response, self._sockets)
+        answer = await finish_response(self._sim.clock, self, container, response, self._probe_sockets)
         if answer is None and container.state is ContainerState.RUNNING:
             await asyncio.Event().wait()  # The server never responds, so the probe times out.
         return answer or REFUSED
@@ -193,7 +194,7 @@ class SimulatedRuntime(RuntimeService):
         if lookup.found is None or not lookup.found.addresses:
             return HttpAnswer(NO_HOST_STATUS, {}, b"")
         dial = Dial(LOOPBACK, lookup.found.addresses[0], port, data=call)
-        await self._sockets.perform(dial)
+        await self._probe_sockets.perform(dial)
         reply = dial.reply
         if reply is None or reply.outcome not in (ANSWERED, CONNECTED, NO_TLS):
             return REFUSED
@@ -398,7 +399,7 @@ class SimulatedRuntime(RuntimeService):
             await asyncio.sleep(seconds)
         if found[0].state is not ContainerState.RUNNING:
             return None
-        return await answer_http(self._sim.clock, self, *found, request, self._sockets)
+        return await answer_http(self._sim.clock, self, *found, request, self._sockets, port=port)
 
     async def send_http(self, container: Container, port: int, request: HttpRequest) -> bool:
         """Sends a request to one container and ignores the response; False if the connection is refused."""
@@ -407,7 +408,7 @@ class SimulatedRuntime(RuntimeService):
         if inside.listens(port) and inside.binds_to_loopback(port):
             return False
         if (page := inside.page(port)) is not None:
-            await answer_http(self._sim.clock, self, container, page, request, self._sockets)
+            await answer_http(self._sim.clock, self, container, page, request, self._sockets, port=port)
             return True
         return inside.listens(port)
 
@@ -437,7 +438,8 @@ class SimulatedRuntime(RuntimeService):
         """Updates the volume content of a Pod's containers that read it, or with `everything` of all containers."""
         now_ns = self._sim.clock.now_ns()
         for container in self.pod_status(pod_uid).running():
-            if self._environment_of is None or not (everything or container.is_live or reads_volumes(container)):
+            needs_environment = container.is_live or container.makes_calls or reads_volumes(container)
+            if self._environment_of is None or not (everything or needs_environment):
                 continue
             inside = self.running_container(container)
             is_fixed = inside.environment is not None and not inside.environment.is_changing

@@ -35,6 +35,7 @@ class HttpAnswer(Model):
     port: int | None = Field(None, description="The port; default: all ports.")
     every: int = Field(1, ge=1, description="Applies only to every Nth request, for intermittent errors.")
     delay: Seconds = Field(0, description="The response takes this long, also for a probe. `1h` simulates a hang.")
+    calls: list[str] | None = Field(None, description="What it calls before this response; default: the container's.")
 
 
 class OutputLine(Model):
@@ -116,6 +117,11 @@ class ContainerBehavior(Model):
     disk_volume: str = Field("", description="The emptyDir volume to write to; default: the writable layer.")
     forks: float = Field(0, ge=0, description="Processes started per second; they never exit.")
     http: list[HttpAnswer] = Field(default=[], description="HTTP responses; default: those of the image.")
+    calls: list[str] | None = Field(
+        None,
+        description="What it calls before each HTTP response, in order: URLs or `NAME:PORT`. If a call fails, the "
+        "response is an error. Probes make no calls.",
+    )
     log: list[OutputLine] = Field(default=[], description="Log output; default: that of the image.")
     needs: list[Needs] = Field(default=[], description="Services that it depends on.")
     image: ImageRow | None = Field(

@@ -52,6 +52,7 @@ class SavedContainer(msgspec.Struct, frozen=True):
     is_assumed_healthy: bool
     ends: bool
     explains_empty_log: bool
+    calls: tuple[str, ...] = ()
 
 
 class SavedPod(msgspec.Struct, frozen=True, omit_defaults=True):
