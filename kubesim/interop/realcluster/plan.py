@@ -43,6 +43,7 @@ from kubesim.kubectl import parse_command
 from kubesim.kubectl.command import Command
 from kubesim.lessons.scenario import Loaded
 from kubesim.lessons.scenario.nodes import node_names
+from kubesim.lessons.scenario.pod_nodes import pod_reference
 from kubesim.lessons.scenario.schema import Step
 from kubesim.phrases import pluralize
 from kubesim.presentation.picture.entries import total_requests
@@ -250,7 +251,12 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int,
         return planned
     verb = step.fault.verbs[0]
     found = operations(step.fault)
-    if found is None:
+    if any(map(pod_reference, step.fault.names)):
+        planned.impossible.append(
+            f"the fault {verb} names the node of a Pod, but a replay must know its nodes before it starts; "
+            "name a node, and select it with a nodeSelector"
+        )
+    elif found is None:
         planned.impossible.append(
             f"the fault {verb} of {getattr(step.fault, verb)} cannot be injected into a real cluster"
         )

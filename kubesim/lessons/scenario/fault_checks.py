@@ -12,6 +12,7 @@ from kubesim.defaults import SHARED_STORAGE, STORAGE_CLASS, STORAGE_PROVISIONER
 from kubesim.lessons.scenario.defaults import settings_of
 from kubesim.lessons.scenario.faults import is_zero
 from kubesim.lessons.scenario.nodes import node_names
+from kubesim.lessons.scenario.pod_nodes import on_node, pod_reference
 from kubesim.lessons.scenario.schema import ClusterSpec, Fault, Scenario
 from kubesim.sim.fault_effects import check_effect, check_only
 from kubesim.sim.fault_targets import NETWORK_AGENTS, Targets
@@ -21,7 +22,7 @@ WATCHERS_ON_NODES = tuple(f"{program}/" for program in ("kubelet", *NETWORK_AGEN
 
 
 def check_fault(scenario: Scenario, fault: Fault, applied: Callable[[], Sequence[Object]]) -> None:
-    """Raises UnknownTargetError for an invalid fault, or its subclass NoEffectError.
+    """Raises UnknownTargetError for an invalid fault, its subclass NoEffectError, or PodNodeError.
 
     `applied` returns the objects that the steps apply. They can add a kind, or install metrics-server.
     """
@@ -30,16 +31,18 @@ def check_fault(scenario: Scenario, fault: Fault, applied: Callable[[], Sequence
         known = known._replace(late_addons={*known.late_addons, METRICS_SERVER})
     verb = fault.verbs[0]
     may_add_nodes = "cluster-autoscaler" in scenario.spec.cluster.addons
-    for name in fault.names:
+    any_node = next(iter(node_names(scenario)), "")
+    names = tuple(on_node(name, any_node) if pod_reference(name) else name for name in fault.names)
+    for name in names:
         if not (fault.only and may_add_nodes and name.startswith(WATCHERS_ON_NODES)):
             known.check(verb, name)
-    if not is_zero(fault):
+    if not is_zero(fault) and names == fault.names:
         check_effect(known, verb, fault.names)
     if fault.only:
         plurals = {each.plural for each in SERVED}
         if fault.only not in plurals:
             plurals.update(name for each in applied() if isinstance(name := field(each, "spec.names.plural"), str))
-        check_only(known, fault.names[0], fault.only, plurals)
+        check_only(known, names[0], fault.only, plurals)
 
 
 def targets(scenario: Scenario) -> Targets:
