@@ -17,6 +17,7 @@ from kubesim.containers.commands import SHELLS, simple_commands, simple_words
 from kubesim.containers.known_images import known_image
 from kubesim.interop.compose.interpolation import read_env_file
 from kubesim.interop.compose.objects.build import build_command
+from kubesim.interop.compose.objects.calls import with_calls
 from kubesim.interop.compose.objects.context import Context, dns_name, manifest, non_empty
 from kubesim.interop.compose.objects.losses import INIT_CONTAINER, report_project_losses, report_service_losses
 from kubesim.interop.compose.objects.placement import strategy_of
@@ -92,6 +93,7 @@ def convert(project: ComposeProject) -> Conversion:
         if service.healthcheck is not None and READS_AN_ANSWER.search(" ".join(service.healthcheck.test)):
             context.say(name, MADE_UP_ANSWER)
         objects += [workload(context, name, objects), *services_of(context, name)]
+    objects = with_calls(context, objects)
     commands = tuple(port_forwards(context))
     return Conversion([*objects, *network_policies(context)], context.notes, commands)
 
