@@ -10,7 +10,7 @@ that mypy catches misspelled fields. `stored.object` is for building the object 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubesim.api import json_codec
 from kubesim.api.views.base import read
@@ -18,6 +18,10 @@ from kubesim.api.views.meta import ObjectMeta
 
 View = TypeVar("View")
 Object = dict[str, Any]
+
+
+class NotADictError(TypeError):
+    """A `Stored` was used in place of its `object`. That is always a mistake of the caller."""
 
 
 class Stored:
@@ -78,6 +82,11 @@ class Stored:
             found = derived[make] = make(self)
         typed: View = found
         return typed
+
+    if not TYPE_CHECKING:  # A type checker must still reject a subscript.
+
+        def __getitem__(self, key):
+            raise NotADictError(f"a Stored is not a dict; its fields are in .object, as in stored.object[{key!r}]")
 
     def __repr__(self) -> str:
         return f"<Stored {self.object.get('kind', '')} {self.key} @{self.revision}>"

@@ -6,6 +6,7 @@ import sys
 import traceback
 from collections.abc import Collection
 
+from kubesim.api.stored import NotADictError
 from kubesim.kubectl import ManifestError
 from kubesim.private_names import UnsupportedVersionError
 from kubesim.sim.tasks import origin_of
@@ -84,6 +85,8 @@ def is_raised_in_kubesim(error: BaseException) -> bool:
     frames = traceback.walk_tb(error.__traceback__)
     packages = (frame.f_globals.get("__name__", "").partition(".")[0] for frame, _ in frames)
     callers = [name for name in packages if name not in sys.stdlib_module_names and name not in PARSERS]
+    if isinstance(error, NotADictError):
+        callers.pop()  # `Stored` only words the error.
     if callers[-1:] != ["kubesim"] or isinstance(error, TimeoutError) or str(error).startswith(BROKEN_INVARIANTS):
         return False
     is_rejection = isinstance(error, LookupError | TypeError | ValueError | ManifestError | SimulatorError)

@@ -22,7 +22,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, RESOURCES
 from kubesim.api.schema import Node, Schema
 from kubesim.api.schema.node import ANY, MAP
-from kubesim.api.stored import Object
+from kubesim.api.stored import NotADictError, Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import parse_command, parse_words
@@ -45,6 +45,8 @@ Fields = dict[str, set[str]]  # By the name of a field, the keys that it can con
 def is_error_in_test(error: BaseException, definitions: Iterable[Object] = ()) -> bool:
     """Whether code outside kubesim has a programming error. `definitions` are the CustomResourceDefinitions."""
     frames = [each for each in walk_tb(error.__traceback__) if _package_of(each[0]) not in sys.stdlib_module_names]
+    if isinstance(error, NotADictError):
+        frames.pop()  # That of `Stored`, which only words the error.
     if not frames or _package_of(frames[-1][0]) == "kubesim":
         return False
     frame, line = frames[-1]

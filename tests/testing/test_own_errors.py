@@ -5,6 +5,7 @@ import pytest
 from kubesim.api.errors import ApiError
 from kubesim.api.stored import Stored
 from kubesim.kubectl import KubectlError
+from kubesim.testing.errors import is_counterexample, is_raised_in_kubesim
 from kubesim.testing.own_errors import is_error_in_test, is_mistyped_command
 
 POD = Stored(1, {"metadata": {"name": "web", "labels": {}}, "spec": {"containers": [{}]}, "status": {}})
@@ -95,3 +96,10 @@ async def test_a_mistyped_command_is_the_tests_own_error_but_a_refused_one_is_no
             with pytest.raises((KubectlError, ApiError)) as failure:
                 await kubectl(line)
             assert is_mistyped_command(failure.value) == is_mistyped, line
+
+
+def test_a_subscript_of_a_stored_object_names_the_attribute_to_use():
+    error = error_of(lambda: POD["status"])
+    assert "stored.object['status']" in str(error)
+    assert not is_raised_in_kubesim(error)
+    assert not is_counterexample(error)
