@@ -80,3 +80,8 @@ def test_the_pages_find_the_same_results_as_the_command(index: Index) -> None:
         console.log(JSON.stringify(queries.map((query) => search(index, query))));"""
     output = subprocess.check_output(["node", "--input-type=module"], input=script.encode(), timeout=60)
     assert msgspec.json.decode(output, type=list[list[Result]]) == [search(index, query) for query in queries]
+
+
+@pytest.mark.parametrize("framework", ["flask", "Django", "express", "node.js", "nodejs", "spring", "rails"])
+def test_a_framework_finds_the_pages_about_a_users_application(index: Index, framework: str) -> None:
+    assert {result.target for result in search(index, framework)[:4]} >= {"containers", "reference/compose"}

@@ -32,6 +32,7 @@ EVERYDAY_WORDS = {
     "failure": "broken dead die dies died down",
     "fidelity": "accurate realistic supported unsupported limitation",
     "first": "beginner introduction intro basics tutorial quickstart",
+    "flask": "django fastapi express nodejs nestjs react spring springboot rails laravel dotnet",  # Any framework.
     "forbidden": "denied unauthorized",
     "grade": "autograder mark score assess",
     "ingress": "expose domain",
