@@ -11,6 +11,7 @@ from kubesim.kubectl.manifests import ManifestError, parse_manifests, read_text
 from kubesim.lessons.scenario.defaults import FINDING_ABOUT
 from kubesim.system.processes import quote_path
 
+TEST_APP = "| kubesim test app -"
 SUFFIXES = (".yaml", ".yml", ".json")
 API_VERSION = re.compile(r'apiVersion"?\s*:')
 # A directory with one of these files has to be rendered first, by this command.
@@ -29,17 +30,18 @@ HELM_PROGRESS = re.compile(
 )
 
 
-def read_application(paths: Sequence[Path], ignored: Path | None = None) -> list[Object]:
+def read_application(paths: Sequence[Path], ignored: Path | None = None, *, piped_to: str = TEST_APP) -> list[Object]:
     """Reads the objects of files and directories, in order. `-` is standard input.
 
-    Saved findings, and baselines with the name of `ignored`, are left out of directories.
+    Saved findings, and baselines with the name of `ignored`, are left out of directories. `piped_to` ends the
+    suggested command for a directory that has to be rendered.
 
     Raises:
         ManifestError: A file is unreadable or invalid, or a path has no objects. The message says what to do.
     """
     objects: list[Object] = []
     for path in paths:
-        files = [file for file in _manifest_files(path) if file == path or not _is_baseline(file, ignored)]
+        files = [file for file in _manifest_files(path, piped_to) if file == path or not _is_baseline(file, ignored)]
         found = [obj for file in files for obj in _read_file(file)]
         if not found and str(path) == "-":
             raise ManifestError("standard input has no Kubernetes objects; check the command before the pipe")
@@ -49,7 +51,7 @@ def read_application(paths: Sequence[Path], ignored: Path | None = None) -> list
     return objects
 
 
-def _manifest_files(path: Path) -> list[Path]:
+def _manifest_files(path: Path, piped_to: str) -> list[Path]:
     """The file itself, or the manifests in a directory and its subdirectories, except for hidden ones."""
     if str(path) == "-" or not path.is_dir():
         files = [path]
@@ -60,7 +62,7 @@ def _manifest_files(path: Path) -> list[Path]:
         files = [file for file in files if not any(map(file.is_relative_to, saved))]
     for file in sorted(files, key=lambda each: len(each.parts)):
         if renderer := RENDERERS.get(file.name):
-            command = f"{renderer} {quote_path(file.parent)} | kubesim test app -"
+            command = f"{renderer} {quote_path(file.parent)} {piped_to}"
             raise ManifestError(f"{file.parent} has a {file.name} and must be rendered first: {command}")
     return files
 

@@ -47,6 +47,7 @@ Created {file}. Edit it, and then:
       lists the results of all settings, from which you choose the goals
 
 `kubesim manual experiments` shows the guide."""
+APPLICATION_GUIDE = "\n`kubesim manual own-application` shows the guide."
 EXERCISE_COMMANDS = "{file}: edit it; `kubesim exercise test {directory}` tests it"
 COURSE_COMMANDS = """\
 Created {file}. Edit it, and then:
@@ -97,6 +98,12 @@ def from_option(kinds: str) -> Callable[[Command], Command]:
     return click.option("--from", "source", metavar="NAME", help=f"Start from a copy of this built-in {kinds}.")
 
 
+def application_option(kind: str) -> Callable[[Command], Command]:
+    """Adds a --from that also takes an application."""
+    text = f"Write it about the application in this Compose file or these manifests, or copy this built-in {kind}."
+    return click.option("--from", "source", metavar="PATH|NAME", help=text)
+
+
 @new.command()
 @folder_argument
 @from_option("course")
@@ -134,13 +141,16 @@ def exercise(folder: Path, source: str | None) -> None:
 
 @new.command()
 @folder_argument
-@from_option("lesson")
+@application_option("lesson")
 def scenario(folder: Path, source: str | None) -> None:
     """Create a lesson: timed steps, stops that explain them, a question and an expectation.
+
+    With a Compose file, or a file or directory of manifests, the lesson is about a node failure in that application.
 
     \b
     Example:
       kubesim new scenario my-lesson
+      kubesim new scenario shop --from docker-compose.yml
       kubesim new scenario power-cut --from node-failure
     """
     create_step(folder, "lesson", source, lesson_files, LESSON_COMMANDS)
@@ -148,13 +158,16 @@ def scenario(folder: Path, source: str | None) -> None:
 
 @new.command()
 @folder_argument
-@from_option("experiment")
+@application_option("experiment")
 def experiment(folder: Path, source: str | None) -> None:
     """Create an experiment: settings that a student changes until the measurements meet their goals.
+
+    With a Compose file, or a file or directory of manifests, the experiment scales that application under load.
 
     \b
     Example:
       kubesim new experiment drain-budget
+      kubesim new experiment rush --from docker-compose.yml
       kubesim new experiment my-timers --from failure-timers
     """
     create_step(folder, "experiment", source, experiment_files, EXPERIMENT_COMMANDS)
@@ -163,13 +176,18 @@ def experiment(folder: Path, source: str | None) -> None:
 def create_step(
     folder: Path, kind: str, source: str | None, template: Callable[[str], dict[str, str]], next_commands: str
 ) -> None:
-    """Writes the template or a copy of the built-in step `source`, and prints what to do next."""
-    from kubesim.cli.teach.new_copies import COMMANDS, built_in_step, copy_of_step
+    """Writes the template, a draft about an application or a copy of a built-in step, and prints what to do next."""
+    from kubesim.cli.teach.new_copies import COMMANDS, built_in_step, copy_of_step, is_application
     from kubesim.lessons.course.load import STEP_FILES
 
     name = name_of(folder)
     if source is None:
         write(folder, template(name))
+    elif kind != "exercise" and is_application(source, COMMANDS[kind]):
+        from kubesim.cli.teach.new_drafts import write_draft
+
+        write_draft(folder, name, kind, Path(source))
+        next_commands = next_commands.rpartition("\n")[0] + APPLICATION_GUIDE
     else:
         step = built_in_step(source, COMMANDS[kind])
         kind = step.partition("/")[0]

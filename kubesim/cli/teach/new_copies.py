@@ -26,6 +26,16 @@ FOR_DEFAULTS = "  writtenForDefaults: true  # With --set, a run may differ from 
 NARRATION = "narration.txt"  # Only the library's tests read it.
 
 
+def is_application(source: str, command: str) -> bool:
+    """Whether `source` is a path. The name of a built-in step that `command` copies takes precedence."""
+    steps = [step for step in LIBRARY.files() if COMMANDS[step.partition("/")[0]] == command]
+    if any(source in (step, step.partition("/")[2]) for step in steps):
+        return False
+    if not Path(source).exists() and (Path(source).suffix or source.startswith((".", "/"))):
+        raise click.UsageError(f"{source} does not exist")
+    return Path(source).exists()
+
+
 def built_in_step(source: str, command: str) -> str:
     """The step that `source` names, as NAME or KIND/NAME. `command` is the subcommand of `new` that is to copy it."""
     commands = {step: COMMANDS[step.partition("/")[0]] for step in LIBRARY.files()}

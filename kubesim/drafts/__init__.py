@@ -1,0 +1,5 @@
+"""Drafts a lesson or an experiment about a user's application: `kubesim new scenario --from FILE`.
+
+`source` reads the files, and `setup` fits a cluster to them. `tiers` runs the application to find the path of a
+request. `node_failure` and `scaling` write the scenario, and `trial` runs it, so that it says only what has happened.
+"""

@@ -1,0 +1,74 @@
+"""Drafts a lesson in which the node of an application's database fails, or else the node of its last tier."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import NamedTuple
+
+from kubesim.availability.workloads import Workload, pods_by_workload
+from kubesim.drafts.errors import DraftError
+from kubesim.drafts.node_failure_text import RESTART_SECONDS, Outage, body_of, introduction_of
+from kubesim.drafts.setup import Draft, Setup
+from kubesim.drafts.tiers import STEP_SECONDS, Tiers
+from kubesim.drafts.trial import check_lesson, installed, send_requests
+from kubesim.lessons.scenario.pod_nodes import PodReference, node_of
+from kubesim.sim import run
+
+NODES_MAX = 6
+SEEDS = (1, 2, 3)
+WATCH_SECONDS = 2 * RESTART_SECONDS  # A disk is detached from a failed node only after twelve minutes.
+
+
+class Placement(NamedTuple):
+    """The tiers on the node that is to fail."""
+
+    setup: Setup
+    node: str
+    affected: list[Workload]  # They have a Pod there.
+    lost: list[Workload]  # They have no other Pod.
+
+
+def draft_lesson(name: str, setup: Setup, tiers: Tiers) -> Draft:
+    """Raises DraftError if the failure shows nothing."""
+    target = (tiers.databases or tiers.workloads)[-1]
+    at_seconds = tiers.ready_seconds + STEP_SECONDS
+    placement = _best_placement(setup, tiers, target, at_seconds)
+    outage = run(partial(_outage_of, placement, tiers, target, at_seconds))
+    files = placement.setup.files(name, introduction_of(tiers, outage), body_of(tiers, outage))
+    check_lesson(files)
+    return Draft(files, [f"The lesson sends requests to {tiers.url}, and powers off the node of {target.name}."])
+
+
+def _best_placement(setup: Setup, tiers: Tiers, target: Workload, at_seconds: float) -> Placement:
+    """Tries seeds and further nodes until the target shares its node with no other tier, so that it is the cause."""
+    tried = []
+    for count in range(len(setup.nodes), max(len(setup.nodes), NODES_MAX) + 1):
+        sized = setup if count == len(setup.nodes) else setup.with_nodes(count)
+        for seed in SEEDS:
+            tried.append(run(partial(_placement_of, sized._replace(seed=seed), tiers, target, at_seconds)))
+            if tried[-1].affected == [target]:
+                return tried[-1]
+    return min(tried, key=lambda each: len(each.lost))
+
+
+async def _placement_of(setup: Setup, tiers: Tiers, target: Workload, at_seconds: float) -> Placement:
+    async with installed(setup) as scenario_run:
+        cluster = scenario_run.cluster
+        await cluster.run_for(at_seconds - scenario_run.now)
+        node = node_of(cluster, PodReference(target.kind.lower(), target.namespace, target.name))
+        pods = pods_by_workload(cluster)
+    nodes = {each: {pod.object["spec"].get("nodeName") for pod in pods.get(each, ())} for each in tiers.workloads}
+    affected = [each for each in tiers.workloads if node in nodes[each]]
+    return Placement(setup, node, affected, [each for each in affected if nodes[each] <= {node, None}])
+
+
+async def _outage_of(placement: Placement, tiers: Tiers, target: Workload, at_seconds: float) -> Outage:
+    async with installed(placement.setup) as scenario_run:
+        await scenario_run.cluster.run_for(at_seconds - scenario_run.now)
+        scenario_run.cluster.faults.crash(placement.node)
+        report = await send_requests(scenario_run, tiers.url, WATCH_SECONDS)
+    if report.last_failure is None:
+        raise DraftError(f"no request to {tiers.url} fails with the node of {target.name}, so there is nothing to show")
+    seconds = report.last_failure - at_seconds
+    has_ended = seconds < WATCH_SECONDS - STEP_SECONDS
+    return Outage(target, placement.lost, at_seconds, seconds if has_ended else None)

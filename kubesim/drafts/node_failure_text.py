@@ -1,0 +1,216 @@
+"""The text of a lesson on node failure. It has three endings, of which the observed outage selects one."""
+
+from __future__ import annotations
+
+import math
+from string import Template
+from typing import NamedTuple
+
+from kubesim.availability.workloads import Workload
+from kubesim.drafts.setup import MANIFEST, format_time
+from kubesim.drafts.tiers import STEP_SECONDS, Tiers
+from kubesim.drafts.trial import REQUESTS_PER_SECOND
+from kubesim.history.scenario_writer import READY
+from kubesim.phrases import join_names, pluralize
+
+RESTART_SECONDS = 420
+CARDS_MAX = 3
+# `$name` is filled in here, and `{name}` by the run.
+INTRODUCTION = """\
+  title: The node of $target fails
+  about: Users send requests to $entry. Then the node that runs a Pod of $target is powered off.
+"""
+BEGINNING = """\
+  until: $until  # The length of the run, in virtual time.
+  traffic:  # Requests in the background; `rate` is their number per second.
+    - name: users
+      to: $url
+      at: $ready
+      rate: $rate
+      failed: {min: 1}  # An expectation, like those at the end.
+  steps:  # A step does something to the cluster. Its stops explain the result, one for each press of Next.
+    - kubectl: apply -f $manifest
+      stops:
+        - see: client_request  # The moment to stop at. `kubesim narrate DIRECTORY --moments` lists them all.
+          after: 15s
+          figure: cluster
+          show: [$cards, requests]
+          mark: requests
+          title: The application runs
+          say: $path
+    - at: $at
+      fault: {crash: node of $reference}
+      stops:
+        - see: fault
+          figure: node-failure
+          show: [$subject_card]
+          mark: machine
+          title: The node fails
+          say: >-
+            A Pod of $target runs on {failed_node}, and that node is now powered off. The API still shows it as Ready.
+          ask:
+            question: When do all requests succeed again?
+            choices:
+              - {text: Within a few seconds, say: A node without power cannot report its failure.}
+$choices
+        - after: 20s
+          figure: request-path
+          show: []
+          mark: failure
+          title: Requests fail
+          say: >-
+            $cause
+            Of the last {requests} requests, {failed_requests} {failed_requests:?has|have} failed.
+        - see: condition_changed node
+          where: {status: Unknown}
+          figure: node-failure
+          show: [$subject_card]
+          mark: node
+          title: The failure is detected
+          say: After {grace:duration} without a heartbeat, the node controller marks {name} as **Ready=Unknown**.
+          note: The last heartbeat came a little before the failure.
+"""
+WITH_OTHER_PODS = """\
+        - after: 20s
+          figure: request-path
+          show: []
+          mark: requests
+          title: Recovery
+          say: The Pods on that node are no longer ready **endpoints**, so only the other Pods get connections.
+"""
+EVICTION = """\
+        - see: deleted pod/$subject-*
+          mark: replicas
+          title: Eviction
+          say: The node has been unreachable for longer than Pod {pod} **tolerates**, so that Pod is **evicted**.
+"""
+WITH_REPLACEMENT = """\
+        - see: client_request
+          where: {failure: ""}
+          figure: request-path
+          show: []
+          mark: requests
+          title: Recovery
+          say: >-
+            A new Pod of $subject runs on another node.
+            Requests succeed again, **{elapsed:duration}** after the failure.
+"""
+WITH_RESTART = """\
+        - after: 30s
+          mark: replicas
+          title: No replacement
+          say: $obstacle
+    - at: $restart
+      fault: {restart: node of $reference}  # The same node.
+      stops:
+        - see: client_request
+          where: {failure: ""}
+          figure: request-path
+          mark: requests
+          title: The node returns
+          say: The node is powered on, and $subject runs again. After {elapsed:duration}, requests succeed.
+"""
+EXPECTATIONS = """\
+  expect:  # `kubesim run` fails if the cluster does not behave as the lesson says.
+    - say: $subject has $during after the failure is detected
+      eventually: {$check: $count}}
+      from: $detected
+    - say: $subject has a ready Pod at the end
+      inTheEnd: {$check: {atLeast: 1}}}
+"""
+OBSTACLES = {
+    "StatefulSet": "A **StatefulSet** replaces a Pod only when it is gone, and the node cannot confirm that.",
+    "DaemonSet": "A **DaemonSet** does not move its Pods to other nodes, so requests still fail.",
+    "Deployment": "No new Pod of $subject becomes ready on another node, so requests still fail.",
+}
+
+
+class Outage(NamedTuple):
+    """What the failure of a node has done in a trial."""
+
+    target: Workload  # Its node fails.
+    lost: list[Workload]  # The tiers that have Pods only on that node.
+    at_seconds: float
+    seconds: float | None  # For how long requests fail; None if they do until the node returns.
+
+    @property
+    def subject(self) -> Workload:
+        """The workload that the stops follow."""
+        return self.target if self.target in self.lost or not self.lost else self.lost[-1]
+
+
+def introduction_of(tiers: Tiers, outage: Outage) -> str:
+    """The title and the paragraph before the run."""
+    return Template(INTRODUCTION).substitute(_values(tiers, outage))
+
+
+def body_of(tiers: Tiers, outage: Outage) -> str:
+    """The traffic, the steps and the expectations."""
+    if outage.seconds is None:
+        ending = WITH_RESTART if outage.subject.kind == "DaemonSet" else EVICTION + WITH_RESTART
+    else:
+        ending = EVICTION + WITH_REPLACEMENT if outage.lost else WITH_OTHER_PODS
+    return Template(BEGINNING + ending + EXPECTATIONS).substitute(_values(tiers, outage))
+
+
+def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
+    target = outage.target
+    subject = outage.subject
+    end_seconds = RESTART_SECONDS + 60 if outage.seconds is None else outage.seconds
+    namespace = "" if subject.namespace == "default" else f'namespace: "{subject.namespace}", '
+    shown = (
+        [*tiers.workloads[: CARDS_MAX - 1], target] if target not in tiers.workloads[:CARDS_MAX] else tiers.workloads
+    )
+    return {
+        "entry": tiers.workloads[0].name,
+        "target": target.name,
+        "subject": subject.name,
+        "reference": f"{target.kind.lower()}/{target.key.removeprefix('default/')}",
+        "cards": ", ".join(map(_card, shown[:CARDS_MAX])),
+        "subject_card": _card(subject),
+        "url": tiers.url,
+        "rate": REQUESTS_PER_SECOND,
+        "manifest": MANIFEST,
+        "ready": format_time(tiers.ready_seconds),
+        "at": format_time(outage.at_seconds),
+        "detected": format_time(outage.at_seconds + 60),
+        "restart": format_time(outage.at_seconds + RESTART_SECONDS),
+        "until": format_time(math.ceil((outage.at_seconds + end_seconds + STEP_SECONDS) / 60) * 60),
+        "path": _path(tiers),
+        "cause": _cause(outage),
+        "choices": "\n".join(f"              - {{{choice}}}" for choice in _choices(outage)),
+        "obstacle": Template(OBSTACLES[subject.kind]).substitute(subject=subject.name),
+        "check": f"get: {_card(subject)}, {namespace}where: {{status.{READY[subject.kind]}",
+        "during": "no ready Pod" if outage.lost else "a ready Pod",
+        "count": 0 if outage.lost else "{atLeast: 1}",
+    }
+
+
+def _card(workload: Workload) -> str:
+    return f"{workload.kind.lower()}/{workload.name}"
+
+
+def _path(tiers: Tiers) -> str:
+    entry, *behind = (each.name for each in tiers.workloads)
+    sentence = f"Users send requests to **{entry}**."
+    return f"{sentence} To answer one, it needs {join_names(behind)}." if behind else sentence
+
+
+def _cause(outage: Outage) -> str:
+    if not outage.lost:
+        return f"The failed Pod of **{outage.target.name}** is still shown as Ready, so it still gets connections."
+    names = join_names([f"**{each.name}**" for each in outage.lost])
+    return f"Every request needs {names}, which ran only on the failed node."
+
+
+def _choices(outage: Outage) -> list[str]:
+    soon = "text: After about 1 minute, say: By then the failure is only detected."
+    never = "text: Only when the node returns"
+    if outage.seconds is None:
+        late = "text: After about 6 minutes, say: That needs a new Pod on another node."
+        return [soon, late, f"{never}, right: true"]
+    minutes = max(1, round(outage.seconds / 60))
+    right = f"text: After about {pluralize(minutes, 'minute')}, right: true"
+    if not outage.lost:
+        return [right, f"{never}, say: Other nodes also have Pods of {outage.target.name}."]
+    return [*([soon] if minutes > 2 else []), right, f"{never}, say: Kubernetes replaces the Pods of a failed node."]

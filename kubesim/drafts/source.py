@@ -1,0 +1,43 @@
+"""Reads an application from a Compose file, or from a file or a directory of manifests."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+from kubesim.api.stored import Object
+from kubesim.availability.manifests import read_application
+from kubesim.drafts.errors import DraftError
+from kubesim.interop.compose import ComposeError, convert, default_files, load_project
+from kubesim.interop.compose.project import DEFAULT_FILES
+from kubesim.kubectl.manifests import ManifestError, read_text
+
+COMPOSE_KEY = re.compile(r"""^["']?(services|include)["']?\s*:""", re.MULTILINE)
+
+
+class Source(NamedTuple):
+    """An application's objects, and the notes of their conversion."""
+
+    objects: list[Object]
+    notes: list[str]
+    is_compose: bool
+
+
+def read_source(path: Path, environment: Mapping[str, str]) -> Source:
+    """Raises DraftError. A directory with a Compose file stands for that file and its override file."""
+    try:
+        if any((path / name).is_file() for name in DEFAULT_FILES):
+            return _converted(default_files(path, environment), environment)
+        if path.is_file() and COMPOSE_KEY.search(read_text(path)):
+            return _converted([path], environment)
+        return Source(read_application([path], piped_to="> app.yaml"), [], is_compose=False)
+    except (ComposeError, ManifestError) as error:
+        raise DraftError(str(error)) from None
+
+
+def _converted(files: list[Path], environment: Mapping[str, str]) -> Source:
+    """Keeps only the notes on the whole project. Those on a service are mostly about running it for real."""
+    conversion = convert(load_project(files, environment))
+    return Source(conversion.objects, conversion.notes.get("", []), is_compose=True)

@@ -1,0 +1,70 @@
+"""Runs drafts from a temporary directory."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from kubesim.cluster import NotReachedError
+from kubesim.drafts.errors import DraftError
+from kubesim.drafts.setup import MANIFEST, Setup
+from kubesim.history.scenario_writer import Files, write_files
+from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
+from kubesim.lessons.scenario.live_stops import LiveStops
+from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.lessons.scenario.schema import Traffic
+from kubesim.lessons.scenario.traffic import Load, Report
+from kubesim.sim import SimulationError, run
+
+INSTALLATION = f"  until: 1s\n  steps: [{{kubectl: apply -f {MANIFEST}, stops: []}}]\n"
+REQUESTS_PER_SECOND = 2
+
+
+@contextmanager
+def loaded_from(files: Files) -> Iterator[Loaded]:
+    """Loads a draft. An error while it is loaded or runs becomes a DraftError."""
+    with TemporaryDirectory() as directory:
+        try:
+            yield load_scenario(write_files(files, Path(directory)))
+        except (ScenarioError, NotReachedError, SimulationError) as error:
+            problem = str(error).rpartition(".kubectl: ")[2].replace(f"{directory}/", "")
+            raise DraftError(f"the application does not run: {problem}") from None
+
+
+@asynccontextmanager
+async def installed(setup: Setup) -> AsyncIterator[ScenarioRun]:
+    """A new cluster to which the application has just been applied."""
+    with loaded_from(setup.files("trial", "  title: Trial\n", INSTALLATION)) as loaded:
+        scenario_run = ScenarioRun(loaded, lambda _: None)
+        async with scenario_run.cluster:
+            await scenario_run.play()
+            yield scenario_run
+
+
+async def send_requests(scenario_run: ScenarioRun, url: str, seconds: float) -> Report:
+    """Sends requests for this long, as a scenario's `traffic` does."""
+    traffic = Traffic.model_validate({"name": "trial", "to": url, "rate": REQUESTS_PER_SECOND})
+    until = scenario_run.now + seconds + traffic.timeout
+    load = Load(scenario_run.cluster, traffic, until, lambda: scenario_run.now, lambda _: None)
+    await load.run()
+    return load.report
+
+
+def check_lesson(files: Files) -> None:
+    """Raises DraftError if `kubesim run --strict` would fail."""
+    with loaded_from(files) as loaded:
+        stops = LiveStops(loaded)
+        result = run(partial(run_scenario, loaded, lambda _: None, viewer=stops))
+    stops.storyboard.take(is_complete=True)
+    problems = [
+        f"expected: {each.text}; seen: {each.seen}" for each in result.judged if each.verdict is not Verdict.MET
+    ]
+    problems += map(str, stops.storyboard.omissions)
+    if problems:
+        raise DraftError(
+            f"the application behaves differently from the lesson ({problems[0]}); "
+            "start with `kubesim new scenario DIRECTORY`, and apply your manifests in its first step"
+        )
