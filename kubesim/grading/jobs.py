@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import partial
+from itertools import groupby
+from operator import attrgetter
 from pathlib import Path
 from queue import SimpleQueue
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from kubesim.grading.attempts import Grade, GradingAttempt, grade, not_graded, stop
-from kubesim.grading.submissions.grading import Submission, grade_submission
+from kubesim.grading.submissions.grading import Submission
+from kubesim.grading.submissions.trials import StudentGrader
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.serve.courses.hints import PROFILE
 from kubesim.serve.profiles.profile import Profile
@@ -40,10 +43,15 @@ def agent_jobs(exercises: Sequence[Exercise | Task], agents: Sequence[str], time
 
 def student_jobs(submissions: Iterable[Submission], limit: float | None) -> list[Job]:
     """One job per student and exercise."""
-    return [
-        Job(GradingAttempt(each.student, each.exercise), partial(grade_submission, each, limit), each.script_origins)
-        for each in submissions
-    ]
+    jobs = []
+    for _, group in groupby(submissions, key=attrgetter("student")):
+        own = list(group)
+        grader = StudentGrader(own, limit)
+        for each in own:
+            tried = (script for trial in each.trials for script in trial.submission.script_origins)
+            scripts = list(dict.fromkeys([*each.script_origins, *tried]))
+            jobs.append(Job(GradingAttempt(each.student, each.exercise), partial(grader.grade, each), scripts))
+    return jobs
 
 
 def run_jobs(jobs: Sequence[Job], parallel: int, on_graded: Callable[[Grade, int], None]) -> list[Grade]:

@@ -13,19 +13,22 @@ from kubesim.grading.submissions.origins import NOT_GRADED, DownloadMatcher
 from kubesim.grading.submissions.solutions import SCRIPT_SUFFIXES, file_names_in, is_manifest, suffix_of, with_unix_text
 from kubesim.grading.submissions.students import Student
 
+UNNAMED = "its path does not name an exercise"
+
 
 class Assigned(NamedTuple):
     """A student's files by the name of their exercise, and those that belong to none."""
 
     files: dict[str, list[SubmittedFile]]
     ignored: list[Ignored]
+    unnamed: list[SubmittedFile]  # Those of the ignored files that may be for any exercise.
 
 
 def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, downloads: DownloadMatcher) -> Assigned:
     """Reads the student's files. If only one exercise is graded, no file has to name it."""
     reader = StudentFiles()
     names = ExerciseNames(graded)
-    assigned = Assigned({name: [] for name in graded}, list(student.ignored))
+    assigned = Assigned({name: [] for name in graded}, list(student.ignored), [])
     unnamed: list[tuple[SubmittedFile, str | None]] = []
     identified: list[SubmittedFile] = []
     for part in student.parts:
@@ -54,7 +57,8 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, 
             for name in needed_by:
                 assigned.files[name].append(file)
             if not needed_by:
-                assigned.ignored.append(Ignored(str(file.path), "its path does not name an exercise"))
+                assigned.ignored.append(Ignored(str(file.path), UNNAMED))
+                assigned.unnamed.append(file)
         elif default not in graded:
             assigned.ignored.append(Ignored(str(file.path), NOT_GRADED))
         elif default in with_directory:
@@ -67,6 +71,16 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, 
             files.extend(file for file in others if names.equal_to(stem_of(file.path.name)) == name)
     assigned.ignored.extend(reader.ignored)
     return assigned
+
+
+def unnamed_solutions(assigned: Assigned) -> list[list[SubmittedFile]]:
+    """The sets of unnamed files that may solve an exercise: each file with those that it names, and then all."""
+    used = [file.content for files in assigned.files.values() for file in files]
+    files = list({file.content: file for file in assigned.unnamed if file.content not in used}.values())
+    needed = {file.path: paths_in_scripts([file]) - {file.path} for file in files}
+    independent = [file for file in files if not any(file.path in paths for paths in needed.values())]
+    sets = [[file, *(each for each in files if each.path in needed[file.path])] for file in independent]
+    return [*sets, files] if len(sets) > 1 else sets
 
 
 def exercise_of(file: SubmittedFile, graded: ExerciseNames, known: ExerciseNames) -> str | None:

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from kubesim.grading.attempts import Grade, GradingAttempt, Solution, grade, grade_goals, not_graded
 from kubesim.grading.submissions.downloads import is_download, replay_download
 from kubesim.grading.submissions.entries import DiskEntry, Entry, Ignored, SubmittedFile, UnreadableError
-from kubesim.grading.submissions.exercises import assign_files
+from kubesim.grading.submissions.exercises import Assigned, assign_files, unnamed_solutions
 from kubesim.grading.submissions.names import ExerciseNames
 from kubesim.grading.submissions.origins import DownloadMatcher
 from kubesim.grading.submissions.solutions import SCRIPT, plan_solutions
@@ -27,6 +27,7 @@ from kubesim.serve.profiles.profile import Profile
 SCRIPT_SECONDS = 60
 REPLAY_SECONDS = 600
 DOWNLOADS_MAX = 10
+TRIALS_MAX = 6  # For one student and exercise.
 
 
 class Submission(NamedTuple):
@@ -39,6 +40,14 @@ class Submission(NamedTuple):
     solutions: list[Solution]
     script_origins: list[str]
     ignored: list[Ignored]
+    trials: Sequence[Trial] = ()  # If the student has submitted nothing for this exercise by its name.
+
+
+class Trial(NamedTuple):
+    """Files whose paths name no exercise, prepared as a submission for one."""
+
+    paths: list[str]
+    submission: Submission
 
 
 class Submissions(NamedTuple):
@@ -80,8 +89,11 @@ def read_submissions(
     for name, student in sorted(students.items()):
         assigned = assign_files(student, names, known, downloads)
         for exercise in exercises:
-            submission = prepare(name, exercise, assigned.files[exercise.name], scratch / str(len(submissions)))
+            directory = scratch / str(len(submissions))
+            submission = prepare(name, exercise, assigned.files[exercise.name], directory)
             submission.ignored.extend(assigned.ignored)
+            if not (submission.solutions or submission.downloads):
+                submission = submission._replace(trials=prepare_trials(submission, assigned, directory))
             submissions.append(submission)
     return Submissions(submissions, [*ignored, *root.skipped_metadata()])
 
@@ -98,6 +110,16 @@ def prepare(student: str, exercise: Exercise | Task, files: Sequence[SubmittedFi
         copy.write_bytes(file.content)
         copies[str(file.path)] = copy
     return Submission(student, exercise, scratch / "files", copies, plan.solutions, plan.script_origins, ignored)
+
+
+def prepare_trials(empty: Submission, assigned: Assigned, scratch: Path) -> list[Trial]:
+    """Prepares those sets of the student's unnamed files that can be graded in an exercise."""
+    trials = []
+    for number, files in enumerate(unnamed_solutions(assigned)):
+        submission = prepare(empty.student, empty.exercise, files, scratch / f"trial-{number}")
+        if submission.solutions or submission.downloads:
+            trials.append(Trial([str(file.path) for file in files], submission))
+    return trials[: TRIALS_MAX - 1] + trials[TRIALS_MAX - 1 :][-1:]  # The last one has all files.
 
 
 def write_files(files: Mapping[str, bytes], directory: Path) -> list[Ignored]:

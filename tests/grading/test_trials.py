@@ -1,0 +1,65 @@
+"""Files whose paths name no exercise. In these tests, a file solves the exercises that its text names."""
+
+import pytest
+
+from kubesim.grading.attempts import Grade
+from kubesim.grading.jobs import student_jobs
+from kubesim.grading.submissions import grading
+from kubesim.grading.submissions.trials import UNSOLVED
+from tests.grading.test_reading import MANIFEST, WRONG_PORT, read
+
+EXERCISES = [WRONG_PORT._replace(name=name) for name in ("alpha", "beta", "gamma")]
+
+
+@pytest.fixture
+def grades(tmp_path, monkeypatch):
+    def grade(_profile, attempt):
+        text = "".join((attempt.handed_in / name).read_text("utf-8") for name in attempt.solution.files)
+        if "crash" in text:
+            raise RuntimeError(text)
+        name = attempt.exercise.name
+        is_solved = name in text or (f"first-{name[0]}" in text and f"second-{name[0]}" in text)
+        goals = [{"holds": is_solved} for _ in attempt.exercise.spec.expect]
+        return Grade(attempt.student, name, 1, 1, is_solved, 2 if is_solved else 1, 2, 0, goals)
+
+    def run(files):
+        submitted = {f"ana/{name}": MANIFEST + f"# {text}".encode() for name, text in files.items()}
+        return [job.grade(None) for job in student_jobs(read(tmp_path, submitted, *EXERCISES), None)]
+
+    monkeypatch.setattr(grading, "grade", grade)
+    return run
+
+
+@pytest.mark.parametrize(
+    ("files", "points"),
+    [
+        ({"pdb.yaml": "beta"}, [0, 2, 0]),
+        ({"one.yaml": "gamma", "two.yaml": "alpha"}, [2, 0, 2]),
+        ({"one.yaml": "first-b", "two.yaml": "second-b"}, [0, 2, 0]),
+        ({"pdb.yaml": "alpha beta"}, [2, 0, 0]),
+        ({"pdb.yaml": "alpha beta", "copy.yaml": "alpha beta"}, [2, 0, 0]),
+        ({"alpha.yaml": "alpha beta", "copy.yaml": "alpha beta"}, [2, 0, 0]),
+        ({"alpha.yaml": "half", "pdb.yaml": "alpha"}, [1, 0, 0]),
+    ],
+)
+def test_a_file_counts_for_one_exercise_without_a_submission(grades, files, points):
+    assert [each.points for each in grades(files)] == points
+
+
+def test_only_a_file_that_solves_nothing_is_reported_as_ignored(grades):
+    results = grades({"pdb.yaml": "beta", "other.yaml": "half"})
+    assert [each.ignored for each in results] == [[{"path": "other.yaml", "reason": UNSOLVED}]] * 3
+    assert "graded pdb.yaml" in results[1].notes[-1]
+
+
+def test_an_internal_error_in_a_trial_costs_no_other_exercise_its_points(tmp_path, grades):
+    files = {"ana/alpha.yaml": MANIFEST + b"# alpha", "ana/pdb.yaml": MANIFEST + b"# crash"}
+    named, tried, _ = student_jobs(read(tmp_path, files, *EXERCISES), None)
+    assert named.grade(None).solved
+    with pytest.raises(RuntimeError):
+        tried.grade(None)
+
+
+def test_a_script_that_is_tried_needs_the_teachers_consent(tmp_path):
+    jobs = student_jobs(read(tmp_path, {"ana/solve.sh": b"true"}, *EXERCISES), None)
+    assert all(job.scripts for job in jobs)
