@@ -20,6 +20,7 @@ from kubesim.kubectl.shell.student import Editor
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.workspace.context_namespace import with_context_namespace
 from kubesim.serve.workspace.ssh_arguments import ROOT_SHELLS, parse_ssh
 from kubesim.sim.clock import wall_now
 
@@ -104,6 +105,7 @@ async def run_kubesim(
     if not is_known or not all(map(ARGUMENT.fullmatch, words)):
         console.err(f"Run this in a terminal on your machine, and create the files that it needs there.\n{listed}")
         return 2
+    words = with_context_namespace(words, console)
     # These options come first, because a student's trailing option would take one of them as its value.
     place = 1 if words[0] in commands else 2
     words[place:place] = ["-p", profile.name, "--data-dir", str(profile.home)]

@@ -10,13 +10,12 @@ from pathlib import Path
 
 import click
 
+from kubesim.cli.shared.namespace_option import KUBECTL_CONFIG
 from kubesim.cli.shared.output import is_minikube_env
 from kubesim.cli.shared.service_options import profile_options
 from kubesim.serve.errors import StoppedError
 from kubesim.serve.profiles.profile import Profile, existing_profile
 from kubesim.system.processes import replace_process
-
-KUBECTL_CONFIG = "kubectl.config"
 
 
 @click.command(

@@ -8,6 +8,7 @@ from typing import Any
 import click
 
 from kubesim.cli.shared.completion_items import scenario_names
+from kubesim.cli.shared.namespace_option import context_namespace, shell_namespace_option
 from kubesim.cli.shared.recording_file import read, record_scenario
 from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import output_option, print_json, profile_options
@@ -18,7 +19,8 @@ Fields = dict[str, Any]
 
 @click.command("explain-schedule", short_help="Explain the scheduler's decision for a Pod.")
 @click.argument("pod", required=False)
-@click.option("-n", "--namespace", help="The Pod's namespace [default: default; without a POD: all].")
+@click.option("-n", "--namespace", help="The Pod's namespace [default: the context's; without a POD: all].")
+@shell_namespace_option
 @profile_options
 @click.option(
     "--trace", "trace_file", type=click.Path(dir_okay=False, path_type=Path), help="Use a recording from `run --trace`."
@@ -74,7 +76,7 @@ def explain_schedule(
         if prefix not in ("po", "pod", "pods"):
             namespace = prefix
     if trace_file is None and scenario is None:
-        answer = _of_cluster(home, profile_name, namespace or "default", pod, attempt)
+        answer = _of_cluster(home, profile_name, namespace or context_namespace(home, profile_name), pod, attempt)
     else:
         lines = read(trace_file) if trace_file is not None else record_scenario(str(scenario), seed, overrides)
         where = str(trace_file or scenario)

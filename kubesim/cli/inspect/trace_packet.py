@@ -10,6 +10,7 @@ import click
 from kubesim.api.errors import ApiError
 from kubesim.cli.main import FAILED
 from kubesim.cli.shared.completion_items import scenario_names
+from kubesim.cli.shared.namespace_option import context_namespace, shell_namespace_option
 from kubesim.cli.shared.recording_file import seconds_of
 from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.shared.service_options import output_option, print_json, profile_options
@@ -21,9 +22,8 @@ from kubesim.serve.profiles.profile import existing_profile
 @click.command("trace-packet", short_help="Trace a packet to a Pod, hop by hop.")
 @click.argument("source", metavar="FROM")
 @click.argument("target", metavar="TO")
-@click.option(
-    "-n", "--namespace", default="default", show_default=True, help="The default namespace for Pods and Services."
-)
+@click.option("-n", "--namespace", help="The namespace of Pods and Services [default: that of kubectl's context].")
+@shell_namespace_option
 @click.option(
     "--scenario",
     metavar="FILE_OR_NAME",
@@ -37,7 +37,7 @@ from kubesim.serve.profiles.profile import existing_profile
 @output_option
 @allow_scripts_option
 def trace_packet(
-    source: str, target: str, namespace: str, scenario: str | None, seconds: float | None, profile_name: str,
+    source: str, target: str, namespace: str | None, scenario: str | None, seconds: float | None, profile_name: str,
     home: Path, output: str,
 ) -> int:  # fmt: skip
     """Trace a connection: the DNS lookup, the matching rules, the endpoint, the container and the response.
@@ -51,12 +51,13 @@ def trace_packet(
       kubesim trace-packet outside node-1:30080
       kubesim trace-packet node-1 web --scenario stale-proxy --at 120
     """
-    body: dict[str, object] = {"from": source, "to": target, "namespace": namespace}
+    body: dict[str, object] = {"from": source, "to": target, "namespace": namespace or "default"}
     if scenario is not None:
         answer = in_scenario(scenario, seconds, body)
     elif seconds is not None:
         raise click.UsageError("--at requires --scenario: a running cluster can only be traced at the current time")
     else:
+        body["namespace"] = namespace or context_namespace(home, profile_name)
         answer = ask(existing_profile(home, profile_name), "POST", "trace-packet", body)
     if output == "json":
         print_json(answer)

@@ -18,6 +18,7 @@ from kubesim.kubectl.shell.queued_commands import COMMANDS
 from kubesim.kubectl.shell.student import HOME
 from kubesim.serve.browser.generated_values import AdaptingKubectl, GeneratedValues
 from kubesim.serve.browser.journal import Attempt
+from kubesim.serve.workspace.context_namespace import with_context_namespace
 from kubesim.serve.workspace.pod_letters import PodLetters
 from kubesim.serve.workspace.shell import EditorSession, new_shell, text_of
 from kubesim.serve.workspace.ssh import run_ssh
@@ -108,7 +109,7 @@ class Workspace:
     # -- the program kubesim --------------------------------------------------------------------------
 
     async def _kubesim(self, words: Sequence[str], console: Console) -> int:
-        words = self.pod_letters.in_kubesim(words)
+        words = with_context_namespace(self.pod_letters.in_kubesim(words), console)
         if words[:1] == ["ssh"] and parse_ssh(words[1:]) and not self._replays_failed_ssh(words[1:]):
             return await run_ssh(self._cluster, words[1:], console)
         applies = words[:2] == ["compose", "up"] and {"-h", "--help"}.isdisjoint(words)

@@ -27,6 +27,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.imported import Source
 from kubesim.history.last_heartbeats import heartbeats
 from kubesim.history.narration.formats import date
+from kubesim.phrases import join_names
 from kubesim.serve.control.position import history_at
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.sim import Clock
@@ -153,6 +154,10 @@ def answer_as_data(past: History, wanted: str, namespace: str, *, with_timeline:
             how = "imported" if past.source is Source.SNAPSHOT else "recorded"
             how = "read" if past.context else how
             raise NotFoundError(f'no {resource.plural}{where} were {how}, so nothing is known about "{name}"')
+        if others := [each.namespace for each in past.living(resource.kind) if each.name == name]:
+            raise NotFoundError(
+                f'there is no {resource.kind} "{name}"{where}, but in {join_names(others)}; add `-n {others[0]}`'
+            )
         known = [
             each.name
             for each in past.living(resource.kind)

@@ -14,7 +14,7 @@ from __future__ import annotations
 import base64
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from threading import Event
@@ -78,6 +78,23 @@ def current_cluster_owner() -> str | None:
     contexts = {text_of(item, "name"): text_of(child(item, "context"), "cluster") for item in items(root, "contexts")}
     owners = {text_of(item, "name"): owner_of(item, "clusters") for item in items(root, "clusters")}
     return owners.get(contexts.get(text_of(root, "current-context"), ""))
+
+
+def current_namespace(paths: Sequence[Path], owner: Path) -> str:
+    """The namespace of the current context in these files; "" unless it has one, and the cluster of that profile."""
+    try:
+        roots = [read(path) for path in paths]
+    except ServiceError:
+        return ""
+
+    def first(section: str, name: str) -> yaml.Node | None:
+        return next((item for root in roots for item in items(root, section) if text_of(item, "name") == name), None)
+
+    current = next(filter(None, (text_of(root, "current-context") for root in roots)), "")
+    context = child(first("contexts", current), "context")
+    cluster = first("clusters", text_of(context, "cluster"))
+    is_owned = cluster is not None and owner_of(cluster, "clusters") == str(owner)
+    return text_of(context, "namespace") if is_owned else ""
 
 
 def listed_files() -> list[Path]:

@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 from kubesim.api.resources import PODS, find_resource
 from kubesim.cluster import SimCluster
+from kubesim.serve.shell_commands import COMMANDS_ABOUT_PODS
 
 Letters = Callable[[], Mapping[str, str]]  # Returns the key of each Pod by its letter: `Pod default/web-1`.
-COMMANDS_ABOUT_PODS = ("why", "explain-schedule", "trace-packet")
 NAMESPACE_OPTIONS = ("-n", "--namespace")
 # These verbs of kubectl take `NAME` or `pod/NAME`. The others take `pod NAME` or `pod/NAME`.
 VERBS_WITHOUT_KIND = ("logs", "exec", "attach", "port-forward", "debug")
@@ -35,7 +35,7 @@ class PodLetters:
     def in_kubesim(self, words: Sequence[str]) -> list[str]:
         """Returns the arguments of `kubesim` with names instead of letters."""
         is_about_pods = bool(words) and words[0] in COMMANDS_ABOUT_PODS
-        return with_names(words, self.find(words) if is_about_pods else {})
+        return with_names(words, self.find(words) if is_about_pods else {}, implied="")
 
     def find(self, words: Sequence[str]) -> dict[int, LabelledPod]:
         """Returns the Pods of the arguments such as `A`, `pod/A` and `--from=A`, by their positions."""
@@ -55,13 +55,13 @@ class PodLetters:
         return any(each.name == word for objects in self._cluster.observer.latest.values() for each in objects.values())
 
 
-def with_names(words: Sequence[str], pods: Mapping[int, LabelledPod]) -> list[str]:
-    """Replaces the letters at these positions, and selects the namespace of their Pods."""
+def with_names(words: Sequence[str], pods: Mapping[int, LabelledPod], implied: str = "default") -> list[str]:
+    """Replaces the letters at these positions, and selects the namespace of their Pods unless it is `implied`."""
     named = list(words)
     for place, pod in pods.items():
         named[place] = words[place][: -len(pod.letter)] + pod.name
-    namespace = next((pod.namespace for pod in pods.values()), "default")
-    if namespace != "default" and not any(word.startswith(NAMESPACE_OPTIONS) for word in words):
+    namespace = next((pod.namespace for pod in pods.values()), implied)
+    if namespace != implied and not any(word.startswith(NAMESPACE_OPTIONS) for word in words):
         end = named.index("--") if "--" in named else len(named)
         named[end:end] = ["-n", namespace]
     return named
