@@ -24,7 +24,7 @@ from kubesim.sim import Effect, subject_name
 from kubesim.why.applied import kept_by_apply
 from kubesim.why.attempts import with_attempts
 from kubesim.why.awaited import with_awaited
-from kubesim.why.blockers import BlockerSearch, autoscaler_reports
+from kubesim.why.blockers import autoscaler_reports, find_blockers
 from kubesim.why.changes import Chain, explain_changes, own_changes
 from kubesim.why.checks import drain_blockers, eviction_check
 from kubesim.why.connectivity import with_findings
@@ -243,12 +243,10 @@ def _arrange_for_node(
 
 def _blockers(past: History, stored: Stored, standing: Standing) -> tuple[list[Statement], list[Statement]]:
     """Returns what blocks an object itself, and what blocks the objects that it waits for and its dependents."""
-    search = BlockerSearch(past)
-    own = search.own(stored, standing)
+    checks = []
     if stored.object["kind"] == "Node" and (stored.object.get("spec") or {}).get("unschedulable"):
         checks = [each for pod in pods_on(past, stored.name) for each in drain_blockers(past, pod)]
-        own = checks[:BLOCKED_EVICTIONS_MAX] + own
-    beyond = search.beyond(stored, own)
+    own, beyond = find_blockers(past, stored, standing, checks[:BLOCKED_EVICTIONS_MAX])
     return own, [*(fixed_node(stored, beyond) if own else ()), *beyond]
 
 

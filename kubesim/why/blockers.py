@@ -18,13 +18,14 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Stored
 from kubesim.history.decision_text import describe_decision, short_name
 from kubesim.history.imported import Source
-from kubesim.phrases import join_names
+from kubesim.phrases import NAMES_MAX, join_names
 from kubesim.sim import subject_name
 from kubesim.why.changes import last_pod_loss
 from kubesim.why.checks import pending_deletion
 from kubesim.why.observations import ROOT_CAUSE, obstacles, restrictions, selected_pods
 from kubesim.why.past import History
 from kubesim.why.relevance import is_pod_failure
+from kubesim.why.replaced_pods import has_other_cause, is_replaced
 from kubesim.why.reports import Report, reports
 from kubesim.why.standing import Standing, is_secondary, standing_of
 from kubesim.why.state import EXISTS, describe_state
@@ -45,10 +46,28 @@ DEPENDENT_KINDS: Mapping[str, str] = {
 }
 
 
+def find_blockers(
+    past: History, stored: Stored, standing: Standing, checks: list[Statement]
+) -> tuple[list[Statement], list[Statement]]:
+    """Returns what blocks an object itself, beginning with `checks`, and what blocks the objects behind it.
+
+    A node failure from which a workload has recovered is left out while something else blocks that workload.
+    """
+    search = BlockerSearch(past, skips_replaced=True)
+    own = [*checks, *search.own(stored, standing)]
+    beyond = search.beyond(stored, own)
+    if search.skipped and not has_other_cause(past, search.skipped, beyond):
+        search = BlockerSearch(past)
+        beyond = search.beyond(stored, [*checks, *search.own(stored, standing)])
+    return own, beyond
+
+
 class BlockerSearch:
     """One search for the blockers of an object."""
 
-    def __init__(self, past: History) -> None:
+    def __init__(self, past: History, *, skips_replaced: bool = False) -> None:
+        self.skipped: list[Stored] = []  # With `skips_replaced`: the replaced Pods on failed nodes.
+        self._skips_replaced = skips_replaced
         self._past = past
         self._visited: set[str] = set()  # Only used for membership tests.
 
@@ -80,6 +99,12 @@ class BlockerSearch:
             return []
         awaited = [name for statement in own for name in statement.waits_for]
         dependents = self._dependents(stored)
+        if self._skips_replaced:
+            replaced = [each for each in dependents if is_replaced(self._past, each)]
+            self.skipped += replaced
+            dependents = [each for each in dependents if each not in replaced]
+            if stored.object["kind"] == "Service":  # It names all its Pods that are not ready, but needs none of these.
+                awaited = [name for name in awaited if name not in map(subject_name, replaced)]
         found = self._explain_all([*awaited, *map(subject_name, dependents)], awaited, depth + 1)
         if own and DEPENDENT_KINDS.get(stored.object["kind"]) == "Pod":
             pod = dependents[0] if dependents else self._last_pod(stored)
@@ -89,7 +114,8 @@ class BlockerSearch:
     def _explain_all(self, names: list[str], awaited: list[str], depth: int) -> list[Statement]:
         """Explains the first object of each group of objects with equal blockers."""
         groups: dict[tuple[object, ...], list[tuple[Stored, list[Statement]]]] = {}
-        for name in [name for name in dict.fromkeys(names) if name not in self._visited][:OBJECTS_MAX]:
+        unvisited = [name for name in dict.fromkeys(names) if name not in self._visited]
+        for name in unvisited[:OBJECTS_MAX]:
             kind, _, key = name.partition(" ")
             if (stored := self._past.get(kind, key)) is not None:
                 own = self._blockers_of(stored, is_awaited=name in awaited)
@@ -97,7 +123,8 @@ class BlockerSearch:
         found: list[Statement] = []
         reported = 0
         for (stored, own), *others in groups.values():
-            explanation = [replace(each, depth=max(depth, each.depth)) for each in (*own, *_same_for(others))]
+            repetition = _same_for(others, is_complete=len(unvisited) <= OBJECTS_MAX)
+            explanation = [replace(each, depth=max(depth, each.depth)) for each in (*own, *repetition)]
             explanation += self.beyond(stored, own, depth)
             found += explanation
             reported += bool(explanation)
@@ -188,9 +215,12 @@ def _gist(statement: Statement, pod: Stored) -> str:
     )
 
 
-def _same_for(others: list[tuple[Stored, list[Statement]]]) -> Iterator[Statement]:
+def _same_for(others: list[tuple[Stored, list[Statement]]], *, is_complete: bool) -> Iterator[Statement]:
+    """Unless all objects were examined, their number is unknown."""
     if names := [stored.name for stored, own in others if own]:
         kind = others[0][0].object["kind"]
+        if not is_complete and len(names) > NAMES_MAX:
+            names[NAMES_MAX:] = ["others"]
         text = f"The same applies to {kind}{'' if len(names) == 1 else 's'} {join_names(names)}."
         yield Statement(text, is_repetition=True)
 

@@ -17,7 +17,7 @@ from kubesim.why.past import History
 from kubesim.why.relevance import WAITS_FOR_CONSUMER
 from kubesim.why.reports import Report
 from kubesim.why.root_cause import NODES, RootCause
-from kubesim.why.statement import Statement
+from kubesim.why.statement import SIMULATOR_LIMIT, Statement
 from kubesim.why.summary import in_order, remedies_of, short_text
 
 IMAGE = ("Image {image}", "pull")
@@ -70,10 +70,16 @@ def diagnose(past: History, stored: Stored, reasons: Sequence[Statement]) -> Roo
     remedies = [remedy for each in closest for remedy in remedies_of([each])]
     return replace(
         found,
-        text=short_text(lead, past.now_ns).partition("\n")[0],
+        text=_with_limit(short_text(lead, past.now_ns).partition("\n")[0], reasons),
         remedy=found.remedy or next(iter(remedies), ""),
         decision=found.decision or decision,
     )
+
+
+def _with_limit(text: str, reasons: Sequence[Statement]) -> str:
+    """Adds that the simulator may be the cause, if a reason says so. Otherwise a short form would blame the user."""
+    limit = next((each.text for each in reasons if each.text.startswith(SIMULATOR_LIMIT)), "")
+    return f"{text} {limit}" if limit and SIMULATOR_LIMIT not in text else text
 
 
 def continued(past: History, link: str, needed: Stored, reasons: Sequence[Statement]) -> list[Statement]:

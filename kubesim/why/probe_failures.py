@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 
 from kubesim.api.stored import Object
 from kubesim.containers.diagnosis import ON_LOOPBACK, describe_ports
 from kubesim.phrases import format_duration
 from kubesim.why.crashes import Failure, printable
+from kubesim.why.described_ports import described_ports_notice
 from kubesim.why.statement import Statement
 
 PROBE_KILL = "kubelet.probe.kill"
@@ -32,13 +34,14 @@ def describe_probe(failure: Failure) -> list[Statement]:
     if not probe:
         return []
     result, remedy = _result(failure, probe)
+    limits = list(_described_ports(failure, probe))
     is_starting = not values.get("has_passed") and not (kind == "liveness" and failure.spec.get("startupProbe"))
     if not remedy and is_starting and (values.get("listens") == [] or "exec" in probe or "HTTP 5" in result):
         remedy = SLOW_START.get(kind, "")
     if failure.record.rule.id != PROBE_KILL:
         verb = "failed" if kind == "liveness" else "fails"
         effect = [Statement("A readiness probe never restarts a container.")] if kind == "readiness" else []
-        return [Statement(f"The {kind} probe of {failure.subject} {verb}: {result}.", remedy), *effect]
+        return [Statement(f"The {kind} probe of {failure.subject} {verb}: {result}.", remedy), *limits, *effect]
     when = f" {format_duration(values['age'])} after its start" if "age" in values else ""
     settings = (
         f"initialDelaySeconds {values.get('delay')}, periodSeconds {values.get('period')} and failureThreshold "
@@ -47,6 +50,7 @@ def describe_probe(failure: Failure) -> list[Statement]:
     passed = {True: "had passed before", False: "never passed in that run"}.get(values.get("has_passed", ""), "failed")
     return [
         Statement(f"The kubelet killed {failure.subject}{when}, because its {kind} probe failed: {result}.", remedy),
+        *limits,
         Statement(f"The probe {passed}. It has {settings}."),
     ]
 
@@ -55,9 +59,8 @@ def _result(failure: Failure, probe: Object) -> tuple[str, str]:
     """What a probe got, and the remedy for that."""
     values = failure.record.values
     error = printable(values.get("error"))
-    action = probe.get("httpGet") or probe.get("tcpSocket") or probe.get("grpc") or {}
-    named = {each.get("name"): each["containerPort"] for each in failure.spec.get("ports") or ()}
-    port = str(named.get(action.get("port"), action.get("port")))
+    action = _action(probe)
+    port = _port(failure, probe)
     request = f"GET {action.get('path', '/')} on port {port}" if "httpGet" in probe else f"port {port}"
     if "exec" in probe:
         request = f"`{printable(' '.join(probe['exec'].get('command') or ()))[:OUTPUT_LENGTH_MAX]}`"
@@ -77,6 +80,23 @@ def _result(failure: Failure, probe: Object) -> tuple[str, str]:
         return f"{request} exits with an error", ""
     last = str(values.get("error")).strip().splitlines()[-1:]  # A command's error follows its progress messages.
     return f'{request} results in "{printable("".join(last)).strip()[:OUTPUT_LENGTH_MAX]}"', ""
+
+
+def _action(probe: Object) -> Object:
+    return probe.get("httpGet") or probe.get("tcpSocket") or probe.get("grpc") or {}
+
+
+def _port(failure: Failure, probe: Object) -> str:
+    named = {each.get("name"): each["containerPort"] for each in failure.spec.get("ports") or ()}
+    port = _action(probe).get("port")
+    return str(named.get(port, port))
+
+
+def _described_ports(failure: Failure, probe: Object) -> Iterator[Statement]:
+    port = _port(failure, probe)
+    is_closed = failure.record.values.get("listens") and port.isdecimal()
+    if is_closed and (notice := described_ports_notice([failure.spec], int(port))):
+        yield Statement(notice)
 
 
 def _refusal(port: str, listens: list[str]) -> tuple[str, str]:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 
 from msgspec.structs import replace
 
-from kubesim.api.conditions import is_active
+from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.image_names import default_pull_policy
 from kubesim.api.meta import controller_of, field
 from kubesim.api.quantity import milli
@@ -140,6 +140,29 @@ def _foreign_pod(past: History, autoscaler: Stored, record: DecisionRecord) -> S
     )
 
 
+def _counted_surge(past: History, autoscaler: Stored, record: DecisionRecord) -> Statement | None:
+    """Reports a recommendation that exceeds maxReplicas only because a rollout has added Pods."""
+    target = scale_target(past, autoscaler)
+    is_per_pod = all(each["type"] not in ("Object", "External") for each in autoscaler.object["spec"]["metrics"])
+    if target is None or not is_per_pod:
+        return None
+    pods = [pod for pod in matching_pods(past, target) if is_active(pod.object) and is_ready(pod.object)]
+    revisions = {pod.metadata.labels.get("pod-template-hash") for pod in pods if is_controlled_by(past, pod, target)}
+    replicas = record.values["current"]
+    if len(revisions) < 2 or not replicas < record.values["recommended"] <= len(pods):
+        return None
+    return Statement(
+        f"During the rollout of Deployment {target.name}, the HPA counts the Pods of {len(revisions)} ReplicaSets, so "
+        f"its recommendation comes from {len(pods)} Pods, not from {replicas}.",
+        "Wait until the rollout is complete, or lower its maxSurge. A higher maxReplicas only lets the HPA add more "
+        "Pods.",
+    )
+
+
+def _at_maximum(past: History, autoscaler: Stored, record: DecisionRecord) -> Statement | None:
+    return _counted_surge(past, autoscaler, record) or _assumed_load(past, autoscaler, record)
+
+
 def _assumed_load(past: History, autoscaler: Stored, record: DecisionRecord) -> Statement | None:
     target = scale_target(past, autoscaler)
     resources = fields_at(autoscaler.object, "spec.metrics[].resource|containerResource.name")
@@ -166,7 +189,7 @@ FACTS: Mapping[str, Callable[[History, Stored, DecisionRecord], Statement | None
     "kubelet.container.pulling-again": _present_image,
     "scheduler.insufficient-resources": _surge_without_room,
     "hpa.missing-request": _foreign_pod,
-    "hpa.max-replicas": _assumed_load,
+    "hpa.max-replicas": _at_maximum,
     "hpa.min-replicas": _assumed_load,
     "hpa.scale": _assumed_load,
     "hpa.scale-limited": _assumed_load,

@@ -145,3 +145,27 @@ async def test_a_container_is_not_said_to_end_when_its_node_starts(cluster):
     assert ended.startswith("7 min")
     assert "node node-2 went down" in ended
     assert "had lost its sandbox" in restarted.partition(",")[0]
+
+
+@pytest.mark.parametrize(
+    ("change", "cause"),
+    [
+        ("set image deploy/web *=nginx:1.277", "failed to pull image nginx:1.277"),
+        ("set env deploy/web --from=configmap/settings", "ConfigMap"),
+        ("set resources deploy/web --requests=cpu=100", "cpu"),
+    ],
+)
+async def test_what_blocks_a_workload_now_precedes_the_outage_that_it_has_recovered_from(cluster, change, cause):
+    await run_steps(cluster, {"Deployment/web": {"replicas": 2}}, "expose deploy web --port=80", 20, {"stop": "node-2"})
+    await run_steps(
+        cluster, 420, "create configmap settings --from-literal=A=1", change, "delete configmap settings", 30
+    )
+    summary = ask(cluster, "deploy/web")["summary"]
+    assert cause in summary["headline"]
+    assert "node start" not in str(summary["remedies"])
+    assert "was stopped" not in ask(cluster, "svc/web")["summary"]["headline"]
+
+
+async def test_the_outage_stays_the_cause_while_the_replacement_has_no_node(cluster):
+    await run_steps(cluster, {"Deployment/web": {"pod": ON_NODE_2}}, 20, {"stop": "node-2"}, 420)
+    assert "node-2 was stopped" in ask(cluster, "deploy/web")["summary"]["headline"]

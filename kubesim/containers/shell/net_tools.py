@@ -84,12 +84,13 @@ def dial(
     reply = yield from connect(shell.environment, address, port, data=data, seconds=seconds, protocol=protocol)
     if notice := reply.notice or reply.headers.get(NOTICE_HEADER):
         shell.processes.notice(notice.removeprefix(NOTICE))
-    elif reply.outcome == LOST and _is_on_internet(address):
+    elif reply.outcome == LOST and is_on_internet(address):
         shell.processes.notice(f"the internet is not simulated. Only these sites respond: {', '.join(SITES)}.")
     return reply
 
 
-def _is_on_internet(address: str) -> bool:
+def is_on_internet(address: str) -> bool:
+    """Whether an address is public, or the one to which external names resolve."""
     try:
         return address == INTERNET_ADDRESS or IPv4Address(address).is_global
     except ValueError:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from kubesim.api.attempts import QUEUE_FULL, STILL_STARTING
+from kubesim.api.attempts import LISTENS_ON, QUEUE_FULL, STILL_STARTING
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field
 from kubesim.api.stored import Object, Stored
-from kubesim.api.traffic import AT_ROUTE, AT_SERVICE, LOST, NO_TLS, REFUSED, RESET, UNTRUSTED, kernel_of
+from kubesim.api.traffic import AT_ROUTE, AT_SERVICE, LOST, NO_TLS, REFUSED, RESET, SITES, UNTRUSTED, kernel_of
+from kubesim.containers.shell.net_tools import is_on_internet
 from kubesim.history.decision_text import describe_decision
 from kubesim.phrases import format_duration, join_names
 from kubesim.proxy.endpoint import endpoints_of
@@ -14,6 +15,7 @@ from kubesim.proxy.outside import OUTSIDE
 from kubesim.sim import Record, subject_name
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.attempts.case import Case, Cause, named, target_pod, target_service
+from kubesim.why.described_ports import described_ports_notice
 from kubesim.why.fault_text import fault_statement
 from kubesim.why.node_network import delays_of, unready_proxy_pod
 from kubesim.why.observations import selected_pods
@@ -23,10 +25,12 @@ from kubesim.why.past import History
 from kubesim.why.reports import container_statuses
 from kubesim.why.root_cause import RootCause
 from kubesim.why.state import ready_endpoints, slices_of
+from kubesim.why.statement import SIMULATOR_LIMIT
 
 ANY_ADDRESS_REMEDY = "Only a program that listens on 0.0.0.0 accepts connections from outside its Pod."
 READINESS_REMEDY = "With a readinessProbe, a Pod gets traffic only when its program can serve it."
 STARTING_SECONDS = 120  # A program that fails for this long after its start, and then works, was still starting.
+NO_INTERNET = f"{SIMULATOR_LIMIT}: it has no internet, and only these sites respond: {', '.join(SITES)}."
 
 
 def sentence(words: str) -> str:
@@ -48,6 +52,8 @@ def failed_connection(past: History, case: Case) -> Cause:
         return _at_node(past, case, node)
     if service is not None and failure.status == LOST:
         return _stale_endpoint(past, case, service)
+    if failure.hop == AT_ROUTE and case.attempt.node != OUTSIDE and is_on_internet(failure.address):
+        return Cause(NO_INTERNET, persists=not failure.service)
     return Cause(sentence(failure.reason), persists=not failure.service)
 
 
@@ -196,6 +202,8 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
         text = f"The program in {name} was still starting, and did not listen on port {failure.port} yet."
         return Cause(text, "" if service is None else READINESS_REMEDY, persists=not case.revision)
     text = _response(case, name)
+    if LISTENS_ON in failure.reason:
+        text = f"{text} {described_ports_notice(then.object['spec']['containers'], failure.port)}".rstrip()
     if service is not None and failure.status == REFUSED:
         text = f"{_forwarding(service, case.attempt.port, failure.port)} {text}".lstrip()
     elif is_loopback:

@@ -16,7 +16,9 @@ from kubesim.why.past import History
 from kubesim.why.references import describe_missing
 from kubesim.why.root_cause import NAME, RootCause
 from kubesim.why.state import ready_endpoints
+from kubesim.why.statement import SIMULATOR_LIMIT
 
+PUBLIC_DOMAINS = ("com", "io", "net", "org")  # In `example.com`, the second label is no namespace.
 DNS_SERVICE = "kube-system/kube-dns"
 SOLVED = Cause("", persists=False)
 
@@ -242,7 +244,11 @@ def _other_name(past: History, attempt: Attempt, namespace: str, labels: list[st
     if len(labels) == 2 and past.get("Pod", f"{namespace}/{labels[0]}"):
         return Cause(describe_missing(past, "Service", namespace, labels[1]))
     namespaces = labels[2:] or [each.namespace for each in _services_named(past, labels[1:])]
-    return Cause(_full_pod_name(past, labels[0], namespaces) or "No Service has that name.")
+    if full_name := _full_pod_name(past, labels[0], namespaces):
+        return Cause(full_name)
+    if is_external(past, attempt.host) or labels[-1] in PUBLIC_DOMAINS:
+        return Cause(f"No Service has that name. {SIMULATOR_LIMIT}: it has no internet, and lacks most public names.")
+    return Cause("No Service has that name.")
 
 
 def _full_pod_name(past: History, name: str, namespaces: list[str]) -> str:

@@ -29,6 +29,7 @@ from kubesim.proxy.endpoint import endpoints_of
 from kubesim.why.attempts.connections import ANY_ADDRESS_REMEDY, describe_forwarding
 from kubesim.why.attempts.ingresses import PROTOCOL_REMEDY, REWRITE_REMEDY
 from kubesim.why.connectivity import one_of_each
+from kubesim.why.described_ports import described_ports_notice
 from kubesim.why.findings import Finding, Inspection
 from kubesim.why.health import GRACE_SECONDS
 from kubesim.why.observations import is_selected
@@ -147,6 +148,8 @@ class EndpointInspector:
         is_headless = field(service.object, "spec.clusterIP") == "None"  # Its port is often a placeholder.
         if is_headless:
             text = f"The headless Service {service.name} publishes port {number}. In Pod {pod.name}, {reason}."
+        if server is None and (notice := described_ports_notice(pod.object["spec"]["containers"], number)):
+            text = f"{text} {notice}"
         self._result.findings.append(Finding(text, (service,), remedy, may_be_intended=is_headless))
 
     def _other_server(self, service: Stored, pod: Stored, port: int, protocol: str) -> Stored | None:
