@@ -1,18 +1,23 @@
-"""Share links: a directory's text files as compressed JSON in the URL fragment, which is never sent to a server."""
+"""Share links: a directory's text files as compressed JSON in the URL fragment, which is never sent to a server.
+
+Paths are relative to the directory above. For a step of a course, a link also has the course's files that it reads.
+"""
 
 from __future__ import annotations
 
 import re
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from hashlib import sha256
 from pathlib import Path
 
 import msgspec
 
-from kubesim.api.consent import CALLS_URL, RUNS_PYTHON, Consent
+from kubesim.api.consent import CALLS_URL, READS_OUTSIDE, RUNS_PYTHON, Consent, is_inside
+from kubesim.lessons.course.schema import FILE as COURSE_FILE
+from kubesim.lessons.course.shared_files import shared_files
 from kubesim.lessons.course.versions import TEMPORARY_FILE
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.scenario import ScenarioError, load_scenario
@@ -23,26 +28,33 @@ MAIN_FILES = ("exercise.yaml", "scenario.yaml")
 PRIVATE_FILE = re.compile(r"answers( .*)?\.md(\..*)?|narration\.txt|.*\.tab([ (_-].*)?\.json", re.IGNORECASE)
 BYTES_MAX = 1 << 20
 DAMAGED = "this link is truncated or corrupted; ask for it again and copy all of it"
-PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)+")  # Inside a directory; no hidden or `..` parts.
+PATH = re.compile(r"[^./\\:\0][^/\\:\0]*(/[^./\\:\0][^/\\:\0]*)*")  # No hidden or `..` parts.
 
 
 def pack_directory(folder: Path) -> str:
     """Encodes a directory as the text for a link."""
-    return _pack(_read_directory(folder))
+    folder = folder.resolve()
+    main = next((folder / name for name in MAIN_FILES if (folder / name).is_file()), None)
+    return _pack(folder, _read_files(_public_files(folder), folder.parent), main)
 
 
 def pack_step(file: Path) -> str:
     """Encodes the directory of a course's step, without a second step that it may contain."""
-    files = _read_directory(file.parent)
+    folder = file.parent.resolve()
+    files = _read_files(_public_files(folder), folder.parent)
     others = set(MAIN_FILES) - {file.name}
-    return _pack({name: text for name, text in files.items() if name.partition("/")[2] not in others})
+    own = {name: text for name, text in files.items() if name.partition("/")[2] not in others}
+    return _pack(folder, own, folder / file.name)
 
 
 def files_id(text: str) -> str:
     """A hash of the files of a link, which does not depend on the name of their directory; "" without a link."""
     if not text:
         return ""
-    files = {name.partition("/")[2]: content for name, content in files_of(text).items()}
+    packed = files_of(text)
+    directories = [name.partition("/")[0] for name in packed if name.partition("/")[2] in MAIN_FILES]
+    prefix = f"{min(directories, default='')}/"
+    files = {name.removeprefix(prefix) if name.startswith(prefix) else f"../{name}": packed[name] for name in packed}
     return sha256(msgspec.json.encode(files, order="sorted")).hexdigest()[:16]
 
 
@@ -53,13 +65,25 @@ def binary_files(folder: Path) -> list[Path]:
 
 def _public_files(folder: Path) -> Iterator[Path]:
     for path in sorted(folder.rglob("*")):
-        name = path.relative_to(folder.parent).as_posix()
-        is_temporary = TEMPORARY_FILE.fullmatch(path.name) or "__pycache__" in name
-        if is_temporary or PRIVATE_FILE.fullmatch(path.name) or not PATH.fullmatch(name) or not path.is_file():
+        if not _is_public(path, folder.parent):
             continue
         if not path.resolve().is_relative_to(folder):
             raise OpeningError(f"{path} points outside the directory; replace it with a copy")
         yield path
+
+
+def _is_public(path: Path, root: Path) -> bool:
+    name = path.relative_to(root).as_posix()
+    is_temporary = TEMPORARY_FILE.fullmatch(path.name) or "__pycache__" in name
+    return not is_temporary and not PRIVATE_FILE.fullmatch(path.name) and bool(PATH.fullmatch(name)) and path.is_file()
+
+
+def _public_shared_files(main: Path) -> Iterator[Path]:
+    """Outside a course, the directory above a step may have any of the user's files, so none of them is public."""
+    course = main.parent.parent
+    for path in shared_files(main).values() if (course / COURSE_FILE).is_file() else ():
+        if path.name not in MAIN_FILES and _is_public(path, course) and _is_public(path.resolve(), course):
+            yield path
 
 
 def _text_of(path: Path) -> str | None:
@@ -71,19 +95,16 @@ def _text_of(path: Path) -> str | None:
         raise OpeningError(f"{path} cannot be read ({error.strerror})") from None
 
 
-def _read_directory(folder: Path) -> dict[str, str]:
-    files = {}
-    folder = folder.resolve()
-    for path in _public_files(folder):
-        if (text := _text_of(path)) is not None:
-            files[path.relative_to(folder.parent).as_posix()] = text
-    if len(content := msgspec.json.encode(files)) > BYTES_MAX:
+def _read_files(paths: Iterable[Path], root: Path) -> dict[str, str]:
+    return {path.relative_to(root).as_posix(): text for path in paths if (text := _text_of(path)) is not None}
+
+
+def _pack(folder: Path, files: Mapping[str, str], main: Path | None) -> str:
+    """Encodes the files of a directory, and those that its `main` file shares with the other steps of a course."""
+    shared = {} if main is None else _read_files(_public_shared_files(main), folder.parent)
+    if len(content := msgspec.json.encode({**files, **shared})) > BYTES_MAX:
         raise OpeningError(f"{folder} contains {len(content) / BYTES_MAX:.1f} MB; the limit is 1 MB")
-    return files
-
-
-def _pack(files: dict[str, str]) -> str:
-    return urlsafe_b64encode(zlib.compress(msgspec.json.encode(files), 9)).decode().rstrip("=")
+    return urlsafe_b64encode(zlib.compress(content, 9)).decode().rstrip("=")
 
 
 def files_of(text: str) -> dict[str, str]:
@@ -115,8 +136,20 @@ def unpack(text: str, place: Path) -> Path:
         refuse(RUNS_PYTHON, code[0])
     load = load_exercise if main.name == "exercise.yaml" else load_scenario
     with suppress(ScenarioError):  # It is reported when the cluster is created.
-        load(main, consent=Consent(main.parent, refuse))
+        load(main, consent=published_consent(main))
     return main
+
+
+def published_consent(file: Path, otherwise: Callable[[str, str], None] | None = None) -> Consent:
+    """For a step of a course, or an unpacked link: it may also read files in the directory above, with `..`."""
+
+    def ask(action: str, subject: str) -> None:
+        path = file.parent / subject
+        is_shared = subject.startswith("..") and is_inside(path, file.parent.parent) and path.exists()
+        if action != READS_OUTSIDE or not is_shared:
+            (otherwise or refuse)(action, subject)
+
+    return Consent(file.parent, ask)
 
 
 def refuse(action: str, subject: str) -> None:
@@ -127,4 +160,7 @@ def refuse(action: str, subject: str) -> None:
         )
     if action == CALLS_URL:
         raise OpeningError(f"it calls {subject}, which the browser version cannot reach; use `kubesim run`")
-    raise OpeningError(f"it reads {subject}, which is outside its directory; copy the file into it")
+    raise OpeningError(
+        f"it reads {subject}, which is outside its directory and is no published file of its course; "
+        "copy the file into that directory"
+    )

@@ -20,7 +20,6 @@ from typing import Any
 import msgspec
 
 from kubesim.addons import Addons
-from kubesim.api.consent import Consent
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
@@ -34,7 +33,7 @@ from kubesim.lessons.scenario.load import load_scenario
 from kubesim.lessons.scenario.nodes import node_names
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Input, OpeningError, Segment, Snapshot, Start
-from kubesim.serve.browser.links import refuse, unpack
+from kubesim.serve.browser.links import published_consent, unpack
 from kubesim.serve.browser.terminal import Post, Workspace, describe_error
 from kubesim.serve.checkpoint.restart import Restart, take_checkpoint
 from kubesim.serve.control.saved_nodes import save_nodes_on_change
@@ -274,7 +273,7 @@ def file_for(start: Start, folder: Path) -> Path | None:
         from kubesim.serve.browser.experiment_runs import load_run
 
         with suppress(ScenarioError):  # It is reported when the cluster is created.
-            load_run(file, start.settings, Consent(file.parent, refuse))
+            load_run(file, start.settings, published_consent(file))
     return file
 
 

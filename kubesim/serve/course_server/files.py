@@ -10,13 +10,13 @@ from pathlib import Path
 
 import msgspec
 
-from kubesim.api.consent import Consent
 from kubesim.api.stored import Object
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.lessons.course.consent import validate_step
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.serve.browser.experiment_runs import load_run
 from kubesim.serve.browser.journal import OpeningError
+from kubesim.serve.browser.links import published_consent
 from kubesim.serve.browser.site.drills import HOME_FILE, home_round
 from kubesim.serve.browser.site.experiments import combinations_of, page_data
 from kubesim.serve.browser.site.pages import list_files, page_files
@@ -133,7 +133,7 @@ class PageFiles:
 def _check_self_contained(experiment: Path) -> None:
     """Raises ScenarioError with the line to edit if the workers would refuse to compute the outcomes."""
     try:
-        validate_step(experiment, Consent(experiment.parent, partial(refuse_in, experiment)))
+        validate_step(experiment, published_consent(experiment, partial(refuse_in, experiment)))
     except OpeningError as error:
-        rule = "The page of an experiment uses only the files in the experiment's directory, and runs no Python."
+        rule = "The page of an experiment uses only the files of its course, and runs no Python."
         raise ScenarioError(f"{error}\n{rule}") from None

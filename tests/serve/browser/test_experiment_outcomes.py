@@ -14,7 +14,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.outcomes import Outcome
 from kubesim.serve.browser.site import outcome_cache
 from kubesim.serve.browser.site.experiments import (
@@ -100,11 +100,13 @@ def test_an_outcome_is_not_stored_if_a_file_has_changed_since_its_request(tiny: 
     assert cached_outcomes([combination]) == {}
 
 
-def test_a_file_that_the_version_does_not_cover_is_refused(tiny: Path, tmp_path: Path) -> None:
+def test_the_version_covers_a_shared_file(tiny: Path, tmp_path: Path) -> None:
     (tmp_path / "team.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: team}\n")
     tiny.write_text(SCENARIO.replace("  steps:\n", "  steps:\n    - {at: 0s, kubectl: apply -f ../team.yaml}\n"))
-    with pytest.raises(ScenarioError, match="outside its directory"):
-        compute_outcome(combinations_of(load_scenario(tiny))["0"])
+    combination = combinations_of(load_scenario(tiny))["0"]
+    assert not compute_outcome(combination).rejection
+    (tmp_path / "team.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: other}\n")
+    assert combinations_of(load_scenario(tiny))["0"].version != combination.version
 
 
 @pytest.mark.usefixtures("tiny")

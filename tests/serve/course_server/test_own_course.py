@@ -159,11 +159,14 @@ def test_an_answer_in_the_directory_of_its_exercise_is_not_an_edit(course: Path)
     assert current_version(Catalog(course), "practice/pod") != before
 
 
-def test_an_experiment_with_a_shared_manifest_says_what_to_do(course: Path, pages: PageFiles) -> None:
+def test_an_experiment_may_share_a_manifest_but_not_through_a_symbolic_link(course: Path, pages: PageFiles) -> None:
     edit(course / "tiny/scenario.yaml", "create deployment web --image=nginx --replicas=", "apply -f ../pod.yaml -n n")
+    assert not pages.problems("experiment/tiny")["errors"]
+    (course / "tiny/pod.yaml").symlink_to("../pod.yaml")
+    edit(course / "tiny/scenario.yaml", "../pod.yaml", "./pod.yaml")
     (error,) = pages.problems("experiment/tiny")["errors"]
     assert "copy" in error.message
-    assert "../pod.yaml" in dict(error.excerpt)[error.line]
+    assert "./pod.yaml" in dict(error.excerpt)[error.line]
 
 
 def test_the_least_recently_watched_run_is_dropped(pages: PageFiles, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubesim.api.consent import Consent
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
@@ -19,7 +18,7 @@ from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
 from kubesim.lessons.scenario.experiment.readings import Readings
 from kubesim.lessons.scenario.experiment.settings import combinations, initial_settings, is_offered
 from kubesim.serve.browser.journal import OpeningError
-from kubesim.serve.browser.links import refuse
+from kubesim.serve.browser.links import published_consent
 from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
 from kubesim.serve.pinned_packages import Progress
 from kubesim.sim.errors import SimulationError
@@ -104,10 +103,10 @@ def replies_to(pool: WorkerPool, tasks: Sequence[Combination]) -> Iterator[Reply
 def loaded_for_run(combination: Combination) -> Iterator[Loaded]:
     """Loads the experiment in a worker, and converts the errors of its runs into ScenarioError.
 
-    As in a link, the experiment may use only the files in its directory, which are those that the cache knows about.
+    As in a link, the experiment may use only the files of its course.
     """
     try:
-        yield load_scenario(combination.path, consent=Consent(combination.path.parent, refuse))
+        yield load_scenario(combination.path, consent=published_consent(combination.path))
     except (OpeningError, NotReachedError, SimulationError) as error:
         raise ScenarioError(str(error)) from None
 

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 
+from kubesim.lessons.course.shared_files import shared_files
 from kubesim.lessons.course.versions import TEMPORARY_FILE
 from kubesim.lessons.scenario.experiment.outcomes import Outcome
 from kubesim.lessons.scenario.location import PACKAGE
@@ -28,7 +29,10 @@ NOT_SIMULATOR = ("_courses", "_docs", "_exercises", "_labs", "_scenarios", "cli"
 
 def version_of(scenario: Path) -> str:
     """A hash of everything that decides the outcomes of an experiment. It does not depend on where the files are."""
-    return sha256(f"{simulator_hash()} {scenario.name} {directory_hash(scenario.parent)}".encode()).hexdigest()[:32]
+    digest = sha256(f"{simulator_hash()} {scenario.name} {directory_hash(scenario.parent)}".encode())
+    for name, path in shared_files(scenario).items():
+        digest.update(msgspec.msgpack.encode((name, path.read_bytes())))
+    return digest.hexdigest()[:32]
 
 
 @cache

@@ -12,7 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from kubesim.api.consent import TRUSTED, Consent, is_inside
+from kubesim.api.consent import TRUSTED, is_inside
 from kubesim.cluster import NotReachedError
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.course.consent import validate_step
@@ -20,7 +20,7 @@ from kubesim.lessons.exercise import Exercise
 from kubesim.lessons.exercise.trial import attempt_at
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.serve.browser.journal import OpeningError
-from kubesim.serve.browser.links import binary_files, pack_step, refuse, unpack
+from kubesim.serve.browser.links import binary_files, pack_step, published_consent, refuse, unpack
 from kubesim.serve.pinned_packages import SiteError
 from kubesim.sim import SimulationError, run
 
@@ -44,7 +44,7 @@ class PublishedStep(NamedTuple):
 
     def load(self) -> Loaded:
         """Loads a lesson or an experiment."""
-        return load_scenario(self.file, consent=Consent(self.file.parent, refuse) if self.packed else TRUSTED)
+        return load_scenario(self.file, consent=published_consent(self.file) if self.packed else TRUSTED)
 
     def locate(self, message: object) -> str:
         """Makes a message name the original file."""
@@ -82,12 +82,12 @@ def publish_step(step_id: str, file: Path, place: Path, warn: Warn) -> Published
         raise SiteError(f"{directory} points outside the course; replace it with a copy")
     step = PublishedStep(step_id, file, place / directory.resolve().name / file.name)
     with step.reporting_errors():
-        validate_step(file, Consent(directory, partial(refuse_in, file), warn))
+        validate_step(file, published_consent(file, partial(refuse_in, file))._replace(warn=warn))
         packed = pack_step(file)
         is_incomplete = warn_about_binary_files(directory, warn)
         copy = unpack(packed, place)
         try:
-            loaded = validate_step(copy, Consent(copy.parent, refuse))
+            loaded = validate_step(copy, published_consent(copy))
             if isinstance(loaded, Exercise):  # The build runs lessons and experiments in any case.
                 check_setup(loaded, is_incomplete=is_incomplete)
         except ScenarioError as error:

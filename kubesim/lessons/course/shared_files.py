@@ -1,0 +1,40 @@
+"""Finds the files that a step shares with the other steps of its course, such as `-f ../app.yaml`."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from kubesim.api.consent import READS_OUTSIDE, Consent, is_inside
+from kubesim.lessons.course.consent import validate_step
+from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
+
+
+def shared_files(file: Path) -> dict[str, Path]:
+    """The files that a step reads in the directory above its own, by their paths there. It runs no Python."""
+    course = file.parent.resolve().parent
+    found = {}
+
+    def note(action: str, subject: str) -> None:
+        path = Path(os.path.normpath(file.parent.resolve() / subject))
+        if action != READS_OUTSIDE or not path.is_relative_to(course) or not is_inside(path, course):
+            raise ScenarioError(f"{file} {action} ({subject})")
+        if path.is_file():
+            found[path.relative_to(course).as_posix()] = path
+
+    consent = Consent(file.parent, note)
+    with suppress(OSError, ScenarioError):  # Whatever uses the step reports its errors.
+        if b".." in file.read_bytes():  # This saves loading most steps.
+            step = validate_step(file, consent)
+            for setting in _settings_of(step) if isinstance(step, Loaded) else ():
+                with suppress(ScenarioError):
+                    load_scenario(file, [setting], consent=consent)
+    return dict(sorted(found.items()))
+
+
+def _settings_of(loaded: Loaded) -> list[str]:
+    """The values of `--set` that may select another file."""
+    return [
+        f"{name}={value}" for name, each in loaded.parameters.items() for value in each.values if isinstance(value, str)
+    ]
