@@ -10,11 +10,12 @@ from __future__ import annotations
 import re
 
 from kubesim.api import json_codec
-from kubesim.containers.http_message import HttpAnswer, HttpRequest
+from kubesim.containers.http_message import NOTICE_HEADER, HttpAnswer, HttpRequest
 from kubesim.containers.web_servers import Page, quiet, text_page
 
 REVIEWS = (b'"AdmissionReview"', b'"ConversionReview"')
 PROBE_WARNING_PREFIX = "kubesim: the program in the image "
+SERVER_NOTICE_END = "It responds with the name of its Pod."
 _name = text_page("{hostname}\n")
 
 
@@ -42,7 +43,7 @@ def probe_warning(image: str) -> str:
 
 def server_notice(image: str) -> str:
     """The notice for the clients of such a program."""
-    return f"kubesim: the server in the image {image} is not simulated. It responds with the name of its Pod."
+    return f"kubesim: the server in the image {image} is not simulated. {SERVER_NOTICE_END}"
 
 
 def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
@@ -85,6 +86,13 @@ def with_notice(image: str) -> Page:
         return found.with_notice(notice, is_in_body=is_in_body)
 
     return Page(marked, quiet)
+
+
+def with_visible_notice(response: HttpAnswer) -> HttpAnswer:
+    """Adds the notice to a body that is only a Pod's name. This is for real clients, which hide the header."""
+    notice = response.headers.get(NOTICE_HEADER, "")
+    is_hidden = notice.endswith(SERVER_NOTICE_END) and notice.encode() not in response.body
+    return response.with_notice(notice, is_in_body=True) if is_hidden else response
 
 
 UNKNOWN = Page(answer, quiet)

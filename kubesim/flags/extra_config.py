@@ -21,6 +21,7 @@ from kubesim.flags.configuration import (
     LeaderElectionConfiguration,
     NodeLifecycleConfiguration,
 )
+from kubesim.flags.removed import REMOVED_FLAGS
 from kubesim.flags.table import COMPONENTS, FLAGS, VALUE_MAX, Flag
 
 EXAMPLE = "controller-manager.node-monitor-grace-period=20s"
@@ -76,7 +77,12 @@ def notices_for(keys: Iterable[str], etcd_members: int) -> list[str]:
     """A sentence for each flag that has no effect."""
     found = []
     for key in keys:
-        if key not in FLAGS:
+        if key in REMOVED_FLAGS:
+            found.append(
+                f"the flag {key} was removed from Kubernetes. It has no effect here, and a real "
+                f'{key.partition(".")[0]} exits with "unknown flag"; {REMOVED_FLAGS[key]}'
+            )
+        elif key not in FLAGS:
             found.append(f"the flag {key} is not simulated and has no effect; {_advice(key)}")
         elif FLAGS[key].component == "etcd" and etcd_members == 1:
             found.append(f"the flag {key} has no effect, because the cluster does not have several etcd members")

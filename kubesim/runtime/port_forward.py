@@ -20,6 +20,7 @@ from kubesim.api.certificates import copy_of
 from kubesim.api.session import ERROR, STDIN, STDOUT, Session
 from kubesim.api.traffic import ANSWERED, UNTRUSTED, Connection, HttpCall, Reply
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
+from kubesim.containers.unknown_program import with_visible_notice
 from kubesim.containers.web_servers import REASONS, Page
 from kubesim.runtime.cri import Container
 from kubesim.runtime.runtime_service import RuntimeService
@@ -154,9 +155,8 @@ async def serve_http(clock: Clock, to_port: Connection, session: Session, ask: A
             reply = await ask(msgspec.structs.replace(to_port, data=call))
             if reply.outcome != ANSWERED:
                 return reply.notice
-            answer = serialize_response(
-                HttpAnswer(reply.code, reply.headers, reply.body), request.method, clock, keeps=keeps
-            )
+            response = with_visible_notice(HttpAnswer(reply.code, reply.headers, reply.body))
+            answer = serialize_response(response, request.method, clock, keeps=keeps)
             session.send(STDOUT, answer if tls is None else tls.sent(answer))
             if not keeps:
                 return ""

@@ -7,7 +7,7 @@ import pytest
 from kubesim.cluster import SimCluster
 from kubesim.flags.command_line import simulated_flags, with_command
 from kubesim.flags.delays import extra_delays
-from kubesim.flags.extra_config import DEFAULTS, ExtraConfig, FlagError, parse_options
+from kubesim.flags.extra_config import DEFAULTS, ExtraConfig, FlagError, notices_for, parse_options
 from kubesim.flags.history import flags_at, recorded_flags
 from kubesim.flags.table import FLAGS
 from tools.flag_reference import page
@@ -104,3 +104,9 @@ def test_the_reference_page_is_current():
 def test_an_underscore_in_a_command_is_a_dash_except_for_etcd():
     assert simulated_flags("kube-controller-manager", ["--node_monitor_grace_period=20s"]) == {GRACE: "20s"}
     assert simulated_flags("etcd", ["--election_timeout=2000"]) == {}
+
+
+def test_a_removed_flag_is_not_presented_as_one_that_works_on_a_real_cluster() -> None:
+    (notice,) = notices_for(["controller-manager.pod-eviction-timeout"], 1)
+    assert "was removed from Kubernetes" in notice
+    assert notice.endswith("use apiserver.default-unreachable-toleration-seconds")

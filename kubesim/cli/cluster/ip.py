@@ -18,6 +18,7 @@ from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.minikube_nodes import is_named
 from kubesim.serve.profiles.minikube_port import HOST, api_port_notices
 from kubesim.serve.profiles.profile import Profile, existing_profile
+from kubesim.serve.profiles.tunnel_lock import has_tunnel
 
 UNREACHABLE = (
     "This address is simulated: Pods can reach it, but this machine cannot. Use `kubesim service NAME` for a NodePort, "
@@ -76,5 +77,5 @@ def loopback_notices(profile: Profile, node: dict[str, Any]) -> Iterator[str]:
     yield from api_port_notices(profile.settings().port)
     states = ask_node_ports(profile).values()
     yield from (each["notice"] for each in states if each["notice"])
-    if any(each["service"] == "/".join(INGRESS_CONTROLLER) for each in states):
+    if any(each["service"] == "/".join(INGRESS_CONTROLLER) for each in states) and not has_tunnel(profile):
         yield INGRESS_PORTS

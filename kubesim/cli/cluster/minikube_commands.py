@@ -41,7 +41,8 @@ def docker_env() -> None:
     """
     click.echo(
         "This has no effect: the nodes are simulated, so you can skip the image build. An image with a short name, "
-        "such as shop:1, is already on every node. For any other name, run `kubesim image load IMAGE`.",
+        "such as shop:1, is already on every node. Instead of `docker push`, run `kubesim registry publish IMAGE`. "
+        "For another image that is not pushed, run `kubesim image load IMAGE`.",
         err=True,
     )
 

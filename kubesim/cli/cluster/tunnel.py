@@ -13,6 +13,7 @@ from kubesim.cli.shared.service_options import profile_options
 from kubesim.serve.control.client import ask
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import existing_profile
+from kubesim.serve.profiles.tunnel_lock import marking_tunnel
 
 ALLOCATORS = ("metallb", "cloud-load-balancers")
 INGRESS_CONTROLLER = ("ingress-nginx", "ingress-nginx-controller")
@@ -47,7 +48,8 @@ def tunnel(profile_name: str, home: Path) -> None:
             services[:] = ask(profile, "GET", "/api/v1/services")["items"]
         return [port for service in services if is_external(service) for port in tcp_ports(service)]
 
-    run_tunnels(profile, current_ports, announce, same_ports=True)
+    with marking_tunnel(profile):
+        run_tunnels(profile, current_ports, announce, same_ports=True)
 
 
 def announce(port: ServicePort, url: str) -> None:

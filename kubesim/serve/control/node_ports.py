@@ -28,7 +28,6 @@ from kubesim.apiserver.http.api import SendRequest
 from kubesim.apiserver.kinds.core.service import ServiceStrategy
 from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster
-from kubesim.containers.http_message import NOTICE_HEADER
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.routes import OUTSIDE_ADDRESS
 from kubesim.serve.control.port_relay import LocalPort, PortRelay
@@ -208,7 +207,7 @@ class NodePorts:
             reply = await self._connect(port, connection)
             if reply.outcome in (REFUSED, RESET, LOST, UNREACHABLE):
                 session.send(ERROR, reply.reason.encode())
-            return with_visible_notice(reply)
+            return reply
 
         await serve_requests(self._cluster, port.number, session, connect)
 
@@ -230,14 +229,6 @@ def avoid_ports_in_use(server: ApiServer | None) -> None:
         strategy = server.registries[SERVICES.group, SERVICES.plural].strategy
         assert isinstance(strategy, ServiceStrategy), "it owns the pools"
         strategy.node_ports.is_usable = is_port_free
-
-
-def with_visible_notice(reply: Reply) -> Reply:
-    """Adds the notice to a response that is only a Pod's name. curl hides the header, which names the image."""
-    notice = reply.headers.get(NOTICE_HEADER)
-    if notice is None or reply.body != f"{reply.pod}\n".encode():
-        return reply
-    return msgspec.structs.replace(reply, body=reply.body + f"{notice}\n".encode())
 
 
 def tcp_node_ports(service: Stored) -> list[int]:

@@ -42,6 +42,7 @@ from kubesim.serve.control.loopback_server import LoopbackServer
 from kubesim.serve.control.request_body import body_of, send_in_chunks
 from kubesim.serve.control.service_tunnel import TUNNEL, serve_tunnel
 from kubesim.serve.control.ssh import SHELL, serve_shell
+from kubesim.serve.daemon.assumed_images import AssumedImages
 from kubesim.serve.daemon.component_metrics import ComponentMetrics
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.serve.daemon.durability import Durability
@@ -66,7 +67,8 @@ class HttpsServer:
     """Serves a cluster's API and its control API with one certificate.
 
     `webhooks` approves the webhooks that operators write. `owner` is the digest of the only client certificate that may
-    use the control API; without it, every member of system:masters may.
+    use the control API; without it, every member of system:masters may. With `warns_of_assumptions`, every client is
+    warned about probes that always pass, and about images that are only assumed to exist.
     """
 
     def __init__(
@@ -79,12 +81,13 @@ class HttpsServer:
         webhooks: HostWebhooks | None = None,
         durability: Durability | None = None,
         owner: str = "",
-        sends_probe_warnings: bool = False,
+        warns_of_assumptions: bool = False,
     ) -> None:
         self._webhooks = webhooks
         self._durability = durability or Durability(None)
         self._owner = owner
-        self._sends_probe_warnings = sends_probe_warnings
+        self._warns_of_assumptions = warns_of_assumptions
+        self._assumed_images = AssumedImages(cluster) if warns_of_assumptions else None
         self._cluster = cluster
         self._control = control
         self._context = context
@@ -125,7 +128,7 @@ class HttpsServer:
             wrap_session=self._durability.wrap_session,
             audit=self._audit,
             collectors=(self._metrics,),
-            sends_probe_warnings=self._sends_probe_warnings,
+            sends_probe_warnings=self._warns_of_assumptions,
         )
 
     def _revise(self, request: web.BaseRequest, answer: HttpResponse) -> HttpResponse:
@@ -165,6 +168,8 @@ class HttpsServer:
     def _intercept(self, server: ApiServer, request: web.BaseRequest, ask: SendRequest) -> SendRequest:
         if self._control.node_ports is not None:
             ask = partial(self._control.node_ports.open_before_response, ask)
+        if self._assumed_images is not None:
+            ask = partial(self._assumed_images.warn_in_response, ask)
         if self._webhooks is not None and SANDBOX_HEADER not in request.headers:
             ask = partial(self._webhooks.ask_as_operator, server, ask)
         return partial(self._durability.send, ask)
