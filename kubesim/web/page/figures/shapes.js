@@ -16,7 +16,7 @@ export const OFF = { fill: "ground", stroke: "wire", dash: "7 6" };
 /** @param {string} colour */
 export const paint = (colour) => (colour === "none" ? colour : `var(--${colour})`);
 
-/** @typedef {Pick<Shape, "part" | "choice" | "object" | "name" | "legend" | "pod" | "podColour">} Meaning */
+/** @typedef {Pick<Shape, "part" | "choice" | "object" | "name" | "legend" | "pod" | "podColour" | "app">} Meaning */
 /** @typedef {{size?: number, colour?: string, bold?: boolean, anchor?: string, mono?: boolean, fit?: number, key?: string}} TextOptions */
 /** @typedef {{fill?: string, stroke?: string, weight?: number, dash?: string, alpha?: number, radius?: number} & Meaning} ShapeOptions */
 

@@ -4,7 +4,7 @@
 /** @typedef {[number, number]} Point */
 /** @typedef {"request" | "response" | "error" | "watch" | "packet" | "lost" | "routine"} MessageKind */
 /** @typedef {"ready" | "starting" | "notReady" | "terminating" | "stopped" | "completed"} PodState */
-/** @typedef {{key: string, letter: string, suffix: string, state: PodState, caption: string, colour: number}} Pod */
+/** @typedef {{key: string, letter: string, suffix: string, state: PodState, caption: string, colour: number, app?: string}} Pod */
 /** @typedef {{route: string, kind: MessageKind, label: string, target?: string}} Message */
 /** @typedef {Message & {progress: number}} SentMessage `progress` runs from 0 to 1. */
 /**
@@ -33,6 +33,7 @@
  * @property {string} [legend] The entry of the legend that explains it.
  * @property {Pod} [pod]
  * @property {number} [podColour] For the legend. A Pod without a letter has it too.
+ * @property {string} [app] For the legend: the name of the workload that has that colour.
  * @property {number} [fit] The maximum width of a text, beyond which it ends in an ellipsis.
  */
 /** @typedef {Shape | false | "" | 0 | null | undefined | ShapeList} Shapes Nested lists, in which falsy items are skipped. */

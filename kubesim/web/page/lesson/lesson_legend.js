@@ -1,11 +1,11 @@
 // @ts-check
-// The legend below a figure. It explains the symbols that a stop uses, and names its Pods beside kubectl's output.
+// The legend below a figure. It names the workloads' colours, and explains the symbols or names the Pods.
 
 /** @import { MessageKind, Pod, PodState, Shape } from "../figures/types.js" */
 
 import { make } from "../shared/dom.js";
 import { FigureCanvas } from "../figures/render.js";
-import { group } from "../figures/shapes.js";
+import { circle, group } from "../figures/shapes.js";
 import { badge, pod, token } from "../figures/symbols.js";
 
 /** @type {Record<PodState, string>} */
@@ -27,6 +27,9 @@ const MESSAGE_KINDS = {
   lost: "lost packet",
 };
 
+const NAMES_MAX = 3; // Of the workloads that share a colour.
+const DOT_WIDTH = 36;
+
 /** @param {Shape} symbol @param {number} width @param {string} words */
 function entry(symbol, width, words) {
   const svg = /** @type {SVGSVGElement} */ (/** @type {unknown} */ (make("svg", { "aria-hidden": "true" })));
@@ -40,6 +43,43 @@ function entry(symbol, width, words) {
  */
 export const colourOf = (shapes, state) =>
   shapes.find((shape) => shape.legend === state && shape.podColour)?.podColour ?? 0;
+
+/**
+ * The workloads of the drawn Pods, with a colour for each revision. Those with the same colours share an entry.
+ * A single workload needs none.
+ * @param {Shape[]} shapes @returns {{words: string, colours: number[]}[]}
+ */
+export function workloadsOf(shapes) {
+  /** @type {Map<string, Set<number>>} */
+  const byApp = new Map();
+  for (const { app, podColour, legend } of shapes) {
+    const isColoured = podColour && legend !== "stopped";
+    if (app && isColoured) byApp.set(app, (byApp.get(app) ?? new Set()).add(podColour));
+  }
+  if (byApp.size < 2) return [];
+  /** @type {Map<string, {names: string[], colours: number[]}>} */
+  const entries = new Map();
+  for (const app of [...byApp.keys()].sort()) {
+    const colours = [...(byApp.get(app) ?? [])].sort();
+    entries.set(colours.join(), { names: [...(entries.get(colours.join())?.names ?? []), app], colours });
+  }
+  return [...entries.values()].map(({ names, colours }) => {
+    const more = names.length > NAMES_MAX ? ` +${names.length - NAMES_MAX}` : "";
+    return { words: names.slice(0, NAMES_MAX).join(", ") + more, colours };
+  });
+}
+
+/** A dot has no state, unlike the symbol of a Pod. @param {Shape[]} shapes */
+export function workloadLegendOf(shapes) {
+  return workloadsOf(shapes).map(({ words, colours }) => {
+    const dots = colours.map((colour, index) =>
+      circle(`dot ${colour}`, index * DOT_WIDTH, 0, 17, { fill: `pod-${colour}`, stroke: "none" }),
+    );
+    const item = entry(group("dots", ((1 - dots.length) * DOT_WIDTH) / 2, 0, dots), dots.length * DOT_WIDTH, words);
+    item.classList.add("is-workload");
+    return item;
+  });
+}
 
 /** @param {Shape[]} shapes */
 export function legendOf(shapes) {

@@ -10,7 +10,7 @@ import { FigureCanvas } from "../figures/render.js";
 import { allShapes } from "../figures/shapes.js";
 import { phasesOf, sceneAt } from "../figures/timing.js";
 import { makeSelectable } from "./figure_choices.js";
-import { legendOf, podNamesOf } from "./lesson_legend.js";
+import { legendOf, podNamesOf, workloadLegendOf } from "./lesson_legend.js";
 
 const NARROW = matchMedia("(max-width: 40rem), (max-width: 56rem) and (max-height: 32rem)");
 const PHONE_WIDTH_MAX = 640; // As in live.css: there the figure is as high as its drawing.
@@ -81,7 +81,8 @@ export class Stage {
     const shapes = allShapes(drawing.shapes);
     const namesPods = sequence.namesPods && !drawing.isGrid;
     $("figure").setAttribute("aria-label", sequence.description);
-    $("figure-legend").replaceChildren(...(namesPods ? podNamesOf(shapes) : legendOf(shapes)));
+    const entries = namesPods ? podNamesOf(shapes) : legendOf(shapes);
+    $("figure-legend").replaceChildren(...workloadLegendOf(shapes), ...entries);
 
     const moves = isAnimated && !isStill();
     const paint = (/** @type {number} */ milliseconds) => {
