@@ -33,6 +33,7 @@ from kubesim.presentation.stops.news import (
     is_by_user,
     is_command_output,
     is_refusal,
+    is_state,
     is_wait,
     news_of_decision,
     news_of_line,
@@ -70,6 +71,7 @@ class AutomaticStops:
         self._latest: dict[tuple[str, str, str], News] = {}  # The last news in the queue with each key.
         self._deciders: dict[int, News] = {}  # By the number of a decision in the queue.
         self._outcomes: dict[tuple[str, str, str], News] = {}  # By the slot of a decision in the queue.
+        self._states: dict[tuple[str, str, str], tuple[News, DecisionRecord]] = {}  # The same, for waits and blocks.
         # By ReplicaSet: the rollout step that has just scaled it, with its time. Its Pods belong to that stop.
         self._rollout_steps: dict[str, tuple[News | None, float]] = {}
         self._unreported: dict[str, dict[News, float]] = {}  # By Pod: the kubelet's decisions, with their times.
@@ -159,6 +161,7 @@ class AutomaticStops:
             outcome.sources.clear()  # A crashing container can be ready for a moment.
             del self._outcomes[record.slot]
         news = self._news_of_decision(record, replaced)
+        self._supersede_state(record, now, is_news=news is not None)
         if news is None:
             if record.rule.id == "deployment.scale-up-new":  # Its Pods do not belong to an earlier step.
                 self._rollout_steps.pop(_in_namespace(record, record.values.get("replica_set", "?")), None)
@@ -173,6 +176,8 @@ class AutomaticStops:
         if queued is None:
             return
         self._deciders[record.number] = queued
+        if is_state(record.rule):
+            self._states[record.slot] = queued, record
         if is_refusal(record.rule.id):
             self._refusal = queued
         elif record.rule.id.startswith(REPORTED_RULES):
@@ -182,6 +187,23 @@ class AutomaticStops:
             pods = f"Pod {record.subject.partition(' ')[2]}-"
             for ready in (each for each in self._queue if each.type == What.POD_READY):  # The outcome says the same.
                 ready.sources = [each for each in ready.sources if not getattr(each, "object", "").startswith(pods)]
+
+    def _supersede_state(self, record: DecisionRecord, now: float, *, is_news: bool) -> None:
+        """A state that a component revises within an instant, as when it counts new Pods, gets no stop."""
+        if record.slot not in self._states:
+            return
+        news, earlier = self._states.pop(record.slot)
+        place = next((place for place, each in enumerate(news.sources) if each is earlier), None)
+        if place is None or news.is_decided or now - earlier.time_ns / 1e9 > INSTANT_SECONDS:
+            return
+        if is_news or record.rule != earlier.rule:
+            del news.sources[place]
+            return
+        news.sources[place] = record
+        self._states[record.slot] = news, record
+        if record.values != earlier.values and news not in self._carried:
+            news.index = self._index
+            news.seconds = now
 
     def _news_of_decision(self, record: DecisionRecord, replaced: Rule | None) -> News | None:
         if record.rule.id == LEADERSHIP_LOST:
@@ -216,11 +238,14 @@ class AutomaticStops:
                 self._unreported.setdefault(key, {})[news] = decided  # The first write has only the exit.
 
     def _include_status(self, key: str, write: Write, now: float) -> None:
-        """Runs the stop of a result, such as a complete rollout, on to the status update that reports it."""
+        """Runs the stop of a result or a state, such as a complete rollout, on to the status update that reports it."""
         news = self._queue[-1]
-        is_prompt = now - news.seconds <= SAME_INSTANT_SECONDS
-        if is_prompt and news.effect is Effect.SETTLED and write.origin.by == news.actor and key in news.objects:
-            news.index = self._index
+        reported = [news] if news.effect is Effect.SETTLED and key in news.objects else []
+        if (decision := write.origin.decision) and decision.slot in self._states:
+            reported.append(self._states[decision.slot][0])
+        for each in reported:
+            if now - each.seconds <= SAME_INSTANT_SECONDS and write.origin.by == each.actor:
+                each.index = self._index
 
     def _end_wait(self, subject: str, rule: Rule, now: float) -> None:
         for news in (*self._carried, *self._queue):
@@ -364,6 +389,8 @@ class AutomaticStops:
             self._was_question = news.type == "ask"
             for record in (each for each in news.sources if isinstance(each, DecisionRecord)):
                 self._outcomes.pop(record.slot, None)
+                if self._states.get(record.slot, (None,))[0] is news:
+                    del self._states[record.slot]
             if not self._queue or len(self._deciders) > DECIDERS_MAX:
                 self._deciders = {number: each for number, each in self._deciders.items() if not each.is_decided}
 

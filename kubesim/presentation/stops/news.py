@@ -202,6 +202,11 @@ def is_wait(rule: Rule) -> bool:
     return rule.effect is Effect.WAITS or rule.id in COUNTING_RULES
 
 
+def is_state(rule: Rule) -> bool:
+    """Whether a rule says why something cannot proceed. Unlike an action or a refused request, it can be revised."""
+    return is_wait(rule) or (rule.effect is Effect.REFUSES and not rule.id.startswith(ESSENTIAL_RULES))
+
+
 def objects_of(source: Source) -> list[str]:
     """Returns the keys of the objects that a decision, a fact or a line is about."""
     if isinstance(source, Line):
