@@ -47,8 +47,8 @@ spec:
           mark: replicas
           title: Rounding up
           say: >-
-            The HPA measures {usage}, and computes {current} × {usage} ÷ {target_value} = {exact}. It rounds that up, and
-            scales to {replicas:#replica}.
+            The HPA measures {usage}, and computes {current_replicas} × {usage} ÷ {target_value} = {exact}. It rounds
+            that up, and scales to {replicas:#replica}.
         - after: 2m
           mark: metric
           title: Below the target
@@ -66,7 +66,8 @@ spec:
           mark: limit
           title: The maximum
           say: >-
-            The HPA has scaled to {current:#replica}, and now computes {current} × {usage} ÷ {target_value} = {exact},
+            The HPA has scaled to {current_replicas:#replica}, and now computes
+            {current_replicas} × {usage} ÷ {target_value} = {exact},
             rounded up to {recommended}. But **maxReplicas** allows only {replicas}, so the utilization stays above the
             target.
           note: The HPA reports this in the condition ScalingLimited. A condition is an entry in an object's status.

@@ -11,7 +11,9 @@ from kubesim.history.recording import ATTEMPT
 from kubesim.lessons.scenario.load import Loaded
 from kubesim.lessons.scenario.staged_run import recorded_events
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.stops.commentary import lines_of
+from kubesim.presentation.stops.figure_choice import figure_that_draws
 from kubesim.presentation.stops.occurrences import RECORD_TYPES, record_events
 from kubesim.presentation.stops.selection import Omission, Selector
 from kubesim.presentation.stops.storyboard import Stop, Storyboard
@@ -28,11 +30,15 @@ class LiveStops:
         figures: set[str] = set()
         selected: set[str] = set()
         figure = DEFAULT_FIGURE
+        shown: tuple[str, ...] = ()
         for step in loaded.scenario.spec.steps:
-            figure = DEFAULT_FIGURE if step.stops is None else figure
+            if step.stops is None:
+                figure = DEFAULT_FIGURE
+                shown = ()
             for stop in step.stops or ():
                 figure = stop.figure or figure
-                figures.add(figure)
+                shown = shown if stop.show is None else tuple(stop.show)
+                figures |= {figure, figure_that_draws(figure, Focus(shown=shown))}
                 selected.add(Selector(stop.see, {}).type)
                 if "requests" in (stop.show or ()):
                     selected.add(CLIENT_REQUEST)

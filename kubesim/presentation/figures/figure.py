@@ -9,8 +9,9 @@ from typing import Any, ClassVar, Literal
 import msgspec
 
 from kubesim.history.moment_order import Moment
-from kubesim.presentation.figures.cluster_state import ClusterState, View
+from kubesim.presentation.figures.cluster_state import ClusterState, View, kind_of
 from kubesim.presentation.figures.targets import OBJECTS_MAX, PANELS, find_target, is_target
+from kubesim.presentation.picture.entries import short
 
 MessageKind = Literal["request", "response", "error", "watch", "packet", "lost", "routine"]
 
@@ -103,6 +104,12 @@ class Figure(ABC):
     def highlighted(self, focus: Focus) -> Sequence[str]:
         """Returns the parts that the page outlines."""
         return (focus.mark,) if focus.mark else focus.objects
+
+    def stands_for(self, part: str, focus: Focus) -> bool:
+        """Whether a highlighted part shows one of a stop's objects, their workload or their Pods."""
+        workload_of = self.cluster.workload_of
+        names = {part, workload_of(part), f"{kind_of(part)} {short(part)}"}  # A missing object has no namespace.
+        return any(key in names or workload_of(key) == part for key in focus.objects)
 
     def values(self, focus: Focus) -> dict[str, Any]:
         """Returns values for a stop's sentences. The key of a Pod, alone or in a list, is shown as its letter."""

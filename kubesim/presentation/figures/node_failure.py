@@ -40,6 +40,7 @@ PODS_MAX = 3  # On each node.
 ENDPOINTS_MAX = 8
 UNSCHEDULED_MAX = 2
 LATE_INTERVALS = 1.1  # The timer is highlighted shortly before the narration reports a missing heartbeat.
+NODE_MARKS = ("machine", "node", "timer", "taint")  # Each node has these parts.
 COUNTDOWN = "taint-eviction.countdown"
 # The writers whose requests are drawn, and the routes of those requests.
 ROUTES = {
@@ -244,7 +245,7 @@ class NodeFailureFigure(Figure):
         has_ended = is_eviction or (is_untainted and outage.tolerated is None)
         return replace(outage, tolerated=moment.seconds) if has_ended else outage
 
-    def _request_of(self, write: Write) -> Message | None:
+    def _request_of(self, write: Write, mark: str = "") -> Message | None:
         route = ROUTES.get(write.origin.by)
         change = write.change
         if route is None or is_of_system(key_of(write)):
@@ -256,7 +257,7 @@ class NodeFailureFigure(Figure):
             label = changes[0] if len(changes) == 1 else f"{len(after)} ready"
             return Message(route, "request", label, "endpoints") if changes else None
         label = label_of(write, self.cluster) if change.kind in ("Node", "Pod") else ""
-        if not label or "NoSchedule" in label:  # The figure shows only the taint that evicts.
+        if not label or ("NoSchedule" in label and mark != "taint"):
             return None
         target = key_of(write) if change.kind == "Node" else node_of(change.object)
         return Message(route, "request", label, target or "replicas")
@@ -265,7 +266,7 @@ class NodeFailureFigure(Figure):
     def messages(self, moment: Moment, focus: Focus) -> Sequence[Message]:
         if self._outage is None or not isinstance(moment.source, Write):
             return ()
-        request = self._request_of(moment.source)
+        request = self._request_of(moment.source, focus.mark)
         return (request,) if request else ()
 
     @override
@@ -347,7 +348,7 @@ class NodeFailureFigure(Figure):
             key,
             short(key),
             status,
-            taint_of(self.cluster, key, "NoExecute"),
+            self._taint(key, focus),
             machine,
             is_ready[0] != is_ready[1] or (machine == POWERED_OFF and status == "Ready"),
             self._renewed.get(key),
@@ -357,6 +358,12 @@ class NodeFailureFigure(Figure):
             len(pods) - sum(map(bool, places)),
             self._skipped.get(key),
         )
+
+    def _taint(self, node: str, focus: Focus) -> str:
+        """Returns the taint that evicts. For a stop about a taint, it is otherwise the one that repels new Pods."""
+        if evicting := taint_of(self.cluster, node, "NoExecute"):
+            return evicting
+        return "NoSchedule" if focus.mark == "taint" and taint_of(self.cluster, node, "NoSchedule") else ""
 
     def _containers(
         self, node: str, machine: str, places: list[PodView | None], pods: Sequence[PodView]
@@ -386,9 +393,12 @@ class NodeFailureFigure(Figure):
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
-        if focus.mark in ("machine", "timer", "taint"):
-            return (f"{focus.mark} {self._failed_node()}",) if self._outage else (focus.mark,)
-        return (self._failed_node(),) if focus.mark == "node" else super().highlighted(focus)
+        if focus.mark not in NODE_MARKS:
+            return super().highlighted(focus)
+        if self._outage is None:
+            return (focus.mark,)
+        nodes = [key for key in focus.objects if kind_of(key) == "Node"] or [self._outage.node]
+        return nodes if focus.mark == "node" else [f"{focus.mark} {key}" for key in nodes]
 
     @override
     def values(self, focus: Focus) -> dict[str, Any]:

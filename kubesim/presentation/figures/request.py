@@ -176,10 +176,12 @@ class RequestFigure(Figure):
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
-        if focus.mark == "check" and self._shown.check:
+        if focus.mark == "check":
             return (focus.mark,)
         if self._shown.outcome == "answered":  # Nothing was written to etcd.
             return ("result",)
+        if focus.mark in MARKS[self._reached[1] + 1 :]:  # The request was refused before that stage.
+            return ()
         return (MARKS[self._reached[1]],) if self._requests else ()
 
     @override

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.conditions import has_terminated, is_active
+from kubesim.api.meta import field
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
 from kubesim.api.wire import ADDED, DELETED
@@ -45,8 +46,10 @@ LABEL_MAX = 20  # Characters.
 LETTER_SHARE_MIN = 0.115  # The part of the largest node that a Pod must request to be wide enough for its letter.
 UNTOLERATED_TAINTS = re.compile(r"it has the taints? (.*), which the Pod does not tolerate")
 KEY_PREFIX = re.compile(r"[\w.-]+/")
+FILTERED_NODE_FIELDS = ("metadata.labels", "spec.taints", "spec.unschedulable", "status.allocatable")
 FILTER_MARKS = ("resources", "node-affinity", "anti-affinity", "filter")
-STAGES = (*FILTER_MARKS, "free-resources", "score")  # Until the Pod is bound, a mark hides the stages after it.
+STAGES = (*FILTER_MARKS, "free-resources", "score")  # During an attempt, a mark hides the stages after it.
+STAGED_SECONDS = 0.1  # Later, a node without a result would seem to have room for a Pod that stays Pending.
 
 
 class Request(View, frozen=True):
@@ -100,10 +103,11 @@ class Result(NamedTuple):
 
 
 class Attempt(Struct, frozen=True):
-    """The record of an attempt, and the number of its moment."""
+    """The record of an attempt, and the number and time of its moment."""
 
     fields: Object = {}
     number: int = 0
+    seconds: float = 0
 
     @property
     def insufficient(self) -> str:
@@ -141,6 +145,8 @@ class SchedulerFigure(Figure):
         self._active: dict[str, Object] = {}  # The Pods whose requests count, including system Pods.
         self._queued: set[str] = set()  # Those of them that have passed the queue. The others are drawn in grey.
         self._freed: dict[str, int] = {}  # When a Pod last left each node, which makes earlier rejections obsolete.
+        self._reconfigured: dict[str, int] = {}  # When a node's labels or taints last changed, which does so too.
+        self._placed = 0  # When a Pod was last placed on any node.
         self._message: Message | None = None
         self._message_pod = ""
 
@@ -152,8 +158,11 @@ class SchedulerFigure(Figure):
         if isinstance(source, Record) and source.event == ATTEMPT:
             key = f"Pod {source.fields['pod']}"
             if key in self._active:
-                self._attempts[key] = Attempt(source.fields, self._moments)
+                self._attempts[key] = Attempt(source.fields, self._moments, moment.seconds)
                 self._current = key if self.cluster.letter_of(key) else self._current
+                self._placed = self._moments if "chosen" in source.fields else self._placed
+        elif isinstance(source, Write) and source.change.kind == "Node" and _is_reconfigured(source):
+            self._reconfigured[key_of(source)] = self._moments
         elif isinstance(source, Write) and source.change.kind == "Pod":
             self._message_pod = key_of(source)
             self._message = self._follow_pod(self._message_pod, source)
@@ -173,6 +182,8 @@ class SchedulerFigure(Figure):
             # The scheduler does not watch terminated Pods, so it sees their termination as a deletion.
             return Message("watch", "watch", f"DELETED Pod {letter}") if old is not None else None
         self._active[key] = pod
+        if old is None and node:
+            self._placed = self._moments
         if write.change.initial:  # It was scheduled before the figure began to observe.
             self._queued.add(key)
         if pod["metadata"].get("deletionTimestamp"):
@@ -208,12 +219,31 @@ class SchedulerFigure(Figure):
         return not self._has_scheduled
 
     def _is_obsolete(self, node: str, result: Result, attempt: Attempt) -> bool:
+        if self._reconfigured.get(node, 0) > attempt.number:
+            return True
         return self._freed.get(node, 0) >= attempt.number and result.heading not in INDEPENDENT_OF_PODS
 
     def _attempt_of(self, key: str) -> Attempt:
         return self._attempts.get(key) or Attempt()
 
+    def _drawn_attempt(self, key: str) -> Attempt:
+        """A successful attempt is not repeated, so its results are drawn only until a node or its Pods change."""
+        attempt = self._attempt_of(key)
+        if "chosen" not in attempt.fields:
+            return attempt
+        changed = max([self._placed, *self._freed.values(), *self._reconfigured.values()])
+        return attempt if attempt.number >= changed else Attempt()
+
     def _subject(self, focus: Focus) -> str:
+        """Returns the Pod that is drawn. A stop about a filter needs results, so it prefers a Pod that has them."""
+        selected = self._selected_pod(focus)
+        is_bound = node_of(self._active.get(selected, {}))
+        if focus.mark in FILTER_MARKS and is_bound and not self._drawn_attempt(selected).number:
+            pending = (key for key in self._attempts if self.cluster.letter_of(key) and not node_of(self._active[key]))
+            return max(pending, key=lambda key: self._attempts[key].number, default=selected)
+        return selected
+
+    def _selected_pod(self, focus: Focus) -> str:
         """Returns the Pod that the stop names, or else the current one. A live figure falls back on a pending Pod."""
         active = (key for key in focus.objects if key in self._active)
         named = [key for key in active if key in self._attempts or not node_of(self._active[key])]
@@ -261,12 +291,12 @@ class SchedulerFigure(Figure):
     def state(self, focus: Focus) -> Scheduling:
         subject = self._subject(focus)
         pod = self._active.get(subject, {})
-        attempt = Attempt() if focus.mark in ("nodes", "packed") else self._attempt_of(subject)
+        attempt = Attempt() if focus.mark in ("nodes", "packed") else self._drawn_attempt(subject)
         resource = attempt.insufficient or self._requested_resource(subject)
         plugins, results = attempt.results()
         shown = self._choose_nodes(results, node_of(pod))
         best_score = max((sum(each.scores) for each in results.values()), default=0)
-        is_staged = focus.mark in STAGES and not node_of(pod)
+        is_staged = focus.mark in STAGES and not node_of(pod) and self.cluster.now - attempt.seconds <= STAGED_SECONDS
         revealed = STAGES[: STAGES.index(focus.mark) + 1] if is_staged else STAGES
         plugins = plugins if "score" in revealed else plugins[: "free-resources" in revealed and FIT in plugins]
         if any(each.heading and each.verdict not in revealed for each in results.values()):
@@ -395,7 +425,7 @@ class SchedulerFigure(Figure):
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
         if focus.mark == "freed":
-            return (max(self._freed, key=self._freed.__getitem__),) if self._freed else ("nodes",)
+            return (max(self._freed, key=self._freed.__getitem__),) if self._freed else ()
         if focus.mark == "score" and (chosen := self._attempt_of(self._subject(focus)).fields.get("chosen")):
             return (f"Node {chosen}",)
         return (focus.mark,) if focus.mark else [key for key in focus.objects if self.cluster.get(key)] or ("queue",)
@@ -450,3 +480,12 @@ class SchedulerFigure(Figure):
                 score = f", with {sum(node.scores)} points" if node.scores else ""
                 sentences.append(f"{node.heading}: {node.detail}" if node.heading else f"It is feasible{score}")
         return f"{'. '.join(sentences)}. {state.footnote}".strip()
+
+
+def _is_reconfigured(write: Write) -> bool:
+    """Whether a write changes what the scheduler's filters read of a Node."""
+    old = write.change.old
+    new = write.change.object
+    if old is None or write.change.verb == DELETED:
+        return True
+    return any(field(old.object, path) != field(new, path) for path in FILTERED_NODE_FIELDS)

@@ -31,6 +31,7 @@ ENDPOINTS_MAX = 4
 RULES_MAX = 4
 LOCAL_PODS_MAX = 3
 REMOTE_PODS_MAX = 5
+PART_OF_KIND = {"Service": "service", "EndpointSlice": "endpoints"}
 DELETED_MAX = 200  # Deleted Pods that are remembered, because a stale rule can lead to one.
 API_SERVICE = "Service default/kubernetes"
 
@@ -368,12 +369,17 @@ class ServiceFigure(Figure):
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
-        if focus.mark in ("dnat", "target"):
+        if focus.mark in ("dnat", "target") and self._packet:
             return (f"{focus.mark} {self._packet.get('endpoint')}",)
         if focus.mark:
             return (focus.mark,)
-        parts = {"Service": "service", "EndpointSlice": "endpoints"}
-        return [parts.get(kind_of(key), key) for key in focus.objects]
+        return [PART_OF_KIND.get(kind_of(key), key) for key in focus.objects]
+
+    @override
+    def stands_for(self, part: str, focus: Focus) -> bool:
+        if part == PART_OF_KIND["Service"]:
+            return self._chosen(focus)[0] in focus.objects
+        return part == PART_OF_KIND["EndpointSlice"] or super().stands_for(part, focus)
 
     @override
     def values(self, focus: Focus) -> dict[str, Any]:

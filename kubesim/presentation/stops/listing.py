@@ -22,7 +22,13 @@ from kubesim.presentation.figures.list_and_watch import ListAndWatchFigure
 from kubesim.presentation.picture.actors import CLIENTS, component_of
 from kubesim.presentation.stops.news import OUTCOME_RULES
 from kubesim.presentation.stops.news_text import app_of
-from kubesim.presentation.stops.occurrences import RECORD_TYPES, Occurrence, is_known_type, occurrences_of
+from kubesim.presentation.stops.occurrences import (
+    RECORD_TYPES,
+    Occurrence,
+    is_known_type,
+    occurrences_of,
+    offered_names,
+)
 from kubesim.presentation.stops.selection import Cue, Selector, StopSpec
 from kubesim.presentation.stops.storyboard import values_of
 from kubesim.runtime.cri import CONTAINER_MEMORY, NODE_MEMORY
@@ -231,7 +237,7 @@ def _lines_of(step: _Step) -> Iterator[str]:
 
 
 def _assignments(values: Mapping[str, Any]) -> list[str]:
-    return [f"{{{name}}}={_shown(value)}" for name, value in values.items()]
+    return [f"{{{name}}}={_shown(values[name])}" for name in offered_names(values)]
 
 
 def _by_type(selectors: Iterable[str]) -> list[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
@@ -19,6 +20,8 @@ from kubesim.presentation.figures.catalog import FIGURE_EVENTS
 from kubesim.sim import DecisionRecord, Record, Rule
 
 RECORD_TYPES = {"api_request": "request", ATTEMPT: "attempt"}  # Any other record is selected by its event.
+# These values of an HPA's decisions read like those of its metric, so authors are offered clearer names for them.
+AMBIGUOUS_NAMES = {"current": "current_replicas", "target": "workload"}
 
 
 class Occurrence(msgspec.Struct, frozen=True):
@@ -41,6 +44,11 @@ class Occurrence(msgspec.Struct, frozen=True):
     def fields(self) -> dict[str, Any]:
         """What `where` can test, and what a sentence can use."""
         return {"kind": self.kind, "name": self.name, "namespace": self.namespace, "by": self.by} | self.values
+
+
+def offered_names(values: Mapping[str, Any]) -> list[str]:
+    """The names of the values that an author is told about."""
+    return [name for name in values if AMBIGUOUS_NAMES.get(name) not in values]
 
 
 def record_events() -> list[str]:
@@ -101,6 +109,8 @@ def _of_decision(record: DecisionRecord) -> Occurrence:
     kind, _, key = record.subject.partition(" ")
     namespace, _, name = key.rpartition("/")
     values = dict(record.values)
+    if record.rule.topic == "hpa":
+        values |= {clear: values[name] for name, clear in AMBIGUOUS_NAMES.items() if name in values}
     if record.until_ns is not None:
         values.setdefault("wait", (record.until_ns - record.time_ns) / 1e9)
     return Occurrence(record.rule.id, kind, name, namespace, record.by, values)

@@ -58,7 +58,7 @@ class Cue(msgspec.Struct, frozen=True):
 
 
 class Omission(msgspec.Struct, frozen=True):
-    """A written stop that does not resolve. If it `is_shown`, it only lacks an object or its question."""
+    """A written stop that does not resolve. If it `is_shown`, it only lacks an object, a mark or its question."""
 
     place: int
     reason: str

@@ -12,6 +12,7 @@ from typing_extensions import override
 from kubesim.history.decision_text import NUMBER_FORMAT, TemplateFormatter
 from kubesim.kubectl.command import unknown
 from kubesim.phrases import join_names
+from kubesim.presentation.stops.occurrences import offered_names
 from kubesim.presentation.stops.selection import StopSpec
 
 CODE_SPAN = re.compile(r"(`[^`]*`)")
@@ -104,7 +105,7 @@ class _Formatter(TemplateFormatter):
         if field_name in kwargs and kwargs[field_name] in self._missing:
             raise SentenceError(f"the value {{{field_name}}} is empty at this moment")
         if field_name not in kwargs:
-            known = [name for name, value in kwargs.items() if value not in (None, "")]
+            known = [name for name in offered_names(kwargs) if kwargs[name] not in (None, "")]
             raise SentenceError(f"{unknown(f'value {{{field_name}}}', field_name, known)} (it has {', '.join(known)})")
         return super().get_field(field_name, args, kwargs)
 

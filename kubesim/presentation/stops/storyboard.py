@@ -29,6 +29,7 @@ from kubesim.presentation.past.marks import Mark
 from kubesim.presentation.past.recorded import Interval, PastFrame, RecordedPast
 from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
+from kubesim.presentation.stops.agreement import Disagreements
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
 from kubesim.presentation.stops.counterexample.race_moments import race_moments
 from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE, READING_COMMANDS, Reads
@@ -122,7 +123,7 @@ class Storyboard:
         self._has_stop = self._has_lines = False
         self._keys: set[str] = set()  # Of all objects so far. Only used for membership tests.
         self._recorded: set[str] = set()  # The types of the trace records so far.
-        self._targets: dict[str, Omission] = {}  # What the stops show or mark, with the warning if it never exists.
+        self._disagreements = Disagreements()
         self._awaits_decisions = awaits_decisions
         self._questions: dict[DecisionQuestion, Omission] = {}  # The open ones, each with the place of its stop.
         self._held: list[Stop] = []
@@ -139,7 +140,7 @@ class Storyboard:
 
     @property
     def warnings(self) -> list[str]:
-        """One for each written stop that is omitted, or names an object that never exists."""
+        """One for each written stop that is omitted, or disagrees with its figure."""
         return list(map(str, self.omissions))
 
     @property
@@ -216,12 +217,7 @@ class Storyboard:
             self._observe(self._moments_before(self._chooser.settled - (DRAWN_MOMENTS_MAX if self._draws else 0)))
             return stops
         stops += self._end_step(self._seconds, continues=False)
-        self.omissions += [
-            warning
-            for target, warning in self._targets.items()
-            if self._keys.isdisjoint(find_target(target, self._keys))
-        ]
-        self._targets.clear()
+        self.omissions += self._disagreements.take(self._keys)
         if self._last_stop is not None:
             stops += self._stops_of([Cue(self._last_stop, self._count - 1, self._seconds)])
             self._last_stop = None
@@ -349,14 +345,14 @@ class Storyboard:
             frames = self._with_refusal(cue, name, self._draw(moments, figure, focus, cue.seconds))
         else:
             self._observe(moments)
+            if figure and cue.place is not None:
+                figure.closing_frames(focus)  # They advance a figure that shows one moment in stages.
         self._cluster.now = cue.seconds
         try:
             words, named_words, commentary = self._words(cue, source_of_values, focus)
         except SentenceError as error:
             return Omission(cue.place or 0, str(error))
-        for target in filter(is_target, (spec.mark, *focus.shown)):
-            reason = f"{target} does not exist at any time of the run"
-            self._targets.setdefault(target, Omission(cue.place or 0, reason, self._step, is_shown=True))
+        is_marked = self._disagreements.check(cue, self._step, figure, focus)
         lines, self.lines = self.lines, []
         command, output = self._command_of(cue, lines, named_words)
         self._earlier_command = self._command
@@ -375,7 +371,7 @@ class Storyboard:
             command,
             output,
             name,
-            self._highlighted(cue, figure, focus) if self._draws and figure else (),
+            self._highlighted(cue, figure, focus) if self._draws and figure and is_marked else (),
             figure.describe(figure.state(focus), focus) if self._draws and figure else "",
             frames,
             self._cluster.revision,

@@ -21,6 +21,7 @@ from kubesim.presentation.figures.chart.replicas import HPA, Replicas
 from kubesim.presentation.figures.chart.request_rate import RequestRate
 from kubesim.presentation.figures.chart.views import Chart
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, View, key_of, kind_of
+from kubesim.presentation.figures.drawn_parts import drawn_parts
 from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.targets import find_target, is_target
 from kubesim.presentation.picture.entries import counts, short
@@ -224,9 +225,14 @@ class ChartFigure(Figure):
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:
-        drawn = set(_parts_of(self.state(focus)))
-        named = [part for part in super().highlighted(focus) if part in drawn]
-        return named or [next(part for part in MAIN_PARTS if part in drawn)]
+        if focus.mark:
+            return (focus.mark,)
+        drawn = drawn_parts(self.state(focus), self.cluster.now)
+        return [key for key in focus.objects if key in drawn] or [next(part for part in MAIN_PARTS if part in drawn)]
+
+    @override
+    def stands_for(self, part: str, focus: Focus) -> bool:
+        return self.state(focus).key in focus.objects or super().stands_for(part, focus)
 
     @override
     def values(self, focus: Focus) -> dict[str, Any]:
@@ -280,17 +286,3 @@ def is_about_node_memory(rule: str, values: Mapping[str, Any]) -> bool:
 
 def _strip_of(chart: Chart) -> tuple[str, str]:
     return chart.title, chart.cards[0].key if chart.cards else ""
-
-
-def _parts_of(chart: Chart) -> Iterator[str]:
-    """Yields the parts that the page can highlight."""
-    yield "title"
-    yield from ["refused"] if chart.refusal else []
-    for plot in chart.plots:
-        yield from (each.part for each in plot.series if each.label and each.end is None)
-        yield from ["period"] if plot.bands else []
-        yield from ["memory"] if plot.crosses and plot.crosses[-1].label else []
-        yield from ["limit"] if plot.columns else []
-    for card in chart.cards:
-        yield card.key
-        yield from (pod.key for pod in card.pods if pod)

@@ -61,10 +61,12 @@ class Metric:
     def plots(self, *, with_total: bool) -> Iterator[Plot]:
         """Yields the plot of the value against its target, after that of the total."""
         unit = self._unit()
-        if with_total and self._total.points:
+        has_total = with_total and bool(self._total.points)
+        if has_total:
             total = replace(self._total.series("total", "area", "pod-3", "load", unit), end=self._lost)
             yield plot_of(self._name, [total], unit, is_minor=True)
-        current = replace(self._current.series("measured", "area", "pod-3", "", unit), end=self._lost)
+        part = "" if has_total else "load"
+        current = replace(self._current.series("measured", "area", "pod-3", part, unit), end=self._lost)
         target = self._target.series("target", "dashed", "text", "metric", unit)
         title = self._name if self._field == "value" else f"{self._name} per Pod"
         yield plot_of(title, [current, target], unit, is_minor=True)
