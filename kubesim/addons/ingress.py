@@ -51,6 +51,8 @@ from kubesim.api.traffic import (
     HttpCall,
     IngressRoute,
     Reply,
+    attach_reply,
+    attached_reply,
     kernel_of,
     program_of,
 )
@@ -242,7 +244,12 @@ class IngressController(Controller):
         passed = HttpCall(
             call.method, path, headers, call.body, tls=route.backend_tls, chain=call.chain, is_probe=call.is_probe
         )
-        reply, unanswered = await self._pass_on(pod, connection, route, passed, endpoint)
+        try:
+            reply, unanswered = await self._pass_on(pod, connection, route, passed, endpoint)
+        except asyncio.CancelledError as error:  # The client has stopped waiting.
+            if (reached := attached_reply(error)) is not None:
+                attach_reply(error, msgspec.structs.replace(reached, route=taken))
+            raise
         return msgspec.structs.replace(reply, route=msgspec.structs.replace(taken, reply=unanswered))
 
     def _redirecting_ingress(self, route: Route | None, host: str) -> str:

@@ -15,6 +15,7 @@ from kubesim.api.traffic import (
     TCP,
     Addresses,
     Connection,
+    FailedCall,
     HttpCall,
     Name,
     Reply,
@@ -67,6 +68,11 @@ class Attempt(msgspec.Struct, frozen=True, omit_defaults=True):
     asks_cluster: bool = True  # Whether a lookup went to the cluster's DNS.
     is_absolute: bool = False  # Whether a lookup did not use the search path.
     has_recovered: bool = False  # Whether this record says that the same attempt has now succeeded.
+    call: Attempt | None = None  # The server's call that made this request fail.
+
+    def calls(self) -> list[Attempt]:
+        """The calls behind it, from the first to the one at which the failure began."""
+        return [] if self.call is None else [self.call, *self.call.calls()]
 
 
 def is_failure(reply: Reply) -> bool:
@@ -80,6 +86,7 @@ def failed_connection(node: str, connection: Connection, reply: Reply, pod: str)
     address = "127.0.0.1" if connection.loopback else connection.destination
     host = call.headers.get("host", "").partition(":")[0] or address
     failure = _failure_of(reply, connection.protocol)
+    is_only_connection = call.needs_only_server and call.path == "/" and not (reply.code or reply.failed_call)
     route = reply.route
     if route is not None:
         failure = failure if route.reply is None else _failure_of(route.reply, TCP)
@@ -93,11 +100,21 @@ def failed_connection(node: str, connection: Connection, reply: Reply, pod: str)
         pod=pod,
         address=address,
         port=connection.port,
-        path=_printable(call.path.partition("?")[0]),
+        path="" if is_only_connection else _printable(call.path.partition("?")[0]),
         tls=call.tls,
         ingress="" if route is None else route.ingress,
         backend_path="" if route is None else _printable(route.path.partition("?")[0]),
+        call=None if reply.failed_call is None else attempt_of(reply.failed_call),
     )
+
+
+def attempt_of(call: FailedCall) -> Attempt:
+    """Describes a server's failed call."""
+    if isinstance(call.request, Name):
+        assert isinstance(call.result, Addresses), "a lookup returns addresses"
+        return failed_lookup(call.node, call.request, call.result, call.pod)
+    assert isinstance(call.result, Reply), "a connection returns a reply"
+    return failed_connection(call.node, call.request, call.result, call.pod)
 
 
 def failed_lookup(node: str, question: Name, found: Addresses, pod: str) -> Attempt:

@@ -126,6 +126,8 @@ class RequestPath(msgspec.Struct, frozen=True, omit_defaults=True):
     has_failed: bool = False
     reason: str = ""
     waited_seconds: float = 0.0  # For a scenario's request that has timed out.
+    is_call: bool = False  # Whether a server has sent it while it handled a request.
+    call: RequestPath | None = None  # The server's call that made it fail.
 
 
 LazyPaths = list[Callable[[], RequestPath]]  # Heavy traffic computes the paths of only a sample of its requests.
@@ -179,6 +181,11 @@ class FailedCall(NamedTuple):
     request: Connection | Name
     result: Reply | Addresses
 
+    def last(self) -> FailedCall:
+        """The call at which the failure began: this one, or one of a later tier."""
+        further = self.result.failed_call if isinstance(self.result, Reply) else None
+        return self if further is None else further.last()
+
 
 class Reply(msgspec.Struct, frozen=True):
     """The outcome of a connection, and the address that answered."""
@@ -203,6 +210,7 @@ class Reply(msgspec.Struct, frozen=True):
     route: IngressRoute | None = None
     failed_call: FailedCall | None = None  # Why the server responded with an error, or did not respond in time.
     call_seconds: float = 0.0  # How long the server waited for its calls.
+    called: tuple[str, ...] = ()  # For a trace: "namespace/name" of the Pods that responded to calls, in all tiers.
 
 
 def attach_reply(error: CancelledError, reply: Reply) -> None:

@@ -18,7 +18,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import ATTEMPT_FAILED, PROGRAM_REQUEST, Addresses, Connection, HttpCall, Name, Reply
-from kubesim.proxy.attempt_masking import Lookup, without_secrets
+from kubesim.proxy.attempt_masking import Lookup, with_masked_calls, without_secrets
 from kubesim.proxy.path_log import PathLog
 from kubesim.sim import Record, Simulation
 
@@ -37,7 +37,7 @@ class AttemptLog:
         self.pods: Callable[[], Mapping[str, Stored]] = dict  # Returns the cluster's Pods, by key.
         self.get: Lookup = lambda _resource, _key: None  # Returns any object of the cluster.
         self._sim = sim
-        self._paths = PathLog(sim, self._without_secrets)
+        self._paths = PathLog(sim, self._without_secrets, lambda attempt: without_secrets(attempt, self.get))
         self._failing: dict[Key, Attempt] = {}  # The latest failures that no success has followed.
         self._resolved = ("", "", 0)  # The source, the first label and the time of the latest successful lookup.
         self._failed = ("", "", 0)  # The same for the latest failed one.
@@ -62,7 +62,7 @@ class AttemptLog:
             if key in self._failing and not self._has_bypassed(self._failing[key].failure, reply):
                 self._note_success(key)
                 self._recovered.add(key)
-        elif self._has_room(key, f"{reply.outcome} {reply.code}"):
+        elif self._has_room(key, _status_of(reply)):
             self._note_failure(key, failed_connection(node, connection, reply, self._pod_at(connection.source)))
 
     def note_lookup(self, node: str, question: Name, found: Addresses) -> None:
@@ -138,6 +138,7 @@ class AttemptLog:
 
     def _without_secrets(self, attempt: Attempt) -> Attempt:
         """Masks an attempt whose sender is known only by its address, which host-network Pods share."""
+        attempt = with_masked_calls(attempt, self.get)
         for key, pod in self.pods().items():
             if (pod.object.get("status") or {}).get("podIP") == attempt.source:
                 attempt = without_secrets(msgspec.structs.replace(attempt, pod=key), self.get)
@@ -153,6 +154,12 @@ class AttemptLog:
             and (not pod.object["spec"].get("hostNetwork") or pod.namespace == host_namespace)
         ]
         return found[0] if len(found) == 1 else ""
+
+
+def _status_of(reply: Reply) -> str:
+    """Tells failures apart, also those that a server's calls turn into the same error."""
+    further = reply.failed_call.result if reply.failed_call is not None else None
+    return f"{reply.outcome} {reply.code}" + (f" {_status_of(further)}" if isinstance(further, Reply) else "")
 
 
 def _without_repeats(records: list[Record]) -> list[Record]:

@@ -30,6 +30,7 @@ Lookup = Callable[[Resource, str], Stored | None]
 
 def without_secrets(attempt: Attempt, get: Lookup) -> Attempt:
     """Masks each field that contains a value of the sender's Secrets, or is part of one, such as a URL's host."""
+    attempt = with_masked_calls(attempt, get)
     pod = get(PODS, attempt.pod)
     if pod is None or not (values := list(_secret_values(pod, get))):
         return attempt
@@ -60,6 +61,11 @@ def without_secrets(attempt: Attempt, get: Lookup) -> Attempt:
     return replace(
         masked, backend_path=backend_path, failure=replace(failure, address=mask(failure.address), reason=reason)
     )
+
+
+def with_masked_calls(attempt: Attempt, get: Lookup) -> Attempt:
+    """Masks the calls behind an attempt, each with the Secrets of its sender."""
+    return attempt if attempt.call is None else replace(attempt, call=without_secrets(attempt.call, get))
 
 
 def _url_prefixes(values: list[str]) -> Iterator[str]:

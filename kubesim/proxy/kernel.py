@@ -248,7 +248,7 @@ class Kernel:
             return reply
         namespace, _, pod = call.pod.partition("/")
         return msgspec.structs.replace(
-            reply, hop=AT_POD, node=call.node, namespace=namespace, pod=pod, failed_call=call
+            reply, hop=AT_POD, node=call.node, namespace=namespace, pod=pod, route=further.route, failed_call=call
         )
 
     def _is_localhost_node_port(self, connection: Connection) -> bool:

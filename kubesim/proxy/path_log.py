@@ -23,6 +23,7 @@ REPEATS_MAX = 10  # Of one request with one outcome, in one window.
 SOURCE_RECORDS_MAX = 30
 WINDOW_RECORDS_MAX = 100
 
+Masking = Callable[[Attempt], Attempt]
 _IS_UNDRAWN: ContextVar[bool] = ContextVar("kubesim_is_undrawn", default=False)
 
 
@@ -39,9 +40,10 @@ def undrawn_requests() -> Iterator[None]:
 class PathLog:
     """Passes a path to the sender if that has asked for it, and otherwise publishes a sample as PROGRAM_REQUEST."""
 
-    def __init__(self, sim: Simulation, without_secrets: Callable[[Attempt], Attempt]) -> None:
+    def __init__(self, sim: Simulation, without_secrets: Masking, without_pod_secrets: Masking) -> None:
         self._sim = sim
         self._without_secrets = without_secrets
+        self._without_pod_secrets = without_pod_secrets  # For an attempt that names its Pod.
         self._names: dict[tuple[str, str], str] = {}  # By source and address: the name that was resolved to it.
         self._window = 0.0
         self._repeats: Counter[tuple[object, ...]] = Counter()
@@ -68,6 +70,7 @@ class PathLog:
                 uses_dns=name == attempt.host,
                 entry=entry if entry != node else "",
                 rule=reply.route.rule if reply.route else "",
+                is_call=isinstance(connection.data, HttpCall) and connection.data.chain is not None,
             )
 
         self._report(path, connection)
@@ -89,23 +92,9 @@ class PathLog:
     def _path_of(self, attempt: Attempt, message: Connection | Name) -> RequestPath:
         if message.paths is None:
             attempt = self._without_secrets(attempt)
-        end = attempt.failure
-        return RequestPath(
-            node=attempt.node,
-            source=attempt.source,
-            host=attempt.host,
-            status=attempt.status,
-            hop=end.hop,
-            reason=end.reason,
-            address=attempt.address,
-            port=attempt.port,
-            path=attempt.path,
-            ingress=attempt.ingress,
-            service=end.service,
-            pod=end.pod,
-            target=end.address,
-            target_port=end.port,
-        )
+        elif attempt.call is not None:
+            attempt = replace(attempt, call=self._without_pod_secrets(attempt.call))
+        return _hops_of(attempt)
 
     def _report(self, path: Callable[[], RequestPath], message: Connection | Name) -> None:
         if message.paths is None:
@@ -128,3 +117,28 @@ class PathLog:
         self._repeats[key] += 1
         self._counts[source] += 1
         return True
+
+
+def _hops_of(attempt: Attempt) -> RequestPath:
+    end = attempt.failure
+    return RequestPath(
+        node=attempt.node,
+        source=attempt.source,
+        host=attempt.host,
+        status=attempt.status,
+        hop=end.hop,
+        reason=end.reason,
+        address=attempt.address,
+        port=attempt.port,
+        path=attempt.path,
+        ingress=attempt.ingress,
+        service=end.service,
+        pod=end.pod,
+        target=end.address,
+        target_port=end.port,
+        call=None if attempt.call is None else _hops_of_call(attempt.call),
+    )
+
+
+def _hops_of_call(attempt: Attempt) -> RequestPath:
+    return replace(_hops_of(attempt), has_failed=True, uses_dns=attempt.host != attempt.address, is_call=True)

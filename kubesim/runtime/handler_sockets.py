@@ -35,17 +35,22 @@ CALLS_MAX = 500  # For one request of a client, over all tiers.
 
 
 class HandlerSockets(Sockets):
-    """The sockets of the Pod `pod` ("namespace/name") for the request that `connection` carries."""
+    """The sockets of the Pod `pod` ("namespace/name") for the request that `connection` carries.
 
-    def __init__(self, network: Network, node: str, pod: str, connection: Connection) -> None:
+    `arrived` is the loop's time at which the request reached the Pod.
+    """
+
+    def __init__(self, network: Network, node: str, pod: str, connection: Connection, arrived: float) -> None:
         super().__init__(network, node)
         assert isinstance(connection.data, HttpCall), "only an HTTP request has a handler"
         self._pod = pod
+        self._arrived = arrived
         self._incoming = connection
         self._request = connection.data
         self._chain = self._request.chain
         self._failed: FailedCall | None = None  # The latest call, unless it has succeeded.
         self.seconds = 0.0  # How long the server has waited for its calls.
+        self.called: tuple[str, ...] = ()  # As in `Reply`.
 
     def cause_of(self, code: int) -> FailedCall | None:
         """The failed call that explains a response: a server error, or a status that a proxy has passed on."""
@@ -61,7 +66,8 @@ class HandlerSockets(Sockets):
         try:
             await super().perform(wanted)
         except asyncio.CancelledError as error:
-            attach_reply(error, Reply(LOST, failed_call=self._failed))
+            is_cause = 2 * (self.seconds + now() - began) >= now() - self._arrived  # Or else its queue is.
+            attach_reply(error, Reply(LOST, failed_call=self._failed if is_cause else None))
             raise
         self.seconds += now() - began
 
@@ -91,6 +97,8 @@ class HandlerSockets(Sockets):
             self._note(connection, attached_reply(error))
             raise
         self._note(connection, reply if is_failure(reply) else None)
+        if connection.probing and reply.outcome == ANSWERED and reply.pod:
+            self.called += (f"{reply.namespace}/{reply.pod}", *reply.called)
         if reply.outcome == LOST and not connection.probing:
             await asyncio.sleep(seconds)  # The sender is not notified of a lost packet.
         return reply

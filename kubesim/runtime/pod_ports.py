@@ -191,13 +191,14 @@ class PodPorts:
             if reason := asked.distrust(certificates):
                 refused = self._without(connection, UNTRUSTED, reason, uid)
                 return msgspec.structs.replace(refused, certificates=certificates)
+        arrived = self._sim.loop.time()
         handling = Handling.DONE if connection.probing else await self._runtime.wait_for_cpu(container)
         if handling is Handling.REFUSED:
             return self._without(connection, REFUSED, QUEUE_FULL, uid)
         if handling is Handling.ABORTED:
             return self._without(connection, RESET, EXITED_FIRST)
         request = HttpRequest(asked.method, asked.path, asked.headers, connection.source, asked.body)
-        sockets = HandlerSockets(self._sim.network, self._node, "/".join(self._name(uid)), connection)
+        sockets = HandlerSockets(self._sim.network, self._node, "/".join(self._name(uid)), connection, arrived)
         answer = await answer_http(
             self._sim.clock, self._runtime, container, handler, request, sockets,
             port=connection.port, probing=connection.probing, makes_calls=not asked.is_probe,
@@ -211,6 +212,7 @@ class PodPorts:
         return self._reply(
             connection, uid, container, ANSWERED, code=answer.code, headers=answer.headers, body=answer.body,
             certificates=certificates, failed_call=sockets.cause_of(answer.code), call_seconds=sockets.seconds,
+            called=sockets.called,
         )  # fmt: skip
 
     def _reply(self, connection: Connection, uid: str, container: Container, outcome: str, **more: Any) -> Reply:

@@ -13,22 +13,24 @@ from typing import Any
 
 import msgspec
 
-from kubesim.api.attempts import NO_ADDRESS, NO_PROCESS
+from kubesim.api.attempts import NO_ADDRESS, NO_PROCESS, attempt_of
 from kubesim.api.certificates import curl_name_problem, loaded, names_of, openssl_problem
-from kubesim.api.conditions import condition
+from kubesim.api.conditions import condition, is_ready
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import NODES, PODS, SERVICES
-from kubesim.api.services import TERMINAL_PHASES, balancer_addresses
+from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import (
     ANSWERED,
     AT_API_SERVER,
     AT_NETWORK,
+    AT_SERVICE,
     CONNECTED,
     REFUSED,
     TCP,
     Addresses,
     Connection,
+    FailedCall,
     Hop,
     LazyPaths,
     Name,
@@ -38,6 +40,7 @@ from kubesim.api.traffic import (
 from kubesim.api.urls import Target, http_url
 from kubesim.api.wire import DELETED, Options
 from kubesim.history.observed_cluster import ObservedCluster
+from kubesim.proxy.attempt_masking import without_secrets
 from kubesim.proxy.endpoint import Endpoint
 from kubesim.proxy.kernel import Kernel
 from kubesim.proxy.outside import OUTSIDE
@@ -108,6 +111,8 @@ async def trace_packet(
     taken = [_with_age(cluster, hop) for hop in reply.hops]
     hops = (*hops, *taken[:-1], *describe_certificate(cluster, reply, wanted.host), *taken[-1:])
     why = "" if reply.outcome in (ANSWERED, CONNECTED) else await explain_failure(cluster, reply)
+    if reply.failed_call is not None:
+        why = await explain_call(cluster, reply.failed_call.last())
     if why:
         hops = (*hops, Hop("why", reply.node, why))
     pod = f"{reply.namespace}/{reply.pod}" if reply.pod and reply.outcome in (ANSWERED, CONNECTED) else ""
@@ -182,7 +187,7 @@ def describe_certificate(cluster: ObservedCluster, reply: Reply, host: str) -> t
 def _verdict(reply: Reply, why: str) -> str:
     who = f"{reply.namespace}/{reply.pod} on {reply.node}" if reply.pod else reply.node
     if reply.outcome == ANSWERED:
-        return f"answered by {who}: HTTP {reply.code}"
+        return f"answered by {who}: HTTP {reply.code}" + (f", because {why}" if why else "")
     if reply.outcome == CONNECTED:
         return f"connected to {who}"
     if reply.outcome == REFUSED:
@@ -295,6 +300,37 @@ async def explain_failure(cluster: ObservedCluster, reply: Reply, *, asks_api_se
             namespace, endpoint, revision = found
             return await _of_the_dead(cluster, kernel, namespace, endpoint, revision if asks_api_server else None)
     return ""
+
+
+async def explain_call(cluster: ObservedCluster, call: FailedCall, cause: str = "") -> str:
+    """Says which call of a server has failed, and why. It sends no request, and returns at once."""
+    attempt = without_secrets(attempt_of(call), cluster.get)
+    if not attempt.port:
+        return f'the Pod {call.pod} cannot resolve the name "{attempt.host}" ({attempt.status})'
+    assert isinstance(call.result, Reply), "a connection returns a reply"
+    reply = call.result
+    cause = cause or await explain_failure(cluster, reply, asks_api_server=False) or reply.reason
+    if not cause and reply.outcome == ANSWERED:
+        cause = f"the Pod {reply.namespace}/{reply.pod} responds with HTTP {reply.code}"
+    if reply.hop == AT_SERVICE and reply.reason.endswith("has no endpoints"):
+        cause = _of_service(cluster, reply.service) or cause
+    return f"the Pod {call.pod} calls {attempt.host}:{attempt.port}, and {cause or 'gets no response'}"
+
+
+def _of_service(cluster: ObservedCluster, key: str) -> str:
+    """Explains why a Service has no endpoints; "" if it should have some."""
+    service = cluster.get(SERVICES, key)
+    if service is None:
+        return ""
+    pods = [pod for pod in cluster.all(PODS) if selects(service.object, pod.namespace, pod.metadata.labels)]
+    if any(is_ready(pod.object) for pod in pods):
+        return ""
+    text = f"the Service {key.removeprefix('default/')} has no endpoints: "
+    if not pods:
+        return f"{text}it selects no Pod"
+    on_failed_nodes = filter(None, (_of_node(cluster, pod) for pod in pods))
+    state = "Pending" if (pods[0].object.get("status") or {}).get("phase") == "Pending" else "not ready"
+    return text + next(on_failed_nodes, f"the Pod {pods[0].key} is {state}")
 
 
 def _of_pod(pod: Stored, reply: Reply) -> str:

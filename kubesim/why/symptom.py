@@ -43,7 +43,7 @@ class Trial(NamedTuple):
     notes: tuple[str, ...] = ()
     reply: Reply | None = None  # Of a connection that was accepted.
     is_rejected: bool = False  # Whether the server accepted the connection, but not the request.
-    pods: tuple[str, ...] = ()  # The keys of the Pods that responded to a request.
+    pods: tuple[str, ...] = ()  # The keys of the Pods that responded to a request, or to its calls.
     policy_source: str = ""
 
 
@@ -113,6 +113,7 @@ async def _try_connection(cluster: ObservedCluster, sender: Sender, text: str, t
     outcome = _describe_outcome(describe_sender(sender.node, pod), text, target, replies)
     is_rejected = first.code >= 400 or (bool(target.path) and first.outcome != ANSWERED)
     pods = dict.fromkeys(f"{each.namespace}/{each.pod}" for each in replies if each.pod and target.path)
+    pods |= dict.fromkeys(pod for each in replies for pod in each.called)
     return Trial(
         text,
         outcome=outcome,

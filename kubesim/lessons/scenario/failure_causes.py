@@ -5,9 +5,11 @@ It uses the request itself, because a trace could choose another endpoint. It ta
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from kubesim.api.attempts import QUEUE_FULL
 from kubesim.api.resources import PODS
-from kubesim.api.traffic import ANSWERED, AT_NETWORK, LOST, Reply, RequestPath, kernel_of
+from kubesim.api.traffic import ANSWERED, AT_NETWORK, LOST, FailedCall, Reply, RequestPath, kernel_of
 from kubesim.cluster import SimCluster
 
 
@@ -15,6 +17,8 @@ async def cause_of(cluster: SimCluster, reply: Reply, sender: str) -> str:
     """The cause of a failure, as a clause; "" if it is unknown. `sender` is the node whose rules chose the endpoint."""
     from kubesim.why.packet import explain_failure  # In most scenarios, no request fails.
 
+    if reply.failed_call is not None:
+        return await _cause_of_call(cluster, reply.failed_call.last())
     if reply.route is not None and reply.route.reply is not None:  # An Ingress controller could not reach its backend.
         sender = reply.node
         reply = reply.route.reply
@@ -27,17 +31,35 @@ async def cause_of(cluster: SimCluster, reply: Reply, sender: str) -> str:
     return cause or reply.reason
 
 
-async def cause_of_timeout(cluster: SimCluster, path: RequestPath) -> str:
-    """The same for a request that was still under way when its client stopped waiting."""
+async def cause_of_timeout(cluster: SimCluster, path: RequestPath, reached: Reply | None) -> str:
+    """The same for a request that was still under way when its client stopped waiting. It had got to `reached`."""
+    if reached is not None and reached.failed_call is not None:
+        return await _cause_of_call(cluster, reached.failed_call.last())
     sender = path.entry or path.node
-    node = cluster.pod_network.routes.node_of(path.target)
-    reason = path.reason
-    if not reason and node:
-        is_connected = cluster.sim.network.connects(kernel_of(sender), kernel_of(node))
-        reason = f"{path.target} on {node} does not respond in time"
-        reason = reason if is_connected else f"{node} is unreachable from {sender}"
+    reason = path.reason or _silence(cluster, sender, path.target)
     reply = Reply(LOST, reason=reason, address=path.target, port=path.target_port, hop=AT_NETWORK)
     return await cause_of(cluster, reply, sender)
+
+
+async def _cause_of_call(cluster: SimCluster, call: FailedCall) -> str:
+    from kubesim.why.packet import explain_call
+
+    reply = call.result
+    if not isinstance(reply, Reply):
+        return await explain_call(cluster, call)
+    if reply.outcome == LOST and not reply.reason:
+        reply = replace(reply, reason=_silence(cluster, call.node, reply.address))
+    return await explain_call(cluster, call, await cause_of(cluster, reply, call.node))
+
+
+def _silence(cluster: SimCluster, sender: str, address: str) -> str:
+    """Why no response has come from an address; "" if it is on no node."""
+    node = cluster.pod_network.routes.node_of(address)
+    if not node:
+        return ""
+    if cluster.sim.network.connects(kernel_of(sender), kernel_of(node)):
+        return f"{address} on {node} does not respond in time"
+    return f"{node} is unreachable from {sender}"
 
 
 def _stale_rule(cluster: SimCluster, reply: Reply, node: str) -> str:

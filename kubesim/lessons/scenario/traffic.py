@@ -28,6 +28,7 @@ from kubesim.api.traffic import (
     LazyPaths,
     Name,
     Reply,
+    attached_reply,
     kernel_of,
 )
 from kubesim.api.urls import Target, split_url
@@ -249,11 +250,12 @@ class Load:
                 failure, reply = await self._exchange(paths)
                 if failure == LOST:
                     await asyncio.sleep(self.traffic.timeout)  # The sender only notices a lost packet by its timeout.
-        except TimeoutError:
+        except TimeoutError as error:
             failure = TIMED_OUT
             reply = None
             if paths and self._failing_since is None and TIMED_OUT not in self._causes:
-                self._causes[TIMED_OUT] = await cause_of_timeout(self._cluster, paths[-1]())
+                reached = attached_reply(error.__cause__)
+                self._causes[TIMED_OUT] = await cause_of_timeout(self._cluster, paths[-1](), reached)
         self._record(failure, reply, paths)
         if reply is not None and reply.outcome == ANSWERED and self.traffic.answers:
             self._note_answer(reply)

@@ -28,7 +28,6 @@ class Case(NamedTuple):
     time_ns: int
     revision: int = 0  # The last revision before it; 0 means now.
     has_recovered: bool = False  # Whether the same attempt has succeeded since.
-    proxies: int = 0  # How many proxies have been followed to this attempt.
 
 
 class Cause(NamedTuple):

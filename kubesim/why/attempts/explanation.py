@@ -10,6 +10,7 @@ from kubesim.api.attempts import MASK, Attempt
 from kubesim.api.meta import field
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import (
+    AT_CALLER,
     AT_DNS,
     AT_EGRESS_POLICY,
     AT_INGRESS,
@@ -21,13 +22,12 @@ from kubesim.api.traffic import (
     UNTRUSTED,
 )
 from kubesim.api.urls import DEFAULT_PORTS
+from kubesim.phrases import join_names
 from kubesim.proxy.outside import OUTSIDE
-from kubesim.why.attempts.case import Case, Cause, named, recorded_cases, target_pod, target_service
+from kubesim.why.attempts.case import Case, Cause, named, target_pod, target_service
 from kubesim.why.attempts.connections import failed_connection
 from kubesim.why.attempts.edits import edited_since
 from kubesim.why.attempts.ingresses import (
-    INGRESS_NAMESPACE,
-    backend_pods,
     controller_response,
     ingresses_for,
     with_forwarding,
@@ -36,7 +36,6 @@ from kubesim.why.attempts.lookups import DNS_SERVICE, missing_dns_service, servi
 from kubesim.why.attempts.policies import denied_connection
 from kubesim.why.diagnosis import continued, workload_name
 from kubesim.why.observations import ROOT_CAUSE
-from kubesim.why.overload import overload_at
 from kubesim.why.past import History
 from kubesim.why.root_cause import SPEC, RootCause
 from kubesim.why.statement import Statement
@@ -48,9 +47,6 @@ OUTCOMES = {
     UNTRUSTED: "failed the TLS verification",
     NO_TLS: "failed in the TLS handshake",
 }
-GATEWAY_ERRORS = ("HTTP 502", "HTTP 504")
-PROXIES_MAX = 3
-PROXY_TIMEOUT_NS = 70 * 10**9  # A proxy reports its failed connection within this time.
 
 # Returns the reasons for the state of an object if something blocks it, and otherwise none.
 Blockers = Callable[[Stored], list[Statement]]
@@ -92,6 +88,8 @@ def _cause_at_hop(past: History, case: Case) -> Cause:
     """Compares what the failed hop needed with the objects."""
     attempt = case.attempt
     hop = attempt.failure.hop
+    if attempt.call is not None:
+        return _cause_at_last_call(past, case)
     if attempt.host == MASK and hop in (AT_DNS, AT_INGRESS) and not attempt.ingress:
         namespace, _, pod = attempt.pod.partition("/")
         return Cause(
@@ -108,31 +106,29 @@ def _cause_at_hop(past: History, case: Case) -> Cause:
         return controller_response(past, attempt, case.revision)
     if hop in (AT_EGRESS_POLICY, AT_INGRESS_POLICY):
         return denied_connection(past, case)
-    if (onward := _onward_failure(past, case)) is not None:
-        cause = find_cause(past, onward)
-        text = f"Just before, {describe_attempt(onward.attempt)}. {cause.text}".rstrip()
-        return cause._replace(text=text, root=root_of(past, onward, cause))
     cause = failed_connection(past, case)
     return with_forwarding(past, attempt, cause) if attempt.ingress else cause
 
 
-def _onward_failure(past: History, case: Case) -> Case | None:
-    """The failure behind the 502, the 504 or the missing response of a proxy that runs in a Pod."""
-    failure = case.attempt.failure
-    is_unanswered = failure.status == LOST and not failure.reason
-    proxy = target_pod(past, case) if is_unanswered or failure.status in GATEWAY_ERRORS else None
-    if proxy is None or case.proxies == PROXIES_MAX or (is_unanswered and overload_at(past, proxy, case.time_ns)):
-        return None
-    proxies = backend_pods(past, case.attempt) if proxy.namespace == INGRESS_NAMESPACE else [proxy]
-    senders = [each.key for each in proxies]
-    # A failure within the Pod comes last, because it is often that of a probe or a sidecar.
-    for other in sorted(recorded_cases(past), key=lambda each: each.attempt.failure.pod == each.attempt.pod):
-        is_recent = abs(case.time_ns - other.time_ns) <= PROXY_TIMEOUT_NS
-        is_to_itself = (other.attempt.failure.pod, other.attempt.failure.port) == (other.attempt.pod, failure.port)
-        is_onward = other.attempt.pod in senders and not is_to_itself
-        if is_recent and is_onward and (other.attempt.status == LOST or not is_unanswered):
-            return other._replace(proxies=case.proxies + 1)
-    return None
+def _cause_at_last_call(past: History, case: Case) -> Cause:
+    """Explains a request that failed because a call of its server did, perhaps through several tiers."""
+    calls = case.attempt.calls()
+    last = case._replace(attempt=calls[-1])
+    callers = [named("Pod", each.pod) for each in calls]
+    if last.attempt.failure.hop == AT_CALLER:
+        return _endless_calls(past, last, callers)
+    cause = find_cause(past, last)
+    text = f"It reached {' and then '.join(callers)}, but {describe_attempt(last.attempt)}. {cause.text}"
+    return cause._replace(text=text.rstrip(), root=root_of(past, last, cause))
+
+
+def _endless_calls(past: History, case: Case, callers: list[str]) -> Cause:
+    attempt = case.attempt
+    text = f"It passed through {join_names(list(dict.fromkeys(callers)))}."
+    text += f" The call to {attempt.host}:{attempt.port} was not made, because {attempt.failure.reason}."
+    pod = past.get("Pod", attempt.pod)
+    root = None if pod is None else RootCause(workload_name(past, pod), SPEC)
+    return Cause(text, "Remove one of these calls from `calls` or `proxy_pass`.", persists=pod is not None, root=root)
 
 
 def explain_attempt(past: History, case: Case, blockers: Blockers) -> tuple[list[Statement], bool]:

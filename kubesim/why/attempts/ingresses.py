@@ -10,10 +10,8 @@ from kubesim.api.traffic import NO_TLS, UNTRUSTED
 from kubesim.phrases import join_names
 from kubesim.sim import Effect, subject_name
 from kubesim.why.attempts.case import Cause, named
-from kubesim.why.observations import selected_pods
 from kubesim.why.past import History
 from kubesim.why.references import find_unresolved
-from kubesim.why.references.network import backends
 from kubesim.why.standing import latest_decisions
 from kubesim.why.state import ready_endpoints
 
@@ -46,12 +44,6 @@ def ingresses_for(past: History, attempt: Attempt) -> list[Stored]:
     ingresses = past.living("Ingress")
     for_host = [each for each in ingresses if has_host(each, attempt.host)]
     return for_host or [each for each in ingresses if "" in _hosts(each)] or ingresses
-
-
-def backend_pods(past: History, attempt: Attempt) -> list[Stored]:
-    """The Pods to which the controller may have forwarded a request."""
-    services = (service for ingress in ingresses_for(past, attempt) for _, service in backends(past, ingress))
-    return [pod for service in services for pod in selected_pods(past, service)]
 
 
 def controller_response(past: History, attempt: Attempt, revision: int) -> Cause:

@@ -111,20 +111,32 @@ class RequestPathFigure(Figure):
         pod = self.cluster.pod_view(key) if kind_of(key) == "Pod" and self.cluster.get(key) else None
         latest = (each for flow in subject.flows if flow.client == key for each in flow.current()[:1])
         is_isolated = any(each.path.hop == AT_EGRESS_POLICY for each in latest)
-        return ClientCard(key, self._name_of(key), pod, is_isolated=is_isolated)
+        return ClientCard(key, self._name_of(key), pod, is_isolated=is_isolated, unused=self._unused(key, subject))
+
+    def _unused(self, client: str, subject: Subject) -> tuple[str, ...]:
+        """A client that has used some of the Services has no line to the others."""
+        unused = tuple(each for each in subject.services if not self._log.has_connected(client, each))
+        return unused if any(flow.client == client and flow.latest.service for flow in subject.flows) else ()
 
     def _name_of(self, client: str) -> str:
         return short(self.cluster.workload_of(client))
 
     def _flow(self, history: FlowHistory, drawn: Request | None, subject: Subject, balancer: str) -> Flow:
+        trail = trail_of(drawn, history.to, balancer) if drawn else None
+        if trail and trail.pod and trail.is_lost and self._is_on_failed_node(trail.pod):
+            trail = replace(trail, reason="node is down")
         return Flow(
             history.client,
             f"{self._name_of(history.client)} → {history.to}",
             [each.result for each in history.requests if each is not subject.sending],
-            trail_of(drawn, history.to, balancer) if drawn else None,
+            trail,
             is_sending=history.latest is subject.sending,
             is_earlier=bool(history.latest.path.node) and not history.current_count,
         )
+
+    def _is_on_failed_node(self, pod: str) -> bool:
+        node = node_of(self.cluster.get(pod) or {})
+        return bool(node) and self.cluster.is_down(f"node/{short(node)}")
 
     @override
     def with_common_scale(self, frames: list[Frame]) -> list[Frame]:
@@ -148,7 +160,8 @@ class RequestPathFigure(Figure):
     def values(self, focus: Focus) -> dict[str, Any]:
         cluster = self.cluster
         subject = subject_of(cluster, self._log, focus)
-        failures = [each.result.failure for flow in subject.flows for each in flow.requests]
+        counted = [flow for flow in subject.flows if not flow.latest.path.is_call] or subject.flows
+        failures = [each.result.failure for flow in counted for each in flow.requests]
         values: dict[str, Any] = {"requests": len(failures), "failed_requests": sum(map(bool, failures))}
         workload = cluster.main_workload([*focus.objects, *subject.named])
         if (obj := cluster.get(workload)) is not None:
@@ -173,7 +186,7 @@ def _most_relevant(policies: Sequence[PolicyCard], named: Sequence[str]) -> list
 def _with_results(held: View, new: View) -> View:
     assert isinstance(held, PathState)
     assert isinstance(new, PathState)
-    if [(each.client, each.title) for each in held.flows] != [(each.client, each.title) for each in new.flows]:
+    if [each.title for each in held.flows] != [each.title for each in new.flows]:
         return new
     pairs = zip(held.flows, new.flows, strict=True)
-    return replace(held, flows=[replace(flow, trail=earlier.trail) for earlier, flow in pairs])
+    return replace(held, flows=[replace(flow, client=earlier.client, trail=earlier.trail) for earlier, flow in pairs])

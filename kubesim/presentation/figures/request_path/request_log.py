@@ -55,6 +55,7 @@ class FlowHistory:
     actor: str = ""  # `traffic/NAME`.
     seconds: float = 0.0
     travelled_seconds: float = 0.0
+    cause: FlowHistory | None = None  # The calls at which the latest failure began, if that was in a later tier.
 
     @property
     def latest(self) -> Request:
@@ -75,6 +76,7 @@ class RequestLog:
         self._cluster = cluster
         self._histories: dict[tuple[str, str], FlowHistory] = {}
         self._owners: dict[str, str] = {}  # The Pod, Service or Node with each address.
+        self._contacts: dict[str, set[str]] = {}  # By workload: the Services to which it has connected.
         self._count = 0
         self._rules: dict[str, list[Any]] = {}  # The spec and annotations of each Ingress and NetworkPolicy.
         self._rules_changed_seconds = 0.0
@@ -82,6 +84,10 @@ class RequestLog:
     def histories(self) -> list[FlowHistory]:
         """Returns the flows. The first is the last one that began, resumed or had a new outcome."""
         return list(reversed(self._histories.values()))
+
+    def has_connected(self, client: str, service: str) -> bool:
+        """Whether a client, or another Pod of its workload, has connected to a Service."""
+        return service in self._contacts.get(self._cluster.workload_of(client), ())
 
     def observe(self, moment: Moment) -> None:
         """Processes the next moment."""
@@ -115,11 +121,26 @@ class RequestLog:
         self._add(key, client, fields["to"], self._request(path, client, fields["failure"], fields["pod"]))
         self._histories[key].actor = f"traffic/{fields.get('traffic', '')}"
 
+    def _key_of(self, path: RequestPath) -> tuple[str, str]:
+        """The calls of all replicas of a server are one flow."""
+        client = self._client_of(path)
+        if not path.port:
+            return client, f"lookup of {path.host}"
+        return self._cluster.workload_of(client) if path.is_call else client, _destination_of(path)
+
+    def _flow_of_last_call(self, call: RequestPath) -> FlowHistory | None:
+        """The network records only a sample of the calls, so the flow may lack this failure."""
+        while call.call is not None:
+            call = call.call
+        known = self._histories.get(self._key_of(call))
+        if known is None or not (known.current_count and known.latest.path.has_failed):
+            self._add_of_program(call)
+        return self._histories.get(self._key_of(call))
+
     def _add_of_program(self, path: RequestPath) -> None:
         client = self._client_of(path)
-        port = "" if path.port in USUAL_PORTS else f":{path.port}"
-        to = f"{path.host}{port}{path.path.removesuffix('/')}"
-        key = (client, to if path.port else f"lookup of {path.host}")
+        to = _destination_of(path)
+        key = self._key_of(path)
         if not path.port and (search := self._find_search(client, path)):
             key = search
             known = self._histories[key]
@@ -142,6 +163,9 @@ class RequestLog:
         return None
 
     def _add(self, key: tuple[str, str], client: str, to: str, request: Request) -> None:
+        cause = self._flow_of_last_call(request.path.call) if request.path.call else None
+        self.travelling = None
+        self._contacts.setdefault(self._cluster.workload_of(client), set()).add(request.service)
         now = self._cluster.now
         self._count += 1
         history = self._histories.setdefault(key, FlowHistory(client, to, self._count))
@@ -157,6 +181,8 @@ class RequestLog:
         self.extended = history
         history.client = client
         history.to = to
+        if request.result.failure:
+            history.cause = cause
         history.seconds = now
         history.requests.append(request)
         history.current_count = history.current_count + 1 if request.path.node else 0
@@ -242,6 +268,11 @@ class RequestLog:
 def namespace_of(key: str) -> str:
     """`default` for `Pod default/web`."""
     return key.partition(" ")[2].rpartition("/")[0]
+
+
+def _destination_of(path: RequestPath) -> str:
+    port = "" if path.port in USUAL_PORTS else f":{path.port}"
+    return f"{path.host}{port}{path.path.removesuffix('/')}"
 
 
 def _services_named(host: str, namespace: str) -> list[str]:

@@ -63,6 +63,11 @@ def subject_of(cluster: ClusterState, log: RequestLog, focus: Focus) -> Subject:
     flows = _flows(
         [each for each in log.histories() if services or not _is_obsolete(cluster, each)], services, focus.actor
     )
+    drawn = [_drawn(each, focus) for each in flows]
+    if (traced := _with_cause(flows, drawn)) and not (targets and len(services) == SERVICES_MAX):
+        flows = traced
+        services = []
+        drawn = [_drawn(each, focus) for each in flows]
     services = services or list(dict.fromkeys(filter(None, map(_service_of, flows))))
     is_direct = any(each.latest.pod and not uses_ingress(each.latest.path) for each in flows)
     if not (services or targets or is_direct):
@@ -72,7 +77,6 @@ def subject_of(cluster: ClusterState, log: RequestLog, focus: Focus) -> Subject:
         clients = [OUTSIDE]
     elif targets and len(flows) < FLOWS_MAX:
         clients += [key for key in named if _is_client(cluster, key, services)]
-    drawn = [_drawn(each, focus) for each in flows]
     return Subject(focus, named, services, list(dict.fromkeys(clients))[:FLOWS_MAX], flows, drawn)
 
 
@@ -86,9 +90,17 @@ def _named_services(cluster: ClusterState, named: Sequence[str]) -> list[str]:
 
 def _flows(histories: Sequence[FlowHistory], services: Sequence[str], actor: str) -> list[FlowHistory]:
     flows = [each for each in histories if not services or _service_of(each) in ("", *services)]
-    flows.sort(key=lambda each: not actor or each.actor != actor)
+    flows.sort(key=lambda each: (not actor or each.actor != actor, each.latest.path.is_call))
     on_one_side = [each for each in flows if (each.client == OUTSIDE) == (flows[0].client == OUTSIDE)]
-    return sorted(on_one_side[:FLOWS_MAX], key=lambda each: each.number)
+    return sorted(on_one_side[:FLOWS_MAX], key=lambda each: (each.latest.path.is_call, each.number))
+
+
+def _with_cause(flows: Sequence[FlowHistory], drawn: Sequence[Request | None]) -> list[FlowHistory]:
+    """The first flow whose request has failed in a later tier, and the calls of that tier; none if there is none."""
+    for flow, request in zip(flows, drawn, strict=True):
+        if request and request.path.call and flow.cause and flow.cause is not flow:
+            return [flow.cause] if flow.client == OUTSIDE else [flow, flow.cause]
+    return []
 
 
 def _is_obsolete(cluster: ClusterState, flow: FlowHistory) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubesim.api.attempts import LISTENS_ON, NO_PROCESS, NO_SERVICE_PORT, QUEUE_FULL, STILL_STARTING
 from kubesim.api.traffic import (
+    AT_CALLER,
     AT_DNS,
     AT_EGRESS_POLICY,
     AT_INGRESS,
@@ -101,6 +102,8 @@ def _end_of(request: Request) -> tuple[End, str]:
     path = request.path
     if path.hop == AT_EGRESS_POLICY:
         return "egress", "dropped"
+    if path.hop == AT_CALLER:
+        return "network", "endless calls"
     if path.hop == AT_INGRESS and not path.ingress:
         return "ingress", INGRESS_REASONS.get(path.status, "rejected")
     if path.hop == AT_INGRESS and (port := path.reason.partition(NO_SERVICE_PORT)[2]):
@@ -124,6 +127,8 @@ def _end_without_pod(request: Request) -> tuple[End, str]:
 
 
 def _reason_at_target(path: RequestPath) -> str:
+    if path.call is not None:
+        return f"call to {path.call.host.partition('.')[0] if path.call.uses_dns else path.call.host} fails"
     if open_ports(path):
         return "port closed"
     if path.reason == QUEUE_FULL:

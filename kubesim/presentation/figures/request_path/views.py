@@ -54,6 +54,7 @@ class ClientCard(View, frozen=True):
     pod: PodView | None = None
     tags: Sequence[Tag] = ()
     is_isolated: bool = False  # For egress.
+    unused: Sequence[str] = ()  # The drawn Services to which no line leads from it.
 
 
 class Dns(View, frozen=True):

@@ -2,7 +2,7 @@
 // The path of a request: client, DNS, Ingress rule or load balancer, Service, NetworkPolicy and Pod.
 
 /** @import { Layout } from "./layout.js" */
-/** @import { Entry, Service, State } from "./types.js" */
+/** @import { Client, Entry, Service, State } from "./types.js" */
 /** @import { Point, Scene } from "../types.js" */
 
 import { barrier, policyLines } from "./barriers.js";
@@ -32,7 +32,7 @@ export function drawRequestPath(recorded, scene) {
     isEmpty && label(width / 2, height / 3, "No Service yet", { size: font, ...MIDDLE }),
     backdrop(state, layout),
     groups.map((each) => groupCard(each, layout)),
-    clients.map(({ key }) => clientLines(key, state, layout)),
+    clients.map((each) => clientLines(each, state, layout)),
     entry && entryLines(entry, state, layout),
     policies.map((each, index) => policyLines(each, layout.policies[index], layout)),
     groups.map((each) => each.isIsolated && barrier(each, state, layout)),
@@ -62,8 +62,8 @@ function withOneLookup(state) {
   return { ...state, flows: [{ ...first, trail: { ...first.trail, end: "egress" } }, last] };
 }
 
-/** Where a client can send requests, while none of its requests is drawn. @param {string} key @param {State} state @param {Layout} layout */
-function clientLines(key, state, layout) {
+/** Where a client can send requests, while none of its requests is drawn. @param {Client} client @param {State} state @param {Layout} layout */
+function clientLines({ key, unused = [] }, state, layout) {
   const { front, level, moved } = layout;
   const { entry, services, dns, isOutside } = state;
   const flows = state.flows.filter(({ client }) => client === key);
@@ -78,7 +78,7 @@ function clientLines(key, state, layout) {
       path("no way in", `M${start}L${edge}`, DASHED),
       path("edge", `M${moved(edge, 0, -26)}L${moved(edge, 0, 26)}`, { stroke: "text", weight: 8 }),
     ];
-  let routes = services.map((each) => into(start, each.key, layout));
+  let routes = services.filter((each) => !unused.includes(each.key)).map((each) => into(start, each.key, layout));
   if (entry?.kind === "ingress") routes = [[start, level(start, front(layout.entry))]];
   else if (entry && hasAddress(entry)) routes = [throughBalancer(start, layout)];
   else if (entry)

@@ -9,7 +9,7 @@
 /** @typedef {Hops & {end: End, label: string, response: string, reason?: string, isLost?: boolean}} Trail */
 /** @typedef {{letter?: string, colour?: number, failure?: string}} Result */
 /** @typedef {{client: string, title: string, results: Result[], trail?: Trail, isSending?: boolean, isEarlier?: boolean}} Flow */
-/** @typedef {{key: string, name: string, pod?: Pod, tags?: Tag[], isIsolated?: boolean}} Client */
+/** @typedef {{key: string, name: string, pod?: Pod, tags?: Tag[], isIsolated?: boolean, unused?: string[]}} Client */
 /** @typedef {{name: string, address: string, service?: string, workload?: string, pods?: Pod[]}} Dns */
 /** @typedef {{key: string, object: string, title: string, text: string, service?: string}} Entrance */
 /** @typedef {{kind: "ingress" | "nodes", entrances: Entrance[], hidden?: number, controller?: Pod, balancer?: string}} Entry */
