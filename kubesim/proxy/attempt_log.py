@@ -26,6 +26,7 @@ RECORDS_MAX = 400
 WINDOW_SECONDS = 10
 SOURCE_RECORDS_MAX = 10  # In one window, so that a load generator leaves room for a student's request.
 WINDOW_RECORDS_MAX = 100
+SEARCH_NS = 10**9  # While the clock follows real time, it advances between the queries of one lookup.
 
 Key = tuple[str, str, int, str]  # The source address, the name or address, the port and the path.
 
@@ -76,14 +77,14 @@ class AttemptLog:
         is_query = question.name.endswith(".")
         key = (question.source, label if is_query else question.name, 0, "")
         search = (question.source, label, self._sim.clock.now_ns())
-        is_resolved = is_query and search == self._resolved
+        is_resolved = is_query and _is_same_search(self._resolved, search)
         needs_path = question.paths is not None or PROGRAM_REQUEST in self._sim.trace.details
         if needs_path and (found.addresses or not is_resolved):
             self._paths.note_lookup(node, question, found)
         if found.addresses:
             self._resolved = search
             if key in self._failing and (
-                self._failing[key].host == question.name.rstrip(".") or search == self._failed
+                self._failing[key].host == question.name.rstrip(".") or _is_same_search(self._failed, search)
             ):
                 self._note_success(key)
         elif not is_resolved and self._has_room(key, found.reason):
@@ -160,6 +161,10 @@ def _status_of(reply: Reply) -> str:
     """Tells failures apart, also those that a server's calls turn into the same error."""
     further = reply.failed_call.result if reply.failed_call is not None else None
     return f"{reply.outcome} {reply.code}" + (f" {_status_of(further)}" if isinstance(further, Reply) else "")
+
+
+def _is_same_search(earlier: tuple[str, str, int], query: tuple[str, str, int]) -> bool:
+    return earlier[:2] == query[:2] and query[2] - earlier[2] < SEARCH_NS
 
 
 def _without_repeats(records: list[Record]) -> list[Record]:

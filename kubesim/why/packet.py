@@ -216,6 +216,8 @@ def sender_of(cluster: ObservedCluster, source: str, namespace: str) -> Sender:
         if kind not in ("", "node", "nodes"):
             raise TraceError(f'there is no Pod "{key}"; the node is "node/{name}"')
         return Sender(name, kernel.address, namespace, f"the node {name} ({kernel.address})")
+    if others := [each.key for each in cluster.all(PODS) if each.name == name]:
+        raise TraceError(f'there is no Pod "{key}"; did you mean "{others[0]}"?')
     nodes = ", ".join(cluster.pod_network.kernels) or "none"
     known = f'nodes: {nodes}; use "outside" for an external client'
     raise TraceError(f'there is no Pod "{key}" and no node "{name}" ({known})')
