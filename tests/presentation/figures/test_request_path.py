@@ -386,3 +386,18 @@ def test_a_policy_card_shortens_the_prefixes_of_labels():
     script.write("Service default/web", spec={"selector": labels})
     script.write("NetworkPolicy default/web", spec={"podSelector": {"matchLabels": labels}, "policyTypes": ["Ingress"]})
     assert [each.selects for each in script.state().policies] == [Tag("…/name=web")]
+
+
+def test_a_failure_in_a_later_tier_is_drawn_with_its_last_hop(tmp_path):
+    tiers = ("front", "back", "db")
+    commands = [f"create deployment {name} --image={name}:1 --port=80" for name in tiers]
+    commands += [f"expose deployment {name}" for name in tiers]
+    request = {"packet": {"from": "node-1", "to": "front"}}
+    steps = {"stopped": {"kubectl": "scale deployment db --replicas=0"}, "request": request}
+    images = {"front:1": {"calls": ["back:80"]}, "back:1": {"calls": ["db:80"]}}
+    path = tmp_path / "scenario.yaml"
+    path.write_text(json.dumps(scenario_of(steps, commands, images=images)))
+    state = final_state(stops_of(rows_of(path, seed=1))[0][-1])
+    assert [each.title for each in state.flows] == ["node-1 → front", "back → db"]
+    assert [each.trail.reason for each in state.flows] == ["call to back fails", "no endpoints"]
+    assert [each.unused for each in state.clients] == [("Service default/db",), ("Service default/front",)]

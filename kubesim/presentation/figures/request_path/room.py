@@ -22,6 +22,8 @@ def with_room(states: Sequence[PathState]) -> list[PathState]:
         "services": len(room.services) <= SERVICES_MAX,
         "groups": len(room.groups) <= GROUPS_MAX and sum(map(_rows_of, room.groups)) <= GROUP_ROWS_MAX,
     }
+    if any(flow.trail and flow.trail.is_consequence for each in states for flow in each.flows):
+        fits["groups"] &= fits["services"]  # The tiers keep their order in both columns, so that no lines cross.
     full = [column for column in fits if not fits[column]]
     return [replace(each, room=replace(room, **{name: getattr(each.room, name) for name in full})) for each in states]
 

@@ -110,7 +110,7 @@ function needsNote(trail, { services, groups }) {
   const isAtPort = groups.some(({ backends }) =>
     backends.some((each) => each.pod.key === trail.pod && each.port && each.isClosed),
   );
-  return Boolean(trail.reason) && !isExplained && !isAtPort;
+  return Boolean(trail.reason) && !trail.isConsequence && !isExplained && !isAtPort;
 }
 
 /** @param {Point} cross @param {Trail} trail @param {Layout} layout */
