@@ -135,13 +135,15 @@ def _marks_of_lane(lane: Lane, axis: Timeline, now: float) -> Iterator[str]:
         return axis.begin - EPSILON_SECONDS <= seconds <= axis.end + EPSILON_SECONDS
 
     spans = _visible(lane.spans, axis, now)
+    signals = [each for each in lane.actions if each.kind != "start" and is_on_axis(each.at)]
+    kinds = [each.kind for each in _visible(lane.hooks, axis, now)] + [each.kind for each in signals[-1:]]
     checks = [each for each in lane.checks if is_on_axis(each.until or each.at)]
     yield from _those_present(
         {
             "run": any(each.kind in ("running", "starting") for each in spans),
             "back-off": any(each.kind == "wait" and not each.is_minor for each in spans),
-            "plan": any(each.kind == "plan" for each in _visible(lane.hooks, axis, now)),
-            "signal": any(each.kind != "start" and is_on_axis(each.at) for each in lane.actions),
+            "plan": "plan" in kinds,
+            "signal": signals,
             "exit": any(is_on_axis(each.at) for each in lane.exits),
             "probes": any(each.period for each in checks),
             "schedule": any(not each.period for each in checks),

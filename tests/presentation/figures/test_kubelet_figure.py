@@ -167,7 +167,8 @@ def test_the_lanes_of_a_job_follow_its_parallelism_its_sidecar_and_all_restart_r
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "work"}}
     (tmp_path / "job.yaml").write_text(json.dumps(job | {"spec": {"parallelism": 2, "template": {"spec": pod}}}))
     stop = {"figure": "kubelet", "title": "T", "say": "{replicas}.", "show": ["job/work", "pod/*"], "mark": "plan"}
-    step = {"at": "0s", "kubectl": "apply -f job.yaml", "stops": [stop | {"after": "4s"}, stop | {"after": "12s"}]}
+    written = [stop | {"after": "4s"}, stop | {"after": "12s", "mark": "exit"}]
+    step = {"at": "0s", "kubectl": "apply -f job.yaml", "stops": written}
     spec = {"title": "T", "cluster": {"nodes": 1}, "until": "17s", "steps": [step]}
     scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "t"}, "spec": spec}
     (tmp_path / "scenario.yaml").write_text(json.dumps(scenario))

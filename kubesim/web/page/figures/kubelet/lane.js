@@ -184,7 +184,10 @@ function actions(place, axis, write, isStart) {
     ];
   });
   const x = axis.x(shown[0]?.at ?? 0);
-  return [shapes.reverse(), !isStart && shown.length && outline("signal", place, [x - 8, x + 8], [top, y + half])];
+  if (isStart || !shown.length) return shapes.reverse();
+  const isWholePlan = shown[0].kind === "plan" && !lane.hooks?.some(({ kind }) => kind === "plan");
+  const marks = isWholePlan ? ["signal", "plan"] : ["signal"];
+  return [shapes.reverse(), marks.map((mark) => outline(mark, place, [x - 8, x + 8], [top, y + half]))];
 }
 
 /** Only the latest hook of each name is labelled. @param {LanePlace} place @param {Axis} axis @param {Write} write */
