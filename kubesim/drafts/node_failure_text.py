@@ -14,6 +14,7 @@ from kubesim.history.scenario_writer import READY
 from kubesim.phrases import join_names, pluralize
 
 RESTART_SECONDS = 420
+DETECTION_SECONDS = 40  # The earliest time at which a failure is detected.
 CARDS_MAX = 3
 # `$name` is filled in here, and `{name}` by the run.
 INTRODUCTION = """\
@@ -55,7 +56,7 @@ BEGINNING = """\
 $choices
         - after: 20s
           figure: request-path
-          show: []
+          show: [$services]
           mark: failure
           title: Requests fail
           say: >-
@@ -71,9 +72,9 @@ $choices
           note: The last heartbeat came a little before the failure.
 """
 WITH_OTHER_PODS = """\
-        - after: 20s
+        - after: $settled
           figure: request-path
-          show: []
+          show: [$services]
           mark: requests
           title: Recovery
           say: The Pods on that node are no longer ready **endpoints**, so only the other Pods get connections.
@@ -87,13 +88,14 @@ EVICTION = """\
 WITH_REPLACEMENT = """\
         - see: client_request
           where: {failure: ""}
+          after: 5s
           figure: request-path
-          show: []
+          show: [$services]
           mark: requests
           title: Recovery
           say: >-
             A new Pod of $subject runs on another node.
-            Requests succeed again, **{elapsed:duration}** after the failure.
+            Now, **{elapsed:duration}** after the failure, requests succeed again.
 """
 WITH_RESTART = """\
         - after: 30s
@@ -105,10 +107,12 @@ WITH_RESTART = """\
       stops:
         - see: client_request
           where: {failure: ""}
+          after: 5s
           figure: request-path
+          show: [$services]
           mark: requests
           title: The node returns
-          say: The node is powered on, and $subject runs again. After {elapsed:duration}, requests succeed.
+          say: The node is powered on, and $subject runs again, so requests succeed.
 """
 EXPECTATIONS = """\
   expect:  # `kubesim run` fails if the cluster does not behave as the lesson says.
@@ -168,12 +172,14 @@ def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
         "reference": f"{target.kind.lower()}/{target.key.removeprefix('default/')}",
         "cards": ", ".join(map(_card, shown[:CARDS_MAX])),
         "subject_card": _card(subject),
+        "services": _shown_services(tiers, subject),
         "url": tiers.url,
         "rate": REQUESTS_PER_SECOND,
         "manifest": MANIFEST,
         "ready": format_time(tiers.ready_seconds),
         "at": format_time(outage.at_seconds),
         "detected": format_time(outage.at_seconds + 60),
+        "settled": format_time(max(20, math.ceil((end_seconds - DETECTION_SECONDS) / 10) * 10)),
         "restart": format_time(outage.at_seconds + RESTART_SECONDS),
         "until": format_time(math.ceil((outage.at_seconds + end_seconds + STEP_SECONDS) / 60) * 60),
         "path": _path(tiers),
@@ -188,6 +194,14 @@ def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
 
 def _card(workload: Workload) -> str:
     return f"{workload.kind.lower()}/{workload.name}"
+
+
+def _shown_services(tiers: Tiers, subject: Workload) -> str:
+    """The figure chooses the Services of the latest requests, but no request passes through a headless one."""
+    services = [tiers.services[each] for each in dict.fromkeys((tiers.workloads[0], subject))]
+    if services[-1].object["spec"]["clusterIP"] != "None":
+        return ""
+    return ", ".join(f"service/{each.name}" for each in services)
 
 
 def _path(tiers: Tiers) -> str:

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import json
 import math
+from collections.abc import Iterator
 from string import Template
 
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
 from kubesim.availability.application import is_tested
-from kubesim.availability.workloads import Workload
+from kubesim.availability.workloads import Workload, containers_of, pod_template
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import MANIFEST, Draft, Setup, format_time
 from kubesim.drafts.tiers import Tiers
-from kubesim.drafts.trial import loaded_from
+from kubesim.drafts.trial import check_lesson, loaded_from
 from kubesim.history.scenario_writer import Files
 from kubesim.interop.compose.objects.calls import runs_unknown_server
 from kubesim.lessons.scenario.experiment.outcomes import run_experiment
@@ -43,6 +44,13 @@ BODY = """\
         # An HPA compares the CPU use with the CPU request, and the limit decides how fast a Pod answers.
 $commands
       stops: []
+    - at: $peak
+      stops:
+        - figure: chart
+          show: [hpa/$slowest, requests]
+          mark: replicas
+          title: The peak
+          say: At 12 requests a second, $slowest has {ready:#ready Pod}.
   traffic:
     - name: users
       to: $url
@@ -74,9 +82,6 @@ $series
       The HPA of $slowest needs a maximum that covers the peak, and a target that leaves spare capacity while new Pods
       start. A still lower target costs more Pods.
 """
-COMMANDS = """\
-        - set resources $target --requests=cpu=200m --limits=cpu=200m
-        - autoscale $target --min=1 --max=$${maxReplicas} --cpu=$${cpuTarget}%"""
 
 
 def draft_experiment(name: str, setup: Setup, tiers: Tiers) -> Draft:
@@ -85,14 +90,17 @@ def draft_experiment(name: str, setup: Setup, tiers: Tiers) -> Draft:
     kept = [obj for obj in setup.objects if not any(_is_autoscaler_of(obj, each) for each in scaled)]
     objects = [_with_request_cpu(obj, scaled) for obj in kept]
     prepared = setup._replace(objects=objects, addons=(*setup.addons, "metrics-server"))
-    failures, cost = _measure(_files(name, prepared, tiers, scaled, 0, 0), SOLUTION)
-    failures_max = math.ceil((1.5 * failures + 1) / 10) * 10
-    files = _files(name, prepared, tiers, scaled, failures_max, math.ceil(1.05 * cost))
-    if _measure(files, ())[0] <= failures_max:
+    without_goals = _files(name, prepared, tiers, scaled, 0, 0)
+    failures, cost = _measure(without_goals, SOLUTION)
+    default_failures, _ = _measure(without_goals, ())
+    failures_max = math.ceil((1.2 * failures + 1) / 10) * 10
+    if default_failures <= failures_max:
         raise DraftError(
             f"more Pods of {scaled[-1].name} do not answer more requests to {tiers.url}; check that a quota, an "
             "affinity or a volume does not keep new Pods from starting, and that no other tier is overloaded"
         )
+    files = _files(name, prepared, tiers, scaled, failures_max, math.ceil(1.05 * cost))
+    check_lesson(files)
     names = join_names([each.name for each in scaled])
     notes = [
         f"The experiment sends a wave of requests to {tiers.url}.",
@@ -100,7 +108,7 @@ def draft_experiment(name: str, setup: Setup, tiers: Tiers) -> Draft:
         "a request; the values are examples, not measurements of your programs.",
     ]
     if len(kept) < len(setup.objects):
-        notes.append("These HPAs replace those of the manifests.")
+        notes.append(f"The manifests' HPAs for {names} are left out.")
     return Draft(files, notes)
 
 
@@ -109,9 +117,12 @@ def _scaled_tiers(setup: Setup, tiers: Tiers) -> list[Workload]:
     scalable = [each for each in tiers.workloads if each.kind != "DaemonSet" and each not in tiers.databases]
     if not scalable:
         raise DraftError(f"requests to {tiers.url} reach no Deployment or StatefulSet that an HPA could scale")
-    containers = {each: _main_container(obj) for each in scalable for obj in setup.objects if _is(obj, each)}
-    programs = [each for each in scalable if runs_unknown_server(containers[each])]
+    programs = [each for each in scalable if runs_unknown_server(_main_container(_object_of(setup, each)))]
     return programs[-SCALED_MAX:] or scalable[-1:]
+
+
+def _object_of(setup: Setup, workload: Workload) -> Object:
+    return next(obj for obj in setup.objects if _is(obj, workload))
 
 
 def _is(obj: Object, workload: Workload) -> bool:
@@ -164,8 +175,9 @@ def _files(name: str, setup: Setup, tiers: Tiers, scaled: list[Workload], failur
         "url": tiers.url,
         "manifest": MANIFEST,
         "start": format_time(start_seconds),
+        "peak": format_time(start_seconds + 240),
         "until": format_time(start_seconds + 300),
-        "commands": "\n".join(Template(COMMANDS).substitute(target=_kubectl_target(each)) for each in scaled),
+        "commands": "\n".join(f"        - {line}" for each in scaled for line in _commands_for(setup, each)),
         "solution": " with ".join(SOLUTION),
         "failures": failures_max,
         "cost": cost_max,
@@ -176,9 +188,17 @@ def _files(name: str, setup: Setup, tiers: Tiers, scaled: list[Workload], failur
     return setup.files(name, Template(INTRODUCTION).substitute(values), Template(BODY).substitute(values))
 
 
-def _kubectl_target(workload: Workload) -> str:
+def _commands_for(setup: Setup, workload: Workload) -> Iterator[str]:
+    """An HPA adds up the requests of all containers, so a large one of an idle sidecar would hide the load."""
     flag = "" if workload.namespace == "default" else f" -n {workload.namespace}"
-    return f"{workload.kind.lower()}/{workload.name}{flag}"
+    target = f"{workload.kind.lower()}/{workload.name}{flag}"
+    obj = _object_of(setup, workload)
+    container = ""
+    if len(containers_of(pod_template(obj))) > 1:
+        container = f" -c {_main_container(obj)['name']}"
+        yield f"set resources {target} --requests=cpu=10m"
+    yield f"set resources {target}{container} --requests=cpu=200m --limits=cpu=200m"
+    yield f"autoscale {target} --min=1 --max=${{maxReplicas}} --cpu=${{cpuTarget}}%"
 
 
 def _namespace_field(workload: Workload) -> str:

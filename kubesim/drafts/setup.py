@@ -26,6 +26,7 @@ EXISTING = (
     *({"kind": "Namespace", "metadata": {"name": name}} for name in ("default", "kube-system", "kube-public")),
 )
 FIRST_KINDS = INSTALL_ORDER[: INSTALL_ORDER.index("Secret")]  # Admission reads them when a later object is created.
+UNSTATED = ("The load is low", "The programs listen")  # These assumptions hold only in `test app`.
 HEAD = """\
 apiVersion: kubesim.dev/v1alpha1
 kind: Scenario
@@ -72,7 +73,7 @@ def set_up(objects: Sequence[Object]) -> Setup:
     except ManifestError as error:
         raise DraftError(str(error)) from None
     assumptions = [each for each in installation.assumptions if each not in PROGRAMS_WORK]
-    assumptions = [each for each in assumptions if not each.startswith("The load is low")]
+    assumptions = [each for each in assumptions if not each.startswith(UNSTATED)]
     installed = [obj for obj in installation.objects if obj["kind"] not in WEBHOOK_KINDS]
     if len(installed) < len(installation.objects):
         assumptions.append("The application's admission webhooks are left out.")

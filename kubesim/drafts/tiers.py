@@ -49,6 +49,7 @@ class Tiers(NamedTuple):
     url: str
     workloads: list[Workload]  # The first one receives the request. Each comes before those that it needs.
     databases: list[Workload]  # Those of them that store data.
+    services: dict[Workload, Stored]  # The main Service of each.
     ready_seconds: float  # By this time, the application has started.
     notes: list[str]
 
@@ -72,14 +73,15 @@ async def find_tiers(setup: Setup) -> Tiers:
         if not entries:
             raise DraftError("\n".join([await _why_no_entry(scenario_run, candidates), *problems]))
         needs = await _needs_of(scenario_run, entries, workloads)
+        services = {each: found[0] for each in workloads if (found := _services_of(cluster, each))}
     chosen = max(entries, key=lambda entry: (len(needs[entry]), entry.exposure))
     depth = {each: max((len(needs[one]) for one in entries if one.workload == each), default=0) for each in workloads}
     behind = sorted(needs[chosen], key=lambda each: (-depth[each], each in databases))
     path = [chosen.workload, *behind]
     notes = list(problems)
     if others := [each.name for each in workloads if each not in path]:
-        notes.append(f"These requests do not need {join_names(others)}.")
-    return Tiers(chosen.url, path, [each for each in path if each in databases], ready_seconds, notes)
+        notes.append(f"In kubesim, these requests do not reach {join_names(others)}.")
+    return Tiers(chosen.url, path, [each for each in path if each in databases], services, ready_seconds, notes)
 
 
 def _in_written_order(workloads: Sequence[Workload], objects: Sequence[Object]) -> list[Workload]:
@@ -165,7 +167,8 @@ async def _needs_of(
     cluster = scenario_run.cluster
     needs: dict[Entry, list[Workload]] = {entry: [] for entry in entries}
     for workload in workloads:
-        services = _services_of(cluster, workload)
+        if not (services := _services_of(cluster, workload)):
+            continue
         others = [entry for entry in entries if entry.service not in [each.key for each in services]]
         await _set_disconnected(cluster, services, "true")
         answering = await _answering(scenario_run, others)

@@ -65,6 +65,6 @@ def check_lesson(files: Files) -> None:
     problems += map(str, stops.storyboard.omissions)
     if problems:
         raise DraftError(
-            f"the application behaves differently from the lesson ({problems[0]}); "
+            f"the application behaves differently from the draft ({problems[0]}); "
             "start with `kubesim new scenario DIRECTORY`, and apply your manifests in its first step"
         )

@@ -26,8 +26,9 @@ ADDING_CALLS = (
     """{annotation}: '{{"calls": ["SERVICE:PORT"]}}', and run this command again with a new directory."""
 )
 ADDING_DEPENDS_ON = (
-    "kubesim knows no calls from {name} to other services. Your programs call those in their `depends_on`, and nginx "
-    "follows its `proxy_pass`."
+    "kubesim knows no calls from {name} to other services. Only programs that kubesim does not know call those in "
+    "their `depends_on`. To add a call, give {name} the label "
+    """{annotation}: '{{"calls": ["SERVICE:PORT"]}}', and run this command again with a new directory."""
 )
 
 
@@ -42,7 +43,9 @@ def write_draft(folder: Path, name: str, kind: str, path: Path) -> None:
     except DraftError as error:
         raise click.ClickException(visible(str(error))) from None
     files = with_secrets_notice(draft.files, {"steps": [], "cluster": {}}, setup.objects)
-    notes = [*(f"note: {each}" for each in source.notes), *setup.assumptions, *draft.notes, *tiers.notes]
+    notes = [f"note: {each}" for each in source.notes]
+    notes += [f"assumed: {each}" for each in setup.assumptions]
+    notes += [*draft.notes, *tiers.notes]
     if len(tiers.workloads) == 1:
         advice = ADDING_DEPENDS_ON if source.is_compose else ADDING_CALLS
         notes.append(advice.format(name=tiers.workloads[0].name, annotation=BEHAVIOUR_ANNOTATION))
