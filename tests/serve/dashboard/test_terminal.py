@@ -114,7 +114,9 @@ def test_only_options_that_name_a_file_a_context_or_a_profile_are_refused() -> N
         for word in words.split():
             command = command.get_command(click.Context(command), word)
         refused |= {name for each in command.params for name in each.opts if not ARGUMENT.fullmatch(name)}
-    assert refused == {"-p", "--profile", "--data-dir", "--context", "--trace", "--scenario", "--seed", "--set"}
+    assert refused == {
+        "-p", "--profile", "--data-dir", "--context", "--trace", "--scenario", "--seed", "--set", "--allow-scripts",
+    }  # fmt: skip
 
 
 def test_a_compose_file_is_read_as_on_the_command_line(tmp_path: Path) -> None:
