@@ -25,7 +25,7 @@ class Disagreements:
 
     def __init__(self) -> None:
         self._targets: dict[str, Omission] = {}  # What the stops show or mark, with the warning if it never exists.
-        self._found: list[tuple[str, Omission]] = []  # With the mark that each is about.
+        self._found: list[tuple[set[str], Omission]] = []  # With the targets whose absence would explain each.
 
     def check(self, cue: Cue, step: int, figure: Figure | None, focus: Focus) -> bool:
         """Notes the problems of a stop at which the figure is. Returns False if its mark is not drawn."""
@@ -35,7 +35,7 @@ class Disagreements:
         if cue.place is None:
             return True
         for reason in _misused_placeholders(cue.spec, cue.selected[-1].values if cue.selected else {}):
-            self._found.append(("", Omission(cue.place, reason, step, is_shown=True)))
+            self._found.append((set(), Omission(cue.place, reason, step, is_shown=True)))
         return figure is None or self._check_marks(cue, step, figure, focus)
 
     def _check_marks(self, cue: Cue, step: int, figure: Figure, focus: Focus) -> bool:
@@ -50,13 +50,13 @@ class Disagreements:
         for each in dict.fromkeys(missing):
             reason = f"the figure {figure.name} does not draw the mark {each!r} at this stop; choose another moment"
             reason += f", or one of {others}" if others else " or figure"
-            self._found.append((each, Omission(cue.place or 0, reason, step, is_shown=True)))
+            self._found.append(({each, *focus.shown}, Omission(cue.place or 0, reason, step, is_shown=True)))
         return is_drawn
 
     def take(self, keys: AbstractSet[str]) -> list[Omission]:
         """Returns the warnings when the run has ended. `keys` are those of all its objects."""
         absent = {name: each for name, each in self._targets.items() if keys.isdisjoint(find_target(name, keys))}
-        warnings = [*absent.values(), *(each for mark, each in self._found if mark not in absent)]
+        warnings = [*absent.values(), *(each for names, each in self._found if names.isdisjoint(absent))]
         self._targets.clear()
         self._found.clear()
         return warnings
