@@ -192,8 +192,9 @@ class Kernel:
         unanswered: list[Reply] = []
         try:
             found = await self._shared.resolver.resolve(question, self, unanswered)
-        except asyncio.CancelledError:  # The client has stopped waiting.
+        except asyncio.CancelledError as error:  # The client has stopped waiting.
             for reply in unanswered[-1:]:
+                attach_reply(error, reply)
                 self._shared.attempts.note_lookup(self.name, question, Addresses(reason="timeout", unanswered=reply))
             raise
         self._shared.attempts.note_lookup(self.name, question, found)

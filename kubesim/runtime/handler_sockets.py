@@ -74,8 +74,11 @@ class HandlerSockets(Sockets):
     async def _ask(self, question: Name) -> Addresses:
         if self._incoming.probing:
             question = replace(question, trace=True, hidden=True)
-        self._note(question, Addresses(reason="timeout"))
-        found = await super()._ask(question)
+        try:
+            found = await super()._ask(question)
+        except asyncio.CancelledError as error:
+            self._note(question, Addresses(reason="timeout", unanswered=attached_reply(error)))
+            raise
         self._note(question, None if found.addresses else found)
         return found
 

@@ -24,6 +24,7 @@ from kubesim.api.traffic import (
     ANSWERED,
     AT_API_SERVER,
     AT_NETWORK,
+    AT_ROUTE,
     AT_SERVICE,
     CONNECTED,
     REFUSED,
@@ -307,16 +308,28 @@ async def explain_failure(cluster: ObservedCluster, reply: Reply, *, asks_api_se
 async def explain_call(cluster: ObservedCluster, call: FailedCall, cause: str = "") -> str:
     """Says which call of a server has failed, and why. It sends no request, and returns at once."""
     attempt = without_secrets(attempt_of(call), cluster.get)
-    if not attempt.port:
-        return f'the Pod {call.pod} cannot resolve the name "{attempt.host}" ({attempt.status})'
-    assert isinstance(call.result, Reply), "a connection returns a reply"
+    if isinstance(call.result, Addresses):
+        text = f'the Pod {call.pod} cannot resolve the name "{attempt.host}" ({attempt.status})'
+        query = call.result.unanswered
+        return f"{text}: {query.reason}" if query is not None and query.reason else text
     reply = call.result
     cause = cause or await explain_failure(cluster, reply, asks_api_server=False) or reply.reason
     if not cause and reply.outcome == ANSWERED:
         cause = f"the Pod {reply.namespace}/{reply.pod} responds with HTTP {reply.code}"
     if reply.hop == AT_SERVICE and reply.reason.endswith("has no endpoints"):
         cause = _of_service(cluster, reply.service) or cause
+    if reply.hop == AT_ROUTE:
+        cause = _of_missing_port(cluster, reply) or cause
     return f"the Pod {call.pod} calls {attempt.host}:{attempt.port}, and {cause or 'gets no response'}"
+
+
+def _of_missing_port(cluster: ObservedCluster, reply: Reply) -> str:
+    """Names the Service that has the address but not the port; "" if there is none."""
+    for service in cluster.all(SERVICES):
+        ports = [each["port"] for each in service.object["spec"].get("ports") or ()]
+        if reply.address in _addresses(service.object) and reply.port not in ports:
+            return f"the Service {service.key.removeprefix('default/')} has no port {reply.port}"
+    return ""
 
 
 def _of_service(cluster: ObservedCluster, key: str) -> str:

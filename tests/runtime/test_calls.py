@@ -164,9 +164,16 @@ async def test_the_cause_is_the_node_of_the_database(cluster, front, seconds, ur
         assert "node-2" in await headline(cluster, wanted)
 
 
-async def test_a_network_policy_applies_to_a_call(cluster):
+async def test_the_cause_is_a_port_that_the_service_lacks(cluster):
+    await tier(cluster, "back")
+    await tier(cluster, "front", {"calls": ["back:5000"]})
+    assert "the Service back has no port 5000" in (await load(cluster))[1]
+
+
+@pytest.mark.parametrize(("app", "direction"), [("db", "Ingress"), ("back", "Egress")])
+async def test_a_network_policy_applies_to_a_call_and_its_lookup(cluster, app, direction):
     await three_tiers(cluster)
-    spec = {"podSelector": {"matchLabels": {"app": "db"}}}
+    spec = {"podSelector": {"matchLabels": {"app": app}}, "policyTypes": [direction]}
     head = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "closed"}}
     await cluster.apply(head | {"spec": spec})
     await cluster.run_for(2)
