@@ -68,3 +68,8 @@ def test_a_label_chooses_the_calls(converted):
         project(f"web: {{image: shop/web, expose: [80], depends_on: [db], labels: {labels}}}", DATABASE)
     )
     assert calls_of(objects["Deployment/web"]) == []
+
+
+def test_a_built_service_is_not_mistaken_for_a_well_known_image_of_its_name(converted):
+    objects, _ = converted("name: quiz\n" + project("api: {build: ., expose: [3000], depends_on: [db]}", DATABASE))
+    assert calls_of(objects["Deployment/api"]) == ["db:5432"]

@@ -98,8 +98,11 @@ class Context:
         )
 
     def image(self, name: str) -> str:
-        """The image of a service. An image that Compose would build gets the name that Compose would give it."""
-        return self.services[name].image or f"{dns_name(self.found.name) or 'project'}-{self.names[name]}"
+        """The image of a service. One that is built gets Compose's name for it, unless a well-known image has that."""
+        if image := self.services[name].image:
+            return image
+        built = f"{dns_name(self.found.name) or 'project'}-{self.names[name]}"
+        return built if known_image(built) is None else f"{built}-local"
 
     def ports(self, name: str) -> dict[tuple[int, str], str]:
         """Maps (port, protocol) to a name for every port of a service."""
