@@ -95,7 +95,7 @@ WITH_REPLACEMENT = """\
           title: Recovery
           say: >-
             A new Pod of $subject runs on another node.
-            Now, **{elapsed:duration}** after the failure, requests succeed again.
+            Requests succeed again. It is now **{elapsed:duration}** after the failure.
 """
 WITH_RESTART = """\
         - after: 30s

@@ -23,6 +23,7 @@ from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import Setup
 from kubesim.drafts.trial import installed, send_requests
 from kubesim.history.scenario_writer import READY
+from kubesim.lessons.scenario import Line
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.phrases import join_names
 from kubesim.why import ClusterHistory, why
@@ -156,8 +157,10 @@ async def _why_no_entry(scenario_run: ScenarioRun, candidates: Sequence[Entry]) 
             "(in a Compose file, `ports` or `expose`)"
         )
     url = max(candidates, key=lambda entry: entry.exposure).url
-    report = await send_requests(scenario_run, url, PROBE_SECONDS)
-    return f"no Service of the application answers HTTP requests; {url} gives: {join_names(report.failures)}"
+    lines: list[Line] = []
+    report = await send_requests(scenario_run, url, PROBE_SECONDS, lines.append)
+    cause = next((f" ({line.because})" for line in lines if line.because), "")
+    return f"no Service of the application answers HTTP requests; {url} gives: {join_names(report.failures)}{cause}"
 
 
 async def _needs_of(

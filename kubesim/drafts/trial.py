@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from functools import partial
 from pathlib import Path
@@ -12,7 +12,7 @@ from kubesim.cluster import NotReachedError
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import MANIFEST, Setup
 from kubesim.history.scenario_writer import Files, write_files
-from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
+from kubesim.lessons.scenario import Line, Loaded, ScenarioError, Verdict, load_scenario, run_scenario
 from kubesim.lessons.scenario.live_stops import LiveStops
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import Traffic
@@ -44,11 +44,13 @@ async def installed(setup: Setup) -> AsyncIterator[ScenarioRun]:
             yield scenario_run
 
 
-async def send_requests(scenario_run: ScenarioRun, url: str, seconds: float) -> Report:
-    """Sends requests for this long, as a scenario's `traffic` does."""
+async def send_requests(
+    scenario_run: ScenarioRun, url: str, seconds: float, tell: Callable[[Line], None] = lambda _: None
+) -> Report:
+    """Sends requests for this long, as a scenario's `traffic` does. `tell` receives its narration."""
     traffic = Traffic.model_validate({"name": "trial", "to": url, "rate": REQUESTS_PER_SECOND})
     until = scenario_run.now + seconds + traffic.timeout
-    load = Load(scenario_run.cluster, traffic, until, lambda: scenario_run.now, lambda _: None)
+    load = Load(scenario_run.cluster, traffic, until, lambda: scenario_run.now, tell)
     await load.run()
     return load.report
 
