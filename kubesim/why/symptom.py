@@ -1,10 +1,11 @@
 """Answers a question that is a symptom: a URL, a HOST:PORT or a DNS name, tried from a Pod, a node or outside.
 
-The attempt is a packet trace (`why/packet.py`), so it takes no virtual time and is not recorded.
+The attempt is a packet trace (`why/packet.py`), so it is not recorded, and only a slow server makes it take time.
 """
 
 from __future__ import annotations
 
+import asyncio
 from functools import partial
 from typing import NamedTuple
 
@@ -14,7 +15,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, JOBS, PODS, REPLICA_SETS, STATEFUL_SETS, find_resource
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Stored
-from kubesim.api.traffic import ANSWERED, AT_API_SERVER, Connection, Reply
+from kubesim.api.traffic import ANSWERED, AT_API_SERVER, AT_NETWORK, LOST, Connection, Reply, attached_reply
 from kubesim.api.urls import Target, http_url
 from kubesim.containers.http_message import NOTICE_HEADER
 from kubesim.history.observed_cluster import ObservedCluster
@@ -32,6 +33,7 @@ from kubesim.why.statement import Statement
 
 WORKLOADS = (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, JOBS, REPLICA_SETS)
 TRIES = 24  # A Service chooses an endpoint at random, and only some of them may fail.
+WAIT_SECONDS = 10.0  # For one response. After this time, no further attempt begins either.
 
 
 class Trial(NamedTuple):
@@ -94,13 +96,13 @@ async def try_symptom(cluster: ObservedCluster, source: str, text: str, namespac
 async def _try_connection(cluster: ObservedCluster, sender: Sender, text: str, target: Target, address: str) -> Trial:
     pod = sender.pod.key if sender.pod else ""
     connection = _connection(sender, target, address)
-    first = await send(cluster, sender, connection)
-    replies = [
-        first,
-        *[await send(cluster, sender, connection) for _ in range(TRIES - 1) if first.hop != AT_API_SERVER],
-    ]
+    deadline = cluster.sim.clock.now() + WAIT_SECONDS
+    first = await _send_with_timeout(cluster, sender, connection)
+    replies = [first]
+    while len(replies) < TRIES and first.hop != AT_API_SERVER and cluster.sim.clock.now() < deadline:
+        replies.append(await _send_with_timeout(cluster, sender, connection))
     if failed := list(filter(is_failure, replies)):
-        partly = (f"{len(failed)} of {TRIES} attempts failed; it depends on the endpoint.",)
+        partly = (f"{len(failed)} of {len(replies)} attempts failed; it depends on the endpoint.",)
         attempt = failed_connection(sender.node, connection, failed[-1], pod)
         return Trial(text, attempt, notes=partly if len(failed) < len(replies) else ())
     notes = [f"T{hop.text[1:]}." for hop in describe_certificate(cluster, first, target.host)]
@@ -123,6 +125,14 @@ async def _try_connection(cluster: ObservedCluster, sender: Sender, text: str, t
         pods=tuple(pods),
         policy_source=_policy_source(cluster, sender, first),
     )
+
+
+async def _send_with_timeout(cluster: ObservedCluster, sender: Sender, connection: Connection) -> Reply:
+    try:
+        async with asyncio.timeout(WAIT_SECONDS):
+            return await send(cluster, sender, connection)
+    except TimeoutError as error:
+        return attached_reply(error.__cause__) or Reply(LOST, hop=AT_NETWORK)
 
 
 def _running_sender(cluster: ObservedCluster, source: str, namespace: str) -> Sender:

@@ -77,6 +77,15 @@ async def test_latencies_add_up_and_a_waiting_caller_uses_no_capacity(cluster):
     assert report.quantile(1.0) == pytest.approx(3.5)
 
 
+@pytest.mark.parametrize("url", ["http://front", "http://back"])
+async def test_why_does_not_wait_for_a_server_that_hangs(cluster, url):
+    await tier(cluster, "back", {"http": [{"delay": "1h"}]})
+    await tier(cluster, "front", {"calls": ["back:80"]})
+    began = cluster.sim.clock.now()
+    assert f"Pod {pod_of(cluster, 'back').name} did not respond in time" in await headline(cluster, url)
+    assert cluster.sim.clock.now() - began < 30
+
+
 async def test_an_overloaded_backend_is_the_cause(cluster):
     await tier(cluster, "back", {"requestCpu": "400ms"})
     await tier(cluster, "front", {"calls": ["back:80"]})
