@@ -125,7 +125,8 @@ class RequestPathFigure(Figure):
         trail = trail_of(drawn, history.to, balancer) if drawn else None
         if trail and trail.pod and trail.is_lost and self._is_on_failed_node(trail.pod):
             trail = replace(trail, reason="node is down")
-        if trail and drawn and drawn.path.call and any(each is history.cause is not history for each in subject.flows):
+        is_cause_drawn = any(each is history.cause for each in subject.flows if each is not history)
+        if trail and drawn and drawn.path.call and is_cause_drawn:
             trail = replace(trail, is_consequence=True)
         return Flow(
             history.client,
