@@ -18,7 +18,8 @@ from kubesim.why.root_cause import NAME, RootCause
 from kubesim.why.state import ready_endpoints
 from kubesim.why.statement import SIMULATOR_LIMIT
 
-PUBLIC_DOMAINS = ("com", "io", "net", "org")  # In `example.com`, the second label is no namespace.
+# Common top-level domains whose names do not resolve here. In `wikipedia.fr`, the second label is no namespace.
+UNRESOLVED_DOMAINS = ("au", "br", "ca", "ch", "co", "es", "eu", "fr", "in", "info", "it", "jp", "me", "nl", "pl", "ru")
 DNS_SERVICE = "kube-system/kube-dns"
 SOLVED = Cause("", persists=False)
 
@@ -246,7 +247,7 @@ def _other_name(past: History, attempt: Attempt, namespace: str, labels: list[st
     namespaces = labels[2:] or [each.namespace for each in _services_named(past, labels[1:])]
     if full_name := _full_pod_name(past, labels[0], namespaces):
         return Cause(full_name)
-    if is_external(past, attempt.host) or labels[-1] in PUBLIC_DOMAINS:
+    if is_external(past, attempt.host) or labels[-1] in UNRESOLVED_DOMAINS:
         return Cause(f"No Service has that name. {SIMULATOR_LIMIT}: it has no internet, and lacks most public names.")
     return Cause("No Service has that name.")
 
