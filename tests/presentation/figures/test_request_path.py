@@ -401,3 +401,15 @@ def test_a_failure_in_a_later_tier_is_drawn_with_its_last_hop(tmp_path):
     assert [each.title for each in state.flows] == ["node-1 → front", "back → db"]
     assert [each.trail.reason for each in state.flows] == ["call to back fails", "no endpoints"]
     assert [each.unused for each in state.clients] == [("Service default/db",), ("Service default/front",)]
+
+
+def test_between_two_tiers_the_call_is_drawn_and_not_an_earlier_wait(tmp_path):
+    commands = [f"create deployment {name} --image={name}:1 --port=80" for name in ("front", "db")]
+    commands += ["expose deployment front", "expose deployment db", "run waiter --image=busybox -- sleep 3600"]
+    steps = {"wait": {"kubectl": "exec waiter -- nc -z db 80", "show": ["service/front", "service/db"]}}
+    scenario = scenario_of(steps, commands, images={"front:1": {"calls": ["db:80"]}})
+    scenario["spec"]["traffic"] = [{"name": "users", "to": "http://front", "at": "15s", "rate": 1}]
+    path = tmp_path / "scenario.yaml"
+    path.write_text(json.dumps(scenario))
+    state = final_state(stops_of(rows_of(path, seed=1))[0][-1])
+    assert [each.title for each in state.flows] == ["node-1 → front", "front → db"]

@@ -90,9 +90,16 @@ def _named_services(cluster: ClusterState, named: Sequence[str]) -> list[str]:
 
 def _flows(histories: Sequence[FlowHistory], services: Sequence[str], actor: str) -> list[FlowHistory]:
     flows = [each for each in histories if not services or _service_of(each) in ("", *services)]
-    flows.sort(key=lambda each: (not actor or each.actor != actor, each.latest.path.is_call))
+    if len(services) == SERVICES_MAX and any(each.actor for each in flows) and any(map(_is_call, flows)):
+        # The traffic and its calls connect the two tiers, unlike an init container's or a health check's requests.
+        flows = [each for each in flows if each.actor or _is_call(each)]
+    flows.sort(key=lambda each: (not actor or each.actor != actor, _is_call(each)))
     on_one_side = [each for each in flows if (each.client == OUTSIDE) == (flows[0].client == OUTSIDE)]
-    return sorted(on_one_side[:FLOWS_MAX], key=lambda each: (each.latest.path.is_call, each.number))
+    return sorted(on_one_side[:FLOWS_MAX], key=lambda each: (_is_call(each), each.number))
+
+
+def _is_call(flow: FlowHistory) -> bool:
+    return flow.latest.path.is_call
 
 
 def _with_cause(flows: Sequence[FlowHistory], drawn: Sequence[Request | None]) -> list[FlowHistory]:
