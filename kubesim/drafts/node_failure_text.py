@@ -37,7 +37,7 @@ BEGINNING = """\
           figure: cluster
           show: [$cards, requests]
           mark: requests
-          title: The application runs
+          title: Before the failure
           say: $path
     - at: $at
       fault: {crash: node of $reference}
@@ -197,11 +197,8 @@ def _card(workload: Workload) -> str:
 
 
 def _shown_services(tiers: Tiers, subject: Workload) -> str:
-    """The figure chooses the Services of the latest requests, but no request passes through a headless one."""
-    services = [tiers.services[each] for each in dict.fromkeys((tiers.workloads[0], subject))]
-    if services[-1].object["spec"]["clusterIP"] != "None":
-        return ""
-    return ", ".join(f"service/{each.name}" for each in services)
+    """Otherwise the figure shows the latest requests, which may be those of an init container or a health check."""
+    return ", ".join(f"service/{tiers.services[each]}" for each in dict.fromkeys((tiers.workloads[0], subject)))
 
 
 def _path(tiers: Tiers) -> str:

@@ -42,6 +42,7 @@ class Entry(NamedTuple):
     service: str  # NAMESPACE/NAME.
     workload: Workload
     exposure: int  # 2 behind an Ingress, 1 with a node port, 0 otherwise.
+    is_only_port: bool  # Of several ports, most are not meant for users.
 
 
 class Tiers(NamedTuple):
@@ -50,7 +51,7 @@ class Tiers(NamedTuple):
     url: str
     workloads: list[Workload]  # The first one receives the request. Each comes before those that it needs.
     databases: list[Workload]  # Those of them that store data.
-    services: dict[Workload, Stored]  # The main Service of each.
+    services: dict[Workload, str]  # The name of the Service through which each is reached.
     ready_seconds: float  # By this time, the application has started.
     notes: list[str]
 
@@ -65,17 +66,16 @@ async def find_tiers(setup: Setup) -> Tiers:
             raise DraftError("the application has no Deployment, StatefulSet or DaemonSet")
         ready_seconds = await _wait_for_start(scenario_run, workloads)
         problems = [_problem_of(cluster, each) for each in workloads if not is_complete(current(cluster, each))]
-        databases = [
-            each for each in workloads if any(map(stores_data, _template(cluster, each)["spec"]["containers"]))
-        ]
+        databases = [each for each in workloads if _is_database(_template(cluster, each))]
         servers = [each for each in workloads if each not in databases]
         candidates = [entry for each in servers for entry in _entries_of(cluster, each, setup.objects)]
         entries = await _answering(scenario_run, candidates)
         if not entries:
             raise DraftError("\n".join([await _why_no_entry(scenario_run, candidates), *problems]))
         needs = await _needs_of(scenario_run, entries, workloads)
-        services = {each: found[0] for each in workloads if (found := _services_of(cluster, each))}
-    chosen = max(entries, key=lambda entry: (len(needs[entry]), entry.exposure))
+        services = {each: found[0].name for each in workloads if (found := _services_of(cluster, each))}
+    chosen = max(entries, key=lambda entry: (len(needs[entry]), entry.exposure, entry.is_only_port))
+    services[chosen.workload] = chosen.service.partition("/")[2]
     depth = {each: max((len(needs[one]) for one in entries if one.workload == each), default=0) for each in workloads}
     behind = sorted(needs[chosen], key=lambda each: (-depth[each], each in databases))
     path = [chosen.workload, *behind]
@@ -115,6 +115,11 @@ def _template(cluster: SimCluster, workload: Workload) -> Object:
     return pod_template(current(cluster, workload))
 
 
+def _is_database(template: Object) -> bool:
+    """Only the first port counts, because some web servers also declare the port of their database."""
+    return any(stores_data({**each, "ports": each.get("ports", [])[:1]}) for each in template["spec"]["containers"])
+
+
 def _services_of(cluster: SimCluster, workload: Workload) -> list[Stored]:
     """The Services that select a workload's Pods. Headless ones are last."""
     labels = labels_of(_template(cluster, workload))
@@ -132,9 +137,11 @@ def _entries_of(cluster: SimCluster, workload: Workload, objects: Sequence[Objec
         spec = service.object["spec"]
         host = service.name if service.namespace == "default" else f"{service.name}.{service.namespace}"
         exposure = 2 if service.name in routed else int(spec["type"] != "ClusterIP")
-        for port in (each["port"] for each in spec.get("ports", ()) if each["protocol"] == "TCP"):
+        ports = [each["port"] for each in spec.get("ports", ()) if each["protocol"] == "TCP"]
+        for port in ports:
             address = host if port == 80 else f"{host}:{port}"
-            yield from (Entry(f"http://{address}{path}", service.key, workload, exposure) for path in paths)
+            for path in paths:
+                yield Entry(f"http://{address}{path}", service.key, workload, exposure, len(ports) == 1)
 
 
 def _backend_names(ingress: Object) -> list[str]:
@@ -160,7 +167,14 @@ async def _why_no_entry(scenario_run: ScenarioRun, candidates: Sequence[Entry]) 
     lines: list[Line] = []
     report = await send_requests(scenario_run, url, PROBE_SECONDS, lines.append)
     cause = next((f" ({line.because})" for line in lines if line.because), "")
-    return f"no Service of the application answers HTTP requests; {url} gives: {join_names(report.failures)}{cause}"
+    text = f"no Service of the application answers HTTP requests; {url} gives: {join_names(report.failures)}{cause}"
+    services = (each for each in scenario_run.cluster.all(SERVICES) if selector_of(each.object))
+    if portless := [each.name for each in services if not field(each.object, "spec.ports")]:
+        text += (
+            f"\nNo port is declared for {join_names(portless)}. A simulated program listens only on its declared "
+            "ports (in a Compose file, `expose`)."
+        )
+    return text
 
 
 async def _needs_of(

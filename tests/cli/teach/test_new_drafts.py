@@ -147,6 +147,30 @@ def test_the_traffic_goes_to_the_address_with_the_most_tiers(tmp_path):
 
 
 @pytest.mark.parametrize(
+    ("services", "url", "shown"),
+    [
+        (
+            "{web: {build: ., ports: ['80:80'], expose: [3306], depends_on: [cache]}, cache: {image: 'redis:7'}}",
+            "http://web",
+            "service/web, service/cache",
+        ),
+        ("{logs: {build: ., expose: [5044, 9600]}, web: {build: ., expose: [80]}}", "http://web", "service/web"),
+    ],
+    ids=["a database's port", "several ports"],
+)
+def test_further_ports_do_not_hide_the_web_server(tmp_path, services, url, shown):
+    (tmp_path / "compose.yaml").write_text(f"services: {services}", "utf-8")
+    assert f"sends requests to {url}," in create("scenario", tmp_path / "shop", tmp_path).output
+    assert (tmp_path / "shop" / "scenario.yaml").read_text("utf-8").count(f"show: [{shown}]") == 2
+
+
+def test_a_called_service_without_a_port_is_named(tmp_path):
+    (tmp_path / "compose.yaml").write_text(re.sub(r"expose: \S+ |  admin.*\n", "", BEHIND_NGINX), "utf-8")
+    (tmp_path / "default.conf").write_text("server { location / { proxy_pass http://api:3000; } }", "utf-8")
+    assert "No port is declared for api." in create("scenario", tmp_path / "shop", tmp_path).output
+
+
+@pytest.mark.parametrize(
     ("text", "problem"),
     [
         ("services: {cache: {image: 'redis:7'}, worker: {build: .}}", "has no web server"),
