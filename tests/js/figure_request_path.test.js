@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { layoutOf } from "../../kubesim/web/page/figures/request_path/layout.js";
+import { routeOf } from "../../kubesim/web/page/figures/request_path/routes.js";
 
 const LAPTOP_HEIGHT = 665; // Of the figure at 1366 x 768, in pixels.
 const OUTLINE_MARGIN = 8;
@@ -21,4 +22,15 @@ test("the texts of the fullest figures have 14 px on a laptop", () => {
     const { font, height } = layoutOf(state, false);
     assert.ok((font * LAPTOP_HEIGHT) / (height + OUTLINE_MARGIN) >= 14, `${groups.length} groups`);
   }
+});
+
+test("a request to a Pod's own address passes beside the Service of that Pod", () => {
+  const pair = slots(2, { pods: 1, tags: 1 });
+  const flow = { client: "1", title: "", results: [] };
+  const services = [{ key: "0" }, { key: "1", endpoints: ["db"] }];
+  const room = { clients: pair, services: pair, groups: pair, flows: 2 };
+  const state = /** @type {any} */ ({ room, services, flows: [flow], groups: [] });
+  const layout = layoutOf(state, false);
+  const route = routeOf(flow, { end: "pod", pod: "db", label: "", response: "" }, state, layout);
+  assert.ok(route.every(([, y]) => y > layout.services[0].y));
 });

@@ -120,7 +120,8 @@ export function routeOf(flow, trail, state, layout) {
     if (trail.end === "service")
       return [...points, moved(deadEndOf(service.key, layout), state.hidesEndpoints ? -16 : 0)];
   } else if (trail.pod && state.services.length) {
-    points.push(...around(last(), state.services[0].key, layout));
+    const passed = state.services.find(({ endpoints }) => endpoints?.includes(trail.pod ?? "")) ?? state.services[0];
+    points.push(...around(last(), passed.key, layout));
   }
   return [...points, ...approach(trail.pod ?? "", state, layout, trail.end === "policy")];
 }
