@@ -151,7 +151,8 @@ def _error_text(body: bytes) -> str:
 
 
 def _status_of(reply: Reply) -> str:
-    return f"HTTP {reply.code}" if reply.outcome == ANSWERED else reply.outcome
+    """A reply in another protocol, such as that of Redis, has no code."""
+    return f"HTTP {reply.code}" if reply.outcome == ANSWERED and reply.code else reply.outcome
 
 
 def _printable(text: str) -> str:

@@ -413,3 +413,12 @@ def test_between_two_tiers_the_call_is_drawn_and_not_an_earlier_wait(tmp_path):
     path.write_text(json.dumps(scenario))
     state = final_state(stops_of(rows_of(path, seed=1))[0][-1])
     assert [each.title for each in state.flows] == ["node-1 → front", "front → db"]
+
+
+def test_a_reply_in_another_protocol_has_no_http_status(tmp_path):
+    commands = ["create deployment cache --image=redis:7 --port=6379", "expose deployment cache"]
+    path = tmp_path / "scenario.yaml"
+    steps = {"ping": {"kubectl": "exec deploy/cache -- redis-cli -h cache ping"}}
+    path.write_text(json.dumps(scenario_of(steps, commands)))
+    state = final_state(stops_of(rows_of(path, seed=1))[0][-1])
+    assert [each.trail.response for each in state.flows] == ["answered"]
