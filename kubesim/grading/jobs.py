@@ -48,9 +48,8 @@ def student_jobs(submissions: Iterable[Submission], limit: float | None) -> list
         own = list(group)
         grader = StudentGrader(own, limit)
         for each in own:
-            tried = (script for trial in each.trials for script in trial.submission.script_origins)
-            scripts = list(dict.fromkeys([*each.script_origins, *tried]))
-            jobs.append(Job(GradingAttempt(each.student, each.exercise), partial(grader.grade, each), scripts))
+            attempt = GradingAttempt(each.student, each.exercise)
+            jobs.append(Job(attempt, partial(grader.grade, each), each.script_origins))
     return jobs
 
 

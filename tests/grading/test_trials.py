@@ -5,6 +5,7 @@ import pytest
 from kubesim.grading.attempts import Grade
 from kubesim.grading.jobs import student_jobs
 from kubesim.grading.submissions import grading
+from kubesim.grading.submissions.exercises import UNNAMED_SCRIPT
 from kubesim.grading.submissions.trials import UNSOLVED
 from tests.grading.test_reading import MANIFEST, WRONG_PORT, read
 
@@ -60,6 +61,20 @@ def test_an_internal_error_in_a_trial_costs_no_other_exercise_its_points(tmp_pat
         tried.grade(None)
 
 
-def test_a_script_that_is_tried_needs_the_teachers_consent(tmp_path):
-    jobs = student_jobs(read(tmp_path, {"ana/solve.sh": b"true"}, *EXERCISES), None)
-    assert all(job.scripts for job in jobs)
+@pytest.mark.parametrize("name", ["solve.sh", "notes.txt"])
+def test_a_stray_script_needs_no_consent_and_is_tried_only_with_it(tmp_path, name):
+    submissions = read(tmp_path, {f"ana/{name}": b"kubectl get pods", "ana/pdb.yaml": MANIFEST}, *EXERCISES)
+    assert not any(job.scripts for job in student_jobs(submissions, None))
+    assert [trial.paths for trial in submissions[0].trials] == [["pdb.yaml"]]
+    assert (name, UNNAMED_SCRIPT) in submissions[0].ignored
+    allowed = grading.read_submissions(tmp_path / "class", EXERCISES, tmp_path / "allowed", allow_scripts=True)
+    assert [name] in [trial.paths for trial in allowed.submissions[0].trials]
+
+
+@pytest.mark.parametrize(
+    ("edit", "points"), [("", [0, 0, 0]), ("# half", [0, 0, 0]), ("# alpha", [2, 0, 0]), ("# gamma", [0, 0, 2])]
+)
+def test_a_copy_of_the_teachers_manifest_counts_only_for_what_its_edits_solve(grades, monkeypatch, edit, points):
+    original = "beta\n# one\n# two\n# three\n"
+    monkeypatch.setattr(grading, "given_contents", lambda _: [MANIFEST + f"# {original}".encode()])
+    assert [each.points for each in grades({"mine.yaml": original + edit})] == points

@@ -249,7 +249,9 @@ def grade_exercises(
             jobs = agent_jobs(exercises, work.agents, work.times, limit or AGENT_SECONDS)
         else:
             courses = course_names(names)
-            submissions = read_class(exercises, courses, path, Path(scratch), is_one_student=not work.students)
+            submissions = read_class(
+                exercises, courses, path, Path(scratch), is_one_student=not work.students, allow_scripts=allow_scripts
+            )
             jobs = student_jobs(submissions, limit)
         if not allow_scripts:
             ask_before_scripts(exercises, jobs)
@@ -328,12 +330,20 @@ def path_of(exercise: Exercise | Task) -> Path:
 
 
 def read_class(
-    exercises: Sequence[Exercise | Task], courses: Mapping[str, str], path: Path, scratch: Path, *, is_one_student: bool
+    exercises: Sequence[Exercise | Task],
+    courses: Mapping[str, str],
+    path: Path,
+    scratch: Path,
+    *,
+    is_one_student: bool,
+    allow_scripts: bool,
 ) -> list[Submission]:
     """A submission for each student and exercise. Reports the files that belong to no student."""
     from kubesim.grading.submissions.grading import read_submissions
 
-    submissions, ignored = read_submissions(path, exercises, scratch, is_one_student=is_one_student, courses=courses)
+    submissions, ignored = read_submissions(
+        path, exercises, scratch, is_one_student=is_one_student, courses=courses, allow_scripts=allow_scripts
+    )
     for remark in ignored_remarks([each._asdict() for each in ignored]):
         click.echo(visible(remark), err=True)
     if not submissions:

@@ -10,10 +10,19 @@ from kubesim.grading.submissions.downloads import is_download
 from kubesim.grading.submissions.entries import Ignored, StudentFiles, SubmittedFile
 from kubesim.grading.submissions.names import ExerciseNames, stem_of
 from kubesim.grading.submissions.origins import NOT_GRADED, DownloadMatcher
-from kubesim.grading.submissions.solutions import SCRIPT_SUFFIXES, file_names_in, is_manifest, suffix_of, with_unix_text
+from kubesim.grading.submissions.solutions import (
+    SCRIPT_SUFFIXES,
+    file_names_in,
+    is_manifest,
+    plan_solutions,
+    suffix_of,
+    with_unix_text,
+)
 from kubesim.grading.submissions.students import Student
+from kubesim.lessons.exercise import Exercise, Task
 
 UNNAMED = "its path does not name an exercise"
+UNNAMED_SCRIPT = f"{UNNAMED}; such a script is tried only with --allow-scripts"
 
 
 class Assigned(NamedTuple):
@@ -71,6 +80,16 @@ def assign_files(student: Student, graded: Sequence[str], known: ExerciseNames, 
             files.extend(file for file in others if names.equal_to(stem_of(file.path.name)) == name)
     assigned.ignored.extend(reader.ignored)
     return assigned
+
+
+def without_unnamed_scripts(assigned: Assigned, exercises: Sequence[Exercise | Task]) -> Assigned:
+    """A stray script is not tried, because the teacher would have to allow it before anything is graded."""
+    scripts = [
+        file for file in assigned.unnamed if any(plan_solutions(each, [file]).script_origins for each in exercises)
+    ]
+    paths = {str(file.path) for file in scripts}
+    ignored = [each._replace(reason=UNNAMED_SCRIPT) if each.path in paths else each for each in assigned.ignored]
+    return Assigned(assigned.files, ignored, [file for file in assigned.unnamed if file not in scripts])
 
 
 def unnamed_solutions(assigned: Assigned) -> list[list[SubmittedFile]]:

@@ -14,10 +14,10 @@ from typing import NamedTuple
 from kubesim.grading.attempts import Grade, GradingAttempt, Solution, grade, grade_goals, not_graded
 from kubesim.grading.submissions.downloads import is_download, replay_download
 from kubesim.grading.submissions.entries import DiskEntry, Entry, Ignored, SubmittedFile, UnreadableError
-from kubesim.grading.submissions.exercises import Assigned, assign_files, unnamed_solutions
+from kubesim.grading.submissions.exercises import Assigned, assign_files, unnamed_solutions, without_unnamed_scripts
 from kubesim.grading.submissions.names import ExerciseNames
 from kubesim.grading.submissions.origins import DownloadMatcher
-from kubesim.grading.submissions.solutions import SCRIPT, plan_solutions
+from kubesim.grading.submissions.solutions import SCRIPT, given_contents, plan_solutions, unedited
 from kubesim.grading.submissions.students import Roster, read_student
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.library import exercises as library_exercises
@@ -48,6 +48,7 @@ class Trial(NamedTuple):
 
     paths: list[str]
     submission: Submission
+    unedited: Submission | None  # If some are copies of the teacher's files: the same without the student's edits.
 
 
 class Submissions(NamedTuple):
@@ -64,6 +65,7 @@ def read_submissions(
     *,
     is_one_student: bool = False,
     courses: Mapping[str, str] | None = None,
+    allow_scripts: bool = False,
 ) -> Submissions:
     """Reads a directory or a zip archive, and copies what is graded into `scratch`.
 
@@ -85,15 +87,18 @@ def read_submissions(
             raise ServiceError(f"{path}: {error}") from None
         students = roster.students
         ignored = roster.ignored
+    given = [content for each in exercises for content in given_contents(each)]
     submissions: list[Submission] = []
     for name, student in sorted(students.items()):
         assigned = assign_files(student, names, known, downloads)
+        if not allow_scripts:
+            assigned = without_unnamed_scripts(assigned, exercises)
         for exercise in exercises:
             directory = scratch / str(len(submissions))
             submission = prepare(name, exercise, assigned.files[exercise.name], directory)
             submission.ignored.extend(assigned.ignored)
             if not (submission.solutions or submission.downloads):
-                submission = submission._replace(trials=prepare_trials(submission, assigned, directory))
+                submission = submission._replace(trials=prepare_trials(submission, assigned, given, directory))
             submissions.append(submission)
     return Submissions(submissions, [*ignored, *root.skipped_metadata()])
 
@@ -112,13 +117,19 @@ def prepare(student: str, exercise: Exercise | Task, files: Sequence[SubmittedFi
     return Submission(student, exercise, scratch / "files", copies, plan.solutions, plan.script_origins, ignored)
 
 
-def prepare_trials(empty: Submission, assigned: Assigned, scratch: Path) -> list[Trial]:
+def prepare_trials(empty: Submission, assigned: Assigned, given: Sequence[bytes], scratch: Path) -> list[Trial]:
     """Prepares those sets of the student's unnamed files that can be graded in an exercise."""
+    originals = [*given_contents(empty.exercise), *given]  # Of equally similar files, the first one counts.
     trials = []
     for number, files in enumerate(unnamed_solutions(assigned)):
         submission = prepare(empty.student, empty.exercise, files, scratch / f"trial-{number}")
-        if submission.solutions or submission.downloads:
-            trials.append(Trial([str(file.path) for file in files], submission))
+        if not (submission.solutions or submission.downloads):
+            continue
+        control = None
+        if any(unedited(file, originals) for file in files):
+            restored = [unedited(file, originals) or file for file in files]
+            control = prepare(empty.student, empty.exercise, restored, scratch / f"unedited-{number}")
+        trials.append(Trial([str(file.path) for file in files], submission, control))
     return trials[: TRIALS_MAX - 1] + trials[TRIALS_MAX - 1 :][-1:]  # The last one has all files.
 
 

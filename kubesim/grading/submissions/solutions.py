@@ -33,6 +33,7 @@ WORD = re.compile(r"[\w./-]+")
 APPLIED_PATH = re.compile(r"""\s(?:-R?f|-k|--filename|--kustomize)[ =]["']?(?:\./)?(\w[\w.-]*)""")
 FILE_NAMES_MAX = 200
 ALTERNATIVES_MAX = 3
+COPY_SIMILARITY_MIN = 0.7  # The share of their distinct lines that a file and its edited copy have in common.
 
 
 class Plan(NamedTuple):
@@ -215,6 +216,18 @@ def given_contents(exercise: Exercise | Task) -> list[bytes]:
     if isinstance(exercise, Task):
         return []
     return [text.encode() for text in (*exercise.spec.gives.values(), *exercise.manifests().values())]
+
+
+def unedited(file: SubmittedFile, given: Iterable[bytes]) -> SubmittedFile | None:
+    """The file with the content of the given one that it was copied from, if any."""
+    lines = {line.strip() for text in with_unix_text([file])[0] for line in text.content.splitlines()}
+
+    def similarity(content: bytes) -> float:
+        original = {line.strip() for line in content.splitlines()}
+        return len(lines & original) / max(1, len(lines | original))
+
+    closest = max(given, key=similarity, default=b"")
+    return file._replace(content=closest) if similarity(closest) >= COPY_SIMILARITY_MIN else None
 
 
 def is_hidden(path: str) -> bool:

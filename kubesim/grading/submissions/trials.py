@@ -1,6 +1,7 @@
 """Tries the files whose paths name no exercise on the exercises for which their student has submitted nothing.
 
 Such a file counts for at most one exercise, and only if it solves it, because it can meet single goals by chance.
+A copy of the teacher's manifest can even solve one by chance, so it counts only if the student's edits are needed.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from kubesim.grading.submissions.exercises import UNNAMED
 from kubesim.grading.submissions.grading import Submission, grade_submission
 from kubesim.serve.profiles.profile import Profile
 
-UNSOLVED = f"{UNNAMED}, and it solves none of those without a submission"
+UNSOLVED = f"{UNNAMED}, and the student's work in it solves none of those without a submission"
 
 
 class Outcome(NamedTuple):
@@ -57,13 +58,13 @@ class StudentGrader:
     def _run_trials(self, profile: Profile) -> Outcome:
         outcome = Outcome({}, set(), set())
         trials = [trial for each in self._submissions for trial in each.trials]
-        for paths, submission in sorted(trials, key=lambda each: len(each.paths)):
+        for paths, submission, unedited in sorted(trials, key=lambda each: len(each.paths)):
             exercise = submission.exercise.name
             if exercise in outcome.grades or not outcome.counted.isdisjoint(paths):
                 continue
             outcome.tried.update(paths)
             result = grade_submission(submission, self._seconds_max, profile)
-            if result.solved:
+            if result.solved and not (unedited and grade_submission(unedited, self._seconds_max, profile).solved):
                 note = f"graded {', '.join(paths)}, although no path names this exercise"
                 outcome.grades[exercise] = result._replace(notes=[*result.notes, note])
                 outcome.counted.update(paths)
