@@ -180,9 +180,12 @@ class RequestFigure(Figure):
             return (focus.mark,)
         if self._shown.outcome == "answered":  # Nothing was written to etcd.
             return ("result",)
-        if focus.mark in MARKS[self._reached[1] + 1 :]:  # The request was refused before that stage.
-            return ()
         return (MARKS[self._reached[1]],) if self._requests else ()
+
+    @override
+    def stands_for(self, part: str, focus: Focus) -> bool:
+        number, fields = self._selected(focus)
+        return bool(number) and _key_of(fields) in focus.objects
 
     @override
     def values(self, focus: Focus) -> dict[str, Any]:

@@ -282,6 +282,10 @@ class RollingUpdateFigure(Figure):
         return (focus.mark,) if focus.mark else [key for key in focus.objects if key in shown] or ("now",)
 
     @override
+    def stands_for(self, part: str, focus: Focus) -> bool:
+        return self._deployment(focus) in focus.objects or super().stands_for(part, focus)
+
+    @override
     def values(self, focus: Focus) -> dict[str, Any]:
         state = self.state(focus)
         values: dict[str, Any] = {

@@ -84,6 +84,7 @@ def test_every_lesson_passes_without_drawing_too():
         {"figure": "request", "mark": "check"},
         {"figure": "request-path", "mark": "failure"},
         {"figure": "rolling-update", "mark": "requests"},
+        {"figure": "rolling-update", "mark": "service/web"},
         {"mark": "unscheduled"},
     ],
 )
@@ -93,7 +94,20 @@ def test_a_mark_that_is_not_drawn_is_reported_and_nothing_else_is_highlighted(le
     assert shown.highlighted == ()
 
 
-def test_so_is_the_mark_of_a_choice(lesson):
+@pytest.mark.parametrize(("figure", "part"), [("rolling-update", "now"), ("request", "etcd")])
+def test_a_stop_can_mark_the_object_that_its_figure_is_about(lesson, figure, part):
+    [shown], warnings = lesson(({"kubectl": WEB}, {"after": "10s", "figure": figure, "mark": "deployment/web"}))
+    assert (list(shown.highlighted), warnings) == ([part], [])
+
+
+def test_a_chart_of_memory_can_mark_its_workload(lesson):
+    stop = {"after": "10s", "figure": "chart", "show": ["deployment/web", "memory"], "mark": "deployment/web"}
+    [shown], warnings = lesson(({"kubectl": WEB}, stop))
+    assert shown.highlighted
+    assert warnings == []
+
+
+def test_a_warning_also_names_the_mark_of_a_choice(lesson):
     choices = [{"text": "a", "mark": "taint"}, {"text": "b", "mark": "machine", "right": True}]
     _, [warning] = lesson(({"kubectl": WEB}, {"figure": "node-failure", "ask": {"question": "?", "choices": choices}}))
     assert "does not draw the mark 'taint'" in warning

@@ -68,7 +68,7 @@ def test_a_pod_is_shown_as_it_was_sent_and_stored():
 
 def test_the_figure_follows_another_user_and_another_refusal(tmp_path):
     before = ["create quota none --hard=pods=0", "create rolebinding joe --clusterrole=edit --user=joe"]
-    stop = last_stop(tmp_path, before, "run a --image=nginx:1.27 --as=joe", "exceeded quota", mark="validating")
+    stop = last_stop(tmp_path, before, "run a --image=nginx:1.27 --as=joe", "exceeded quota")
     state = final_state(stop)
     assert stop.words.say == "joe: 403 Forbidden"
     assert (state.gates, state.heading) == (["passed"] * 4 + ["refused"], "Refused by ResourceQuota")

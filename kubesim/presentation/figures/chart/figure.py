@@ -232,7 +232,8 @@ class ChartFigure(Figure):
 
     @override
     def stands_for(self, part: str, focus: Focus) -> bool:
-        return self.state(focus).key in focus.objects or super().stands_for(part, focus)
+        _, keys = self._subject(focus)
+        return any(key in focus.objects for key in (self.state(focus).key, *keys)) or super().stands_for(part, focus)
 
     @override
     def values(self, focus: Focus) -> dict[str, Any]:
