@@ -18,7 +18,7 @@ DETECTION_SECONDS = 40  # The earliest time at which a failure is detected.
 CARDS_MAX = 3
 # `$name` is filled in here, and `{name}` by the run.
 INTRODUCTION = """\
-  title: The node of $target fails
+  title: A node that runs $target fails
   about: Users send requests to $entry. Then the node that runs a Pod of $target is powered off.
 """
 BEGINNING = """\
@@ -88,7 +88,7 @@ EVICTION = """\
 WITH_REPLACEMENT = """\
         - see: client_request
           where: {failure: ""}
-          after: 5s
+          after: 12s
           figure: request-path
           show: [$services]
           mark: requests
@@ -107,7 +107,7 @@ WITH_RESTART = """\
       stops:
         - see: client_request
           where: {failure: ""}
-          after: 5s
+          after: 12s
           figure: request-path
           show: [$services]
           mark: requests
@@ -204,14 +204,14 @@ def _shown_services(tiers: Tiers, subject: Workload) -> str:
 def _path(tiers: Tiers) -> str:
     entry, *behind = (each.name for each in tiers.workloads)
     sentence = f"Users send requests to **{entry}**."
-    return f"{sentence} To answer one, it needs {join_names(behind)}." if behind else sentence
+    return f"{sentence} In this simulation, each request needs {join_names(behind)}." if behind else sentence
 
 
 def _cause(outage: Outage) -> str:
     if not outage.lost:
         return f"The failed Pod of **{outage.target.name}** is still shown as Ready, so it still gets connections."
     names = join_names([f"**{each.name}**" for each in outage.lost])
-    return f"Every request needs {names}, which ran only on the failed node."
+    return f"Each simulated request needs {names}, which ran only on the failed node."
 
 
 def _choices(outage: Outage) -> list[str]:

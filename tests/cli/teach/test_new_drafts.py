@@ -91,7 +91,10 @@ def shop(tmp_path_factory):
 
 def test_requests_fail_while_the_node_of_the_database_is_down(shop):
     said = sentences_of(shop)
-    assert "Every request needs db, which ran only on the failed node. Of the last 20 requests, 20 have failed." in said
+    assert (
+        "simulated request needs db, which ran only on the failed node. Of the last 20 requests, 20 have failed."
+        in said
+    )
     assert "A new Pod of db runs on another node" in said
 
 
