@@ -116,6 +116,7 @@ def test_only_options_that_name_a_file_a_context_or_a_profile_are_refused() -> N
         refused |= {name for each in command.params for name in each.opts if not ARGUMENT.fullmatch(name)}
     assert refused == {
         "-p", "--profile", "--data-dir", "--context", "--trace", "--scenario", "--seed", "--set", "--allow-scripts",
+        "--shell-namespace",
     }  # fmt: skip
 
 
