@@ -38,7 +38,7 @@ GUARDED_HEADERS = ("Host", "Origin", "Sec-Fetch-Site", "Cookie")
 FORWARDED_HEADERS = ("Content-Type", "Content-Disposition", "Content-Encoding")
 TYPES = {"html": "text/html", "js": "text/javascript", "css": "text/css", "json": "application/json"}
 DASHBOARD = re.compile(r"/cluster/(\w+)/(.*)")
-SAFE_QUERY = re.compile(r"[\w=&.-]*", re.ASCII)
+SAFE_QUERY = re.compile(r"[\w=&./-]*", re.ASCII)
 
 
 class Target(msgspec.Struct, frozen=True):
