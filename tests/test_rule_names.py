@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 import kubesim
+from kubesim.flags.removed import REMOVED_FLAGS
 from kubesim.flags.table import FLAGS
 from kubesim.history.rule_catalog import all_rules
 from kubesim.presentation.stops.occurrences import known_types
@@ -51,7 +52,7 @@ def test_a_misspelt_name_is_found(source: str, misspelt: str) -> None:
 def unknown_strings(source: str) -> Iterator[str]:
     topics = {each.partition(".")[0] for each in identifiers()}
     for text in re.findall(rf"""["']({LIKE_A_RULE.pattern})["']""", source):
-        is_other = text in FLAGS or OTHER_NAMES.fullmatch(text)
+        is_other = text in FLAGS or text in REMOVED_FLAGS or OTHER_NAMES.fullmatch(text)
         if text.partition(".")[0] in topics and not is_other and not is_prefix(text):
             yield text
 

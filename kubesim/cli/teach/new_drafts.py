@@ -1,4 +1,4 @@
-"""`kubesim new scenario|experiment --from FILE`: writes a draft about the user's application, and describes it."""
+"""Writes a lesson or an experiment about the user's application for `--from FILE`, and describes it."""
 
 from __future__ import annotations
 

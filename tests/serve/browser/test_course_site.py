@@ -84,13 +84,13 @@ def test_all_invalid_steps_are_reported_and_the_previous_site_stays(course: Path
     (course / "public").mkdir()
     (course / "public" / "index.html").write_text(OLD_INDEX)
     edit(course / "drain" / "scenario.yaml", "until:", "untill:")
-    edit(course / "01-wrong-port" / "exercise.yaml", "start.yaml", "../small-experiment/web.yaml")
+    edit(course / "01-wrong-port" / "exercise.yaml", "start.yaml", "../../web.yaml")
     (course / "small-experiment" / "plugin.py").touch()
     (course / "pod").symlink_to((course / "pod").rename(tmp_path / "pod"))
     result = CliRunner().invoke(kubesim, ["site", str(course)])
     assert result.exit_code
     assert f"{course}/drain/scenario.yaml, line 7" in result.stderr
-    assert f"{course}/01-wrong-port/exercise.yaml, line 8: it reads ../small-experiment/web.yaml" in result.stderr
+    assert f"{course}/01-wrong-port/exercise.yaml, line 8: it reads ../../web.yaml" in result.stderr
     assert "it contains Python code (small-experiment/plugin.py)" in result.stderr
     assert f"{course}/pod points outside the course" in result.stderr
     assert [path.read_text() for path in (course / "public").iterdir()] == [OLD_INDEX]
