@@ -447,7 +447,9 @@ def _difference(session: Session, info: Info, before: Object, after: Object) -> 
     command = session.command
     row = info.resource
     if row.gvk == ("v1", "Secret") and (session.program.masks_secrets or not command.switch("show-secrets")):
-        before, after = _masked(session, before, after, "before"), _masked(session, after, before, "after")
+        masked_before = _masked(session, before, after, "before")
+        after = _masked(session, after, before, "after")
+        before = masked_before
     shown = [obj if command.switch("show-managed-fields") else without_managers(obj) for obj in (before, after)]
     old, now = (to_yaml(obj).splitlines(keepends=True) if obj else [] for obj in shown)
     name = f"{row.group}.{row.version}.{row.kind}.{info.namespace}.{info.name}".removeprefix(".")

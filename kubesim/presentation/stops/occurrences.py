@@ -47,7 +47,7 @@ class Occurrence(msgspec.Struct, frozen=True):
 
 
 def offered_names(values: Mapping[str, Any]) -> list[str]:
-    """The names of the values that an author is told about."""
+    """The placeholders that are listed for an author. An ambiguous name is omitted if it has a replacement."""
     return [name for name in values if AMBIGUOUS_NAMES.get(name) not in values]
 
 
