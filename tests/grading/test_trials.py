@@ -7,6 +7,7 @@ from kubesim.grading.jobs import student_jobs
 from kubesim.grading.submissions import grading
 from kubesim.grading.submissions.exercises import UNNAMED_SCRIPT
 from kubesim.grading.submissions.trials import UNSOLVED
+from kubesim.lessons.exercise.schema import File, Goal
 from tests.grading.test_reading import MANIFEST, WRONG_PORT, read
 
 EXERCISES = [WRONG_PORT._replace(name=name) for name in ("alpha", "beta", "gamma")]
@@ -78,3 +79,20 @@ def test_a_copy_of_the_teachers_manifest_counts_only_for_what_its_edits_solve(gr
     original = "beta\n# one\n# two\n# three\n"
     monkeypatch.setattr(grading, "given_contents", lambda _: [MANIFEST + f"# {original}".encode()])
     assert [each.points for each in grades({"mine.yaml": original + edit})] == points
+
+
+@pytest.mark.parametrize(
+    ("answers", "tried"),
+    [
+        ({"answer.txt": b"4"}, [["answer.txt"]]),
+        ({"answer.txt": b"3", "answer (1).txt": b"4"}, []),
+        ({"1/answer.txt": b"3", "2/answer.txt": b"4"}, []),
+        ({"three.sh": b"echo 3 > answer.txt", "four.sh": b"echo 4 > answer.txt"}, []),
+    ],
+)
+def test_a_student_gets_no_second_guess_at_an_answer(tmp_path, answers, tried):
+    goal = Goal(say="Answer", file=File(path="answer.txt", contains=["4"]))
+    asking = [each._replace(spec=each.spec.model_copy(update={"expect": [goal]})) for each in EXERCISES]
+    read(tmp_path, {f"{who}/{name}": text for who in ("ana", "bob") for name, text in answers.items()}, *asking)
+    allowed = grading.read_submissions(tmp_path / "class", asking, tmp_path / "allowed", allow_scripts=True)
+    assert [trial.paths for trial in allowed.submissions[0].trials] == tried

@@ -17,7 +17,7 @@ from kubesim.grading.submissions.entries import DiskEntry, Entry, Ignored, Submi
 from kubesim.grading.submissions.exercises import Assigned, assign_files, unnamed_solutions, without_unnamed_scripts
 from kubesim.grading.submissions.names import ExerciseNames
 from kubesim.grading.submissions.origins import DownloadMatcher
-from kubesim.grading.submissions.solutions import SCRIPT, given_contents, plan_solutions, unedited
+from kubesim.grading.submissions.solutions import SCRIPT, given_contents, plan_solutions, rival_answers, unedited
 from kubesim.grading.submissions.students import Roster, read_student
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.library import exercises as library_exercises
@@ -120,8 +120,11 @@ def prepare(student: str, exercise: Exercise | Task, files: Sequence[SubmittedFi
 def prepare_trials(empty: Submission, assigned: Assigned, given: Sequence[bytes], scratch: Path) -> list[Trial]:
     """Prepares those sets of the student's unnamed files that can be graded in an exercise."""
     originals = [*given_contents(empty.exercise), *given]  # Of equally similar files, the first one counts.
+    guesses = rival_answers(empty.exercise, assigned.unnamed)
     trials = []
     for number, files in enumerate(unnamed_solutions(assigned)):
+        if any(file in guesses for file in files):
+            continue
         submission = prepare(empty.student, empty.exercise, files, scratch / f"trial-{number}")
         if not (submission.solutions or submission.downloads):
             continue

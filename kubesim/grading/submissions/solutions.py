@@ -123,6 +123,19 @@ def is_applied(name: str, exercise: Exercise | Task) -> bool:
     return any(flag.search(line) and "--dry-run" not in line for line in lines)
 
 
+def rival_answers(exercise: Exercise | Task, files: Sequence[SubmittedFile]) -> list[SubmittedFile]:
+    """The files that give or may write an answer which the exercise asks for, if they differ from each other."""
+    rivals = []
+    for name in files_to_read(exercise):
+        if is_applied(name, exercise):
+            continue
+        answers = [file for file in files if find_for(exercise, name, [str(file.path)])]
+        answers += [file for file in files if plan_solutions(exercise, [file]).script_origins]
+        if len({file.content for file in answers}) > 1:
+            rivals += answers
+    return rivals
+
+
 def file_names_in(script_text: str) -> list[str]:
     """The words of a script that look like the path of a file in or below the working directory."""
     words = dict.fromkeys(word.removeprefix("./") for word in WORD.findall(script_text))
