@@ -14,6 +14,9 @@ from urllib.parse import urlsplit
 from kubesim.serve.browser.site.pages import index_page
 from tests.e2e.browser import Browser
 
+PROGRESS = "import(new URL('progress.js', document.querySelector('script[type=module]').src))"
+DONE = f"{PROGRESS}.then((progress) => progress.doneSteps().sort())"
+
 
 @contextmanager
 def served_pages(content_of: Callable[[str], bytes | None]) -> Iterator[str]:

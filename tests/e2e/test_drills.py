@@ -12,7 +12,7 @@ from kubesim.lessons.scenario.library import drills
 from kubesim.serve.browser.site.drills import drill_data, drill_file
 from kubesim.serve.browser.site.pages import page_files
 from tests.e2e import drill_strategies as student
-from tests.e2e.experiment_pages import served_pages
+from tests.e2e.experiment_pages import DONE, served_pages
 from tests.e2e.lesson_pages import CHECKS
 from tests.e2e.picture_pages import serious_violations
 
@@ -186,7 +186,6 @@ def test_no_text_of_a_figure_is_small_clipped_or_covered(browser, site, size):
 
 def test_by_keyboard_a_miss_ends_the_streak_and_all_levels_complete_the_step(browser, site):
     levels = json.loads(files()[drill_file("deployment-controller")])["levels"]
-    is_done = "Boolean(localStorage.getItem('kubesim / done'))"
 
     def answer(turn, *, is_right=True):
         place = next(place for place, option in enumerate(turn["options"]) if option["isRight"] == is_right)
@@ -204,13 +203,13 @@ def test_by_keyboard_a_miss_ends_the_streak_and_all_levels_complete_the_step(bro
         answer(turn)
         assert ("Level complete" if streak == 7 else f"{streak} of 7") in browser.text()
         browser.press("Enter")  # The main button has the focus.
-    assert not browser.run(is_done)
+    assert not browser.run(DONE)
 
     browser.open(f"{site}?drill=deployment-controller&course=control-plane")
     browser.until("location.search.endsWith('level=1')")
     browser.push("Start")
     for turn in levels[0]["rounds"][4]["turns"]:
-        assert not browser.run(is_done)
+        assert not browser.run(DONE)
         answer(turn)
-    assert browser.run(is_done)
+    assert browser.run(DONE)
     assert browser.complaints == []

@@ -13,12 +13,13 @@ from kubesim.lessons.scenario.experiment.charts import CaseCharts, MarkedTimes
 from kubesim.lessons.scenario.experiment.measurements import Result
 from kubesim.lessons.scenario.experiment.outcomes import Outcome
 from kubesim.lessons.scenario.library import experiments
+from kubesim.serve.browser.site.drills import HOME_FILE, home_round
 from kubesim.serve.browser.site.experiments import page_data
 from kubesim.serve.browser.site.pages import page_files
 from kubesim.serve.pinned_packages import Files
 from kubesim.web.report import pack_data
 from tests.e2e.browser import Browser
-from tests.e2e.experiment_pages import choose, open_experiment, served_pages
+from tests.e2e.experiment_pages import DONE, PROGRESS, choose, open_experiment, served_pages
 
 pytestmark = pytest.mark.e2e
 
@@ -27,8 +28,7 @@ CHANGED = "set.grace=120s&set.toleration=0"
 DATA = "experiment-failure-timers.json"
 FITS = "page.scrollHeight <= page.clientHeight && page.scrollWidth <= page.clientWidth"
 STORED = "Object.keys({ ...localStorage, ...sessionStorage }).filter((key) => key.startsWith('kubesim /'))"
-DONE = "JSON.parse(localStorage['kubesim / done'] ?? '[]')"
-RESULTS = "JSON.parse(localStorage['kubesim / results'] ?? '[]').map((each) => JSON.parse(each).slice(1).join(': '))"
+RESULTS = f"{PROGRESS}.then((progress) => progress.allResults().map((each) => each.slice(1).join(': ')).sort())"
 
 
 def outcome(seconds: int) -> Outcome:
@@ -105,7 +105,7 @@ def test_a_phone_shows_invalid_settings_a_rejection_the_hint_and_a_solution(brow
     browser.push("Hint")
     choose(browser, "grace", "50s")
     choose(browser, "toleration", "300")
-    assert "one setting at a time. The button “Show a solution” does not mark the step as done." in browser.text()
+    assert "Change one setting at a time." in browser.text()
     browser.push("Show a solution")
     assert browser.run("document.getAnimations().length") == 0
     assert browser.out_of_view(".is-summary li") == []
@@ -114,24 +114,59 @@ def test_a_phone_shows_invalid_settings_a_rejection_the_hint_and_a_solution(brow
     assert browser.pale_texts() == []
     assert browser.run("page.scrollWidth <= page.clientWidth")
     open_experiment(browser, browser.run("location.href"))
-    assert (
-        "This solution was shown. It does not mark the step as done, but you can continue. All goals are met"
-        in browser.text()
-    )
+    assert "This solution was shown. To finish the step, try other settings" in browser.text()
+    assert browser.run(RESULTS) == ["solution grace=50s toleration=90: shown", "solution: shown"]
     browser.push("20 s · 300 s")
     assert "Kubernetes rejects" in browser.text()
-    browser.push("50 s · 90 s")
-    assert browser.run(RESULTS) == ["solution: shown", "solution grace=50s toleration=90: shown"]
-    open_experiment(browser, f"{site}{QUERY}&set.grace=120s&set.toleration=90")
-    assert "These settings came with the link" in browser.text()
-    choose(browser, "grace", "50s")
-    choose(browser, "grace", "120s")
+
+
+def test_a_shown_solution_finishes_the_step_when_the_student_selects_it(browser: Browser, site: str) -> None:
+    open_experiment(browser, f"{site}{QUERY}&{CHANGED}")
+    try_three_settings(browser)
+    browser.push("Show a solution")
+    open_experiment(browser, browser.run("location.href"))
     assert browser.run(DONE) == []
     open_experiment(browser, site + QUERY)
     choose(browser, "toleration", "90")
-    assert browser.run(DONE) == []
-    choose(browser, "grace", "120s")
+    assert "This solution was shown. All goals are met" in browser.text()
     assert browser.run(DONE) == ["experiment/failure-timers"]
+
+
+def test_a_linked_solution_finishes_the_step_when_the_student_selects_it(browser: Browser, site: str) -> None:
+    open_experiment(browser, f"{site}{QUERY}&set.grace=120s&set.toleration=90")
+    assert "These settings came with the link. To finish the step" in browser.text()
+    choose(browser, "toleration", "0")
+    assert browser.run(DONE) == []
+    choose(browser, "toleration", "90")
+    assert browser.run(DONE) == ["experiment/failure-timers"]
+
+
+def test_a_solution_counts_after_a_reload_during_its_computation(browser: Browser, files: Files) -> None:
+    may_answer = Event()
+
+    def content_of(name: str) -> bytes | None:
+        if name != "outcome-failure-timers.2-1.json":
+            return files.get(name)
+        return msgspec.json.encode(outcome(100)) if may_answer.is_set() else None
+
+    with served_pages(content_of) as site:
+        open_experiment(browser, f"{site}{QUERY}&{CHANGED}")
+        browser.run("document.querySelectorAll('input[name=toleration]')[1].click()")
+        browser.reads(".cases", "Retry")
+        may_answer.set()
+        open_experiment(browser, browser.run("location.href"))
+        browser.reads(".goal-status", "All goals are met")
+        assert browser.run(DONE) == ["experiment/failure-timers"]
+
+
+def test_a_solution_on_the_home_page_finishes_the_step(browser: Browser, files: Files) -> None:
+    with served_pages((files | {HOME_FILE: home_round()}).get) as site:
+        browser.open(site)
+        browser.until("(document.querySelector('.experiment')?.scrollIntoView(), document.querySelector('.settings'))")
+        choose(browser, "toleration", "90")
+        open_experiment(browser, browser.run("document.querySelector('.experiment-controls > a').href"))
+        assert "came with the link" not in browser.text()
+        assert browser.run(DONE) == ["experiment/failure-timers"]
 
 
 @pytest.mark.full("browser")

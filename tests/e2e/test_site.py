@@ -21,6 +21,7 @@ from tests.e2e.built_site import address as address
 from tests.e2e.built_site import site as site
 from tests.e2e.built_site import student as student
 from tests.e2e.conftest import Served
+from tests.e2e.experiment_pages import DONE
 from tests.e2e.visitor import EDITOR, FRAME, MOMENT, READY, SCREEN, Firefox, Student, patiently, serving
 from tests.serve.browser.page import EXPERIMENT
 from tests.tiers import full_cases
@@ -156,10 +157,9 @@ def test_seeing_all_stops_completes_a_lesson_and_the_last_leads_on(address: str,
     student.click("Next", FRAME)
     student.click("Go to stop 1", FRAME)
     student.sees("A healthy cluster 1 of 12", FRAME)
-    is_done = "Object.keys(localStorage).some((key) => key.endsWith(' done'))"
-    assert not student.browser.run(is_done)
+    assert not student.browser.run(DONE)
     student.see_all_stops()
-    student.until(is_done)
+    assert patiently(lambda: student.browser.run(DONE))
     student.click("Next step", FRAME)
     student.until("location.search.startsWith('?practice=heartbeats')")
 

@@ -3,16 +3,15 @@
 
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
+import { localStorage as stored } from "./fake_storage.js";
 
-const stored = new Map();
 Object.assign(globalThis, {
   location: new URL("http://localhost/"),
   document: { documentElement: { dataset: {} } },
-  localStorage: { getItem: stored.get.bind(stored), setItem: stored.set.bind(stored) },
 });
 const { LessonProgress } = await import("../../kubesim/web/page/site/lesson_progress.js");
 const { isOpen } = await import("../../kubesim/web/page/site/chapters.js");
-const { doneSteps, markDone, saveResult } = await import("../../kubesim/web/page/site/progress.js");
+const { doneSteps, saveFinished, saveResult } = await import("../../kubesim/web/page/site/progress.js");
 
 const STEP = "lesson/drain";
 const QUESTIONS = [
@@ -66,7 +65,7 @@ test("a moved question keeps its result, and an edited or removed one is not ask
 });
 
 test("a lesson that is done stays done, and a link into it skips nothing", () => {
-  markDone(STEP);
+  saveFinished(STEP);
   open().see(4);
   assert.deepEqual(open().unseenStops, []);
   assert.deepEqual(forReview(), []);

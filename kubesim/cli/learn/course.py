@@ -140,7 +140,11 @@ def start(
 @course.command("open")
 @click.argument("name", metavar="[NAME_OR_DIRECTORY]", default="", shell_complete=course_names)
 @click.option("--url", "only_url", is_flag=True, help="Print the URL instead of opening a browser.")
-@click.option("--port", type=click.IntRange(1024, 65535), help="The port on 127.0.0.1 [default: a free one].")
+@click.option(
+    "--port",
+    type=click.IntRange(1024, 65535),
+    help="The port on 127.0.0.1 [default: the previous port, or a free one].",,
+)
 @click.option("--untrusted", is_flag=True, help="Reject a course that uses Python or files outside its directory.")
 @click.option("--review", is_flag=True, help="Open the course's last page, which asks missed questions again.")
 @exercise.exercise_options
@@ -257,7 +261,7 @@ def print_end(profile: Profile, learned: CourseProgress, steps: Sequence[str]) -
 
 
 def has_shown_solution(home: Path, learned: CourseProgress) -> bool:
-    """Whether the page has shown a solution of the current step. The experiment may have no other one."""
+    """Whether the page has shown a solution of the current step."""
     from kubesim.serve.profiles.results import Result, results_in
 
     return Result(learned.at, "solution", "shown") in results_in(progress_folder(home, learned.catalog.name))

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import webbrowser
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from threading import Event, Thread
@@ -28,6 +28,7 @@ from kubesim.serve.profiles.profile import Profile, Settings, write_atomically
 from kubesim.sim.blocking_work import kill_pool, process_pool
 from kubesim.system.processes import detached
 
+PORT_FILE = "course_port.txt"
 POLL_SECONDS = 1.0
 STOPPED_POLLS_MAX = 3  # A cluster is also briefly absent while it is replaced.
 
@@ -40,10 +41,25 @@ def course_server(profile: Profile, catalog: Catalog, port: int = 0) -> Iterator
         # Ctrl-C reaches the pool's process, too. This also starts that process, before the server has any threads.
         pool.submit(signal.signal, signal.SIGINT, signal.SIG_IGN)
         cluster = CourseCluster(profile, partial(start_cluster, profile), resume_cluster, Path.cwd())
-        with closing(PageFiles(pool, catalog)) as files, CourseServer(files, cluster, port) as server:
+        with closing(PageFiles(pool, catalog)) as files, listen(files, cluster, port) as server:
             yield server
     finally:
         kill_pool(pool)  # A teacher's lesson may never finish.
+
+
+def listen(files: PageFiles, cluster: CourseCluster, port: int) -> CourseServer:
+    """Without a `port`, prefers the last one: a browser keeps unsaved results for the address that it had."""
+    port_file = cluster.profile.home / PORT_FILE
+    try:
+        server = CourseServer(files, cluster, port or int(*words_in(port_file)[:1]))
+    except (ServiceError, ValueError, OverflowError):
+        if port:
+            raise
+        server = CourseServer(files, cluster)
+    with suppress(OSError):  # The page reports a directory that cannot be written.
+        port_file.parent.mkdir(parents=True, exist_ok=True)
+        write_atomically(port_file, str(server.server_port).encode())
+    return server
 
 
 def start_cluster(profile: Profile, settings: Settings) -> None:

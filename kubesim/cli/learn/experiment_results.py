@@ -6,14 +6,14 @@ import shlex
 
 import click
 
-from kubesim.cli.learn.run_progress import StepProgress
+from kubesim.cli.learn.run_progress import mark_run_done
 from kubesim.cli.shared.timeline import Timeline
 from kubesim.cli.visible import visible
 from kubesim.lessons.scenario import Loaded, RunResult, ScenarioError
 from kubesim.lessons.scenario.experiment.measurements import goal_text
 from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of, run_experiment
 from kubesim.lessons.scenario.experiment.schema import Experiment
-from kubesim.lessons.scenario.experiment.settings import settings_in, shown_settings
+from kubesim.lessons.scenario.experiment.settings import shown_settings
 from kubesim.lessons.scenario.parameters import CASE
 from kubesim.sim import SimulationError
 from kubesim.system.processes import quote_path
@@ -46,7 +46,7 @@ def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, time
         return
     timeline.paragraph("All goals are met.", "bold green")
     timeline.prose(" ".join(experiment.conclusion.split()))
-    complete_step(loaded, timeline)
+    mark_run_done("experiment", loaded.path)
 
 
 def hint_for(experiment: Experiment, outcome: Outcome) -> str:
@@ -56,18 +56,6 @@ def hint_for(experiment: Experiment, outcome: Outcome) -> str:
             if measurement.case == case and measurement.hint and not result.is_met:
                 return f'Hint for "{measurement.title}": {measurement.hint}'
     return f"Hint: {experiment.hint}" if experiment.hint else ""
-
-
-def complete_step(loaded: Loaded, timeline: Timeline) -> None:
-    """Marks the step as done, unless its page has shown this solution (web/page/site/experiment_progress.js)."""
-    progress = StepProgress.of("experiment", loaded.path)
-    if progress is None:
-        return
-    chosen = sorted(f"{name}={loaded.choices[name]}" for name in settings_in(loaded.parameters))
-    if " ".join(["solution", *chosen]) in progress.results():
-        timeline.paragraph("This solution was shown in the browser, so it does not mark the step as done.")
-    else:
-        progress.mark_done()
 
 
 def print_settings(loaded: Loaded) -> None:

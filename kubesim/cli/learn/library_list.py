@@ -10,7 +10,6 @@ import click
 
 from kubesim.cli.shared.service_options import Command, data_dir_option, output_option, print_json
 from kubesim.cli.visible import visible
-from kubesim.serve.profiles.home import steps_done
 
 
 def list_options(command: Command) -> Command:
@@ -37,8 +36,9 @@ def print_library(
     """
     from kubesim.kubectl.command import unknown
     from kubesim.lessons.course import LIBRARY, CourseProgress, matches_search, overview
+    from kubesim.serve.courses.done import steps_done
 
-    topics = {each["name"]: each for each in overview(CourseProgress(steps_done(home)))["topics"]}
+    topics = {each["name"]: each for each in overview(CourseProgress(steps_done(home, LIBRARY)))["topics"]}
     if topic and topic not in topics:
         problem = unknown(f'topic "{topic}"', topic, list(topics))
         raise click.UsageError(problem if problem.endswith("?") else f"{problem}; the topics are: {', '.join(topics)}")

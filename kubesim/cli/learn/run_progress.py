@@ -8,7 +8,6 @@ from typing import NamedTuple
 
 import click
 
-from kubesim.cli.shared.quiz import SKIPPED
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.library import LIBRARIES
 from kubesim.serve.profiles.home import current_course_directory, home_of_environment, mark_step_done, progress_folder
@@ -52,8 +51,7 @@ def mark_run_done(kind: str, file: Path) -> None:
 
 def save_answer(file: Path, question: str, result: str) -> None:
     """Stores the result of a lesson's question. An answer replaces an earlier result, but a skip does not."""
-    progress = StepProgress.of("lesson", file)
-    if progress and (result != SKIPPED or question not in progress.results()):
+    if progress := StepProgress.of("lesson", file):
         progress.save_result(question, result)
 
 

@@ -1,4 +1,4 @@
-"""The title and the tags of a step, for lists."""
+"""The title, the tags and the levels of a step, for lists."""
 
 from __future__ import annotations
 
@@ -38,6 +38,14 @@ def _own_header(path: Path) -> dict[str, Any]:
 def title_in(path: Path) -> str:
     """The title of a step."""
     return str(read_header(path)["title"])
+
+
+def level_titles(path: Path) -> list[str]:
+    """The titles of a drill's levels; empty if its file is invalid."""
+    try:
+        return [str(level["title"]) for level in read_document(path, "step").object["spec"]["levels"]]
+    except (ScenarioError, LookupError, TypeError):
+        return []
 
 
 def matches_search(item: Mapping[str, Any], search: str) -> bool:

@@ -3,7 +3,7 @@
 GET  /?token=…         the URL that the command opens: sets a cookie and redirects
 GET  /, /files/…       the page, and the files of a site
 GET  /problems?step=…  applies the edits of a teacher's course; returns its errors, and those of the step
-POST /done, /position, /result  the student's progress
+POST /results, /position  the student's progress
 POST /cluster          starts the cluster of a step, or the sandbox
 GET  /cluster          redirects to the page of the running cluster
 *    /cluster/ID/…     the dashboard of that cluster, whose buttons for other steps lead to their pages
@@ -18,6 +18,7 @@ from contextlib import suppress
 from http import HTTPStatus
 from http.client import HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Lock
 from urllib.parse import parse_qsl, urlencode
 
 import msgspec
@@ -27,7 +28,7 @@ from kubesim.serve.browser.site.pages import index_page
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
 from kubesim.serve.courses.course import overview_in
-from kubesim.serve.courses.progress import load_progress, loaded_step, mark_done, save_position
+from kubesim.serve.courses.progress import load_progress, loaded_step, save_position
 from kubesim.serve.dashboard.guard import Guard
 from kubesim.serve.dashboard.server import FRAMED_HEADERS, TYPED_BYTES_MAX
 from kubesim.serve.errors import ServiceError
@@ -38,6 +39,8 @@ GUARDED_HEADERS = ("Host", "Origin", "Sec-Fetch-Site", "Cookie")
 FORWARDED_HEADERS = ("Content-Type", "Content-Disposition", "Content-Encoding")
 TYPES = {"html": "text/html", "js": "text/javascript", "css": "text/css", "json": "application/json"}
 DASHBOARD = re.compile(r"/cluster/(\w+)/(.*)")
+UNKNOWN_BROWSER = b"""Run `kubesim course open`, and open its URL in this browser. Then reload this page.
+Progress that is not saved yet is kept in this browser until then."""
 SAFE_QUERY = re.compile(r"[\w=&./-]*", re.ASCII)
 
 
@@ -48,6 +51,13 @@ class Target(msgspec.Struct, frozen=True):
     course: str = ""
     page: str = ""
     leaves: bool = False  # The student has pressed Next, and has confirmed it if the step is not solved.
+
+
+class Results(msgspec.Struct, frozen=True):
+    """A page's results. `course` is the name of a teacher's course, or "" for the library."""
+
+    course: str
+    results: list[Result]
 
 
 class CourseServer(ThreadingHTTPServer):
@@ -64,6 +74,7 @@ class CourseServer(ThreadingHTTPServer):
         self.files = files
         self.cluster = cluster
         self.guard = Guard(self.server_port)
+        self.results_lock = Lock()  # Two tabs may send the same result at once.
 
     def address(self, query: str = "") -> str:
         """A single-use URL for the page with this query."""
@@ -91,7 +102,7 @@ class Handler(BaseHTTPRequestHandler):
             elif self.command == "GET" and self.path.startswith("/?token="):
                 self._redeem_token(is_known=guard.is_known(headers))
             elif not guard.is_known(headers):
-                self._send(HTTPStatus.UNAUTHORIZED, b"Run `kubesim course open` to open this page.")
+                self._send(HTTPStatus.UNAUTHORIZED, UNKNOWN_BROWSER)
             else:
                 self._answer()
 
@@ -168,22 +179,30 @@ class Handler(BaseHTTPRequestHandler):
         if self.path == "/cluster":
             cluster.open(msgspec.json.decode(body, type=ClusterRequest), catalog)
             self._send_json({"address": f"cluster/{cluster.identifier()}/"})
-        elif self.path == "/done":
-            step = msgspec.json.decode(body, type=Target).step
-            catalog.file_of(step)  # Rejects an unknown step.
-            mark_done(home, catalog, step)
-            self._send_json({})
-        elif self.path == "/result":
-            result = msgspec.json.decode(body, type=Result)
-            catalog.file_of(result.step)
-            save_result(progress_folder(home, catalog.name), result)
-            self._send_json({})
+        elif self.path == "/results":
+            self._save_results(msgspec.json.decode(body, type=Results))
         elif self.path == "/position":
             target = msgspec.json.decode(body, type=Target)
             save_position(home, load_progress(home, catalog).going(target.course, target.step))
             self._send_json({})
         else:
             self._send(HTTPStatus.NOT_FOUND, b"There is no such command.")
+
+    def _save_results(self, sent: Results) -> None:
+        """The page sends them again until it gets 200. It may have some of a step that the teacher has removed."""
+        catalog = self.server.files.catalog
+        if sent.course != catalog.name:
+            self._send(HTTPStatus.CONFLICT, b"the server now has another course. Open this course again.")
+            return
+        folder = progress_folder(self.server.cluster.profile.home, catalog.name)
+        steps = catalog.files()
+        with self.server.results_lock:
+            reasons = [save_result(folder, result) for result in sent.results if result.step in steps]
+        if reason := next(filter(None, reasons), ""):
+            advice = f"{folder} cannot be written ({reason}). Check its permissions and the free space."
+            self._send(HTTPStatus.INSUFFICIENT_STORAGE, advice.encode())
+        else:
+            self._send_json({})
 
     def _dashboard(self, identifier: str, path: str, body: bytes) -> None:
         cluster = self.server.cluster

@@ -1,8 +1,9 @@
 """Stores a student's progress in the data directory.
 
-done.txt, course.txt          the completed steps and the position, in the library
+done.txt, course.txt          the steps that were finished as a whole, and the position, in the library
 results.jsonl                 the results within steps, such as completed levels
 course_progress/NAME/…        the same files for a teacher's course
+course_port.txt               the port of the last `course open`
 course_directory.txt          the directory of the current course, if it is a teacher's
 """
 
@@ -14,13 +15,13 @@ from pathlib import Path
 from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress
 from kubesim.lessons.course.catalog import course_directory
 from kubesim.lessons.scenario import ScenarioError
+from kubesim.serve.courses.done import steps_done
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import (
     CURRENT_COURSE_FILE,
     current_course_directory,
     mark_step_done,
     progress_folder,
-    steps_done,
     words_in,
 )
 from kubesim.serve.profiles.profile import CourseStep, Profile, Settings, write_atomically
@@ -34,7 +35,7 @@ def load_progress(home: Path, catalog: Catalog = LIBRARY) -> CourseProgress:
     at, course, *_ = (*words_in(folder / POSITION_FILE), "", "")
     if catalog.directory and at not in catalog.listed():
         at = ""
-    return CourseProgress(steps_done(folder), course, at, catalog)
+    return CourseProgress(steps_done(folder, catalog), course, at, catalog)
 
 
 def save_position(home: Path, learned: CourseProgress) -> None:
@@ -95,6 +96,6 @@ def is_loaded(profile: Profile, catalog: Catalog, step: str) -> bool:
     return loaded_course(profile) == catalog.name and loaded_step(profile) == step
 
 
-def mark_loaded_step_done(profile: Profile) -> None:
-    """Marks the step of a profile's cluster as done."""
-    mark_step_done(progress_folder(profile.home, loaded_course(profile)), loaded_step(profile))
+def mark_loaded_step_done(profile: Profile) -> str:
+    """Marks the step of a profile's cluster as done. Returns the reason if that fails."""
+    return mark_step_done(progress_folder(profile.home, loaded_course(profile)), loaded_step(profile))

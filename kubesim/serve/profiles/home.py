@@ -36,14 +36,14 @@ def progress_folder(home: Path, course: str) -> Path:
     return home / "course_progress" / course if course else home
 
 
-def steps_done(folder: Path) -> tuple[str, ...]:
-    """The steps that the student has done: done.txt in the `progress_folder` has a line for each."""
+def finished_steps(folder: Path) -> tuple[str, ...]:
+    """The steps that were finished as a whole, in a terminal or a cluster. serve/courses/done.py adds the others."""
     return words_in(folder / "done.txt")
 
 
 def mark_step_done(folder: Path, step: str) -> str:
     """Marks a step as done. Returns the reason if that fails."""
-    return append_line(folder / "done.txt", step) if step and step not in steps_done(folder) else ""
+    return append_line(folder / "done.txt", step) if step and step not in finished_steps(folder) else ""
 
 
 def append_line(path: Path, line: str) -> str:

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from kubesim.serve.profiles.home import append_line
 
 FILE = "results.jsonl"
+SKIPPED = "skipped"
 
 
 class Result(NamedTuple):
@@ -27,10 +28,14 @@ def results_in(folder: Path) -> list[Result]:
         for line in (folder / FILE).read_text(encoding="utf-8", errors="replace").splitlines():
             with suppress(ValueError, TypeError):
                 result = Result(**json.loads(line))
-                latest[result.step, result.part] = result
+                if all(isinstance(field, str) for field in result):
+                    latest[result.step, result.part] = result
     return list(latest.values())
 
 
 def save_result(folder: Path, result: Result) -> str:
-    """Stores a result. Returns the reason if that fails."""
-    return append_line(folder / FILE, json.dumps(result._asdict())) if result not in results_in(folder) else ""
+    """Stores a result, unless it is known. A skip replaces no answer. Returns the reason of a failure, or ""."""
+    earlier = [each.value for each in results_in(folder) if (each.step, each.part) == (result.step, result.part)]
+    if earlier and result.value in (SKIPPED, *earlier):
+        return ""
+    return append_line(folder / FILE, json.dumps(result._asdict()))

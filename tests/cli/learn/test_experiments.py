@@ -2,19 +2,18 @@
 
 import re
 from pathlib import Path
-from unittest.mock import Mock
 from xml.etree import ElementTree
 
 import pytest
 
-from kubesim.cli.learn.experiment_results import complete_step, example_command, hint_for
+from kubesim.cli.learn.experiment_results import example_command, hint_for
 from kubesim.cli.learn.run_progress import StepProgress
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.measurements import Result
 from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
 from kubesim.lessons.scenario.experiment.settings import combinations
 from kubesim.lessons.scenario.library import experiments
-from kubesim.serve.profiles.home import home_of_environment, steps_done
+from kubesim.serve.profiles.home import finished_steps, home_of_environment
 from kubesim.testing.sweep_results import read_results
 from tests.lessons.experiment.small import PEAK, STEPS, write_experiment
 
@@ -58,15 +57,6 @@ def test_one_warning_says_that_the_progress_was_not_stored(tmp_path, capsys):
     assert capsys.readouterr().err == ""
 
 
-def test_a_solution_that_the_page_has_shown_does_not_complete_the_step():
-    path = experiments()["failure-timers"]
-    StepProgress.of("experiment", path).save_result("solution grace=20s toleration=90", "shown")
-    complete_step(load_scenario(path, ["toleration=90", "grace=20s"]), Mock())
-    assert not steps_done(home_of_environment())
-    complete_step(load_scenario(path, ["toleration=100", "grace=20s"]), Mock())
-    assert list(steps_done(home_of_environment())) == ["experiment/failure-timers"]
-
-
 def test_a_hidden_setting_is_suggested_only_after_it_was_changed():
     path = experiments()["election-timeout"]
     assert example_command("x", load_scenario(path, ["timeout=500"])) == "kubesim run x --set timeout=1000"
@@ -97,9 +87,9 @@ def test_the_example_of_the_manual_has_one_solution(call):
 
 def test_only_a_solution_completes_the_step(call):
     call("run", "rollout-limits", "--quiet")
-    assert not steps_done(home_of_environment())
+    assert not finished_steps(home_of_environment())
     call("run", "experiment/rollout-limits", "--quiet", "--set=surge=2", "--set=unavailable=0", "--set=probe=http")
-    assert list(steps_done(home_of_environment())) == ["experiment/rollout-limits"]
+    assert list(finished_steps(home_of_environment())) == ["experiment/rollout-limits"]
 
 
 @pytest.mark.parametrize("name", experiments())

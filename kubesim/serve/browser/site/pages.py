@@ -12,6 +12,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress, overview, title_in
+from kubesim.lessons.course.headers import level_titles
 from kubesim.lessons.scenario import Loaded, load_scenario, run_scenario
 from kubesim.lessons.scenario.questions import result_name
 from kubesim.serve.pinned_packages import Files
@@ -49,10 +50,12 @@ def page_files(catalog: Catalog = LIBRARY) -> Files:
 def list_files(catalog: Catalog) -> Files:
     """The part of `page_files` that depends on the catalog."""
     everything = overview(CourseProgress(catalog=catalog))
+    levels = {step: level_titles(path) for step, path in catalog.listed().items() if step.startswith("drill/")}
+    drills = [each | {"levels": levels[each["id"]]} for each in everything["drills"]]
     return {
-        "library.json": json.dumps(render_overview(everything)).encode(),
+        "library.json": json.dumps(render_overview(everything) | {"levels": levels}).encode(),
         "home.json": json.dumps(list(map(course_summary, everything["courses"]))).encode(),
-        "home-drills.json": json.dumps(everything["drills"]).encode(),
+        "home-drills.json": json.dumps(drills).encode(),
     }
 
 

@@ -150,6 +150,6 @@ function messageOf(trials) {
   if (outcome?.rejection) return failure("Kubernetes rejects these settings", outcome.rejection);
   if (outcome) return [];
   if (!error) return [make("b", {}, "Running the simulation …"), make("progress", { "aria-label": "Simulation" })];
-  const retry = make("button", { type: "button", class: "plain-button", onclick: () => trials.select(key) }, "Retry");
+  const retry = make("button", { type: "button", class: "plain-button", onclick: () => trials.open(key) }, "Retry");
   return [...failure("This run could not be computed", error), retry];
 }

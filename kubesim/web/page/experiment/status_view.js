@@ -53,31 +53,20 @@ export class StatusView {
     else if (isSolved && this.element.contains(document.activeElement)) this.#text.focus();
   }
 
-  /** Says so if the student has not found this solution. */
+  /** Says so if the student has not selected this solution. */
   #origin() {
-    const { outcome, key, shown, linked, canComplete } = this.trials;
+    const { outcome, key, shown, isSolvedByStudent, canComplete } = this.trials;
     if (!isSolution(outcome)) return undefined;
-    if (shown.has(key))
-      return [
-        "This solution was shown.",
-        canComplete ? "It does not mark the step as done, but you can continue." : "",
-      ];
-    if (!linked.has(key) || !canComplete) return undefined;
-    return ["These settings came with the link.", "They do not mark the step as done."];
+    const isOpen = canComplete && !isSolvedByStudent;
+    const advice = isOpen ? "To finish the step, try other settings, and then select these yourself." : "";
+    if (shown.has(key)) return ["This solution was shown.", advice];
+    return isOpen ? ["These settings came with the link.", advice] : undefined;
   }
 
   #hintSentences() {
     const { experiment, outcome, latest } = this.trials;
     const { title, hint } = hintFor(experiment, outcome ?? latest);
     return [...(title ? [`Hint for “${title}”: `] : []), ...proseWithoutRunButtons(hint)];
-  }
-
-  /** @param {(string | Node)[]} hint */
-  #advice(hint) {
-    const { offersSolution, canComplete } = this.trials;
-    const advice = hint.length ? hint : ["Change one setting at a time."];
-    if (!offersSolution || !canComplete) return advice;
-    return [...advice, " The button “Show a solution” does not mark the step as done."];
   }
 
   #sentences() {
@@ -90,7 +79,7 @@ export class StatusView {
       const progress = make("progress", { value: outcomes.size, max: keys.length, "aria-label": "Search" });
       return ["Searching for a solution.", `Combinations checked: ${outcomes.size} of ${keys.length}.`, progress];
     }
-    const advice = this.#advice(hint);
+    const advice = hint.length ? hint : ["Change one setting at a time."];
     if (!outcome?.results) return ["", ...advice];
     const total = outcome.results.length;
     return [total > 1 ? `${goalsMet(outcome)} of ${total} goals met.` : "The goal is not met.", ...advice];

@@ -32,9 +32,9 @@ export class Trials {
   searchError = "";
   /** @type {Set<string>} The keys that "Show a solution" has selected. */
   shown = new Set();
-  /** @type {Set<string>} The keys with which the page was opened, apart from the initial one. */
-  linked = new Set();
-  /** Whether a solution that the student finds would mark a step as done. */
+  /** @type {Set<string>} The keys that the student has selected. */
+  selected = new Set();
+  /** Whether a solution that the student selects would mark a step as done. */
   canComplete = false;
   /** Whether the next new run is hidden until the student has predicted it. */
   wantsPrediction = false;
@@ -74,8 +74,18 @@ export class Trials {
     return this.shown.size > 0 || this.tried.length > RUNS_BEFORE_SOLUTION;
   }
 
+  get isSolvedByStudent() {
+    return isSolution(this.outcome) && this.selected.has(this.key);
+  }
+
+  /** Opens settings that the student has selected. @param {string} key */
+  select(key) {
+    this.selected.add(key);
+    return this.open(key);
+  }
+
   /** A known outcome is shown before this returns, unless it must be predicted first. @param {string} key */
-  async select(key) {
+  async open(key) {
     this.key = key;
     this.error = "";
     this.searchError = "";
@@ -135,7 +145,7 @@ export class Trials {
   /** @param {string} key */
   #show(key) {
     this.shown.add(key);
-    return this.select(key);
+    return this.open(key);
   }
 
   #bestKey() {

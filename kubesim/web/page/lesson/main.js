@@ -13,12 +13,14 @@ import { offerExport } from "./lesson_export.js";
 import { Stage } from "./lesson_stage.js";
 import { listenToKeys } from "../shared/keys.js";
 import { showError } from "../shared/message.js";
+import { ignoreSecondClicks } from "../shared/second_click.js";
 import { TimeSlider } from "../time/time_slider.js";
 import { sharedLesson } from "./shared_lesson.js";
 
 const KEPT_PARAMETERS = ["embed", "ask", "theme", "wall", "review"];
 const INSPECTOR_PARAMETERS = ["details", "at", "open", "hide", "show", "step"];
 
+ignoreSecondClicks();
 const root = document.documentElement;
 /** @type {{recording: string, labels: string[]} | undefined} The run of an experiment, with its settings in words. */
 const run = /** @type {any} */ (frameElement)?.run;

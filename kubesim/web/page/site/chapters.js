@@ -16,7 +16,7 @@ const NUMBERS_MAX = 11; // More would push the buttons of a step out of the head
 /** @param {Chapter} chapter */
 export const isComplete = ({ steps }) => steps.length > 0 && steps.every((step) => step.done);
 
-/** Whether the page gave away an experiment's solution, which may be its only one. @param {Step} step */
+/** Whether the page gave away the solution of an experiment that is not done. @param {Step} step */
 export const isShown = ({ id, done }) => !done && resultsOf(id).solution === "shown";
 
 /** @param {Step} step */

@@ -3,6 +3,7 @@
 // kubesim/lessons/scenario/goal.py has the same rules for a terminal.
 
 /** @typedef {{streak: number, isShuffled: boolean, refutes: string[][], first?: number}} Goal */
+/** @typedef {{streak: number, length: number, isReached: boolean, index: number, plays: number[], planned: number[]}} GoalState */
 
 /** The rounds of a shuffled streak are selected when it begins, so `length` is known, and changes only after a miss. */
 export class GoalAttempt {
@@ -28,6 +29,18 @@ export class GoalAttempt {
   /** The index of the next round. */
   get upcoming() {
     return this.#planned[0];
+  }
+
+  /** What continues the attempt after a reload. Read it at the start of a round. @returns {GoalState} */
+  get state() {
+    const { streak, length, isReached, index } = this;
+    return { streak, length, isReached, index, plays: [...this.#plays], planned: [...this.#planned] };
+  }
+
+  set state({ streak, length, isReached, index, plays, planned }) {
+    Object.assign(this, { streak, length, isReached, index });
+    this.#plays = [...plays];
+    this.#planned = [...planned];
   }
 
   /** Begins a round, and returns its index. A student may continue after the goal. */

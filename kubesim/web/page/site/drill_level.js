@@ -4,7 +4,7 @@
 /** @import { Prose } from "../shared/prose.js" */
 /** @import { Try } from "../turns/turn_question.js" */
 /** @import { Turn } from "../turns/turn_types.js" */
-/** @import { Goal } from "./drill_goal.js" */
+/** @import { Goal, GoalState } from "./drill_goal.js" */
 
 import { RowQuestion } from "../turns/row_question.js";
 import { TurnQuestion } from "../turns/turn_question.js";
@@ -13,6 +13,12 @@ import { GoalAttempt } from "./drill_goal.js";
 /** @typedef {{question: Prose, answer: Prose, turns: Turn[]}} Round */
 /** @typedef {{title: string, about: Prose, rule: Prose, goal: Goal, example: Round | null, rounds: Round[]}} Level */
 /** @typedef {{title: string, levels: Level[]}} Drill See kubesim/serve/browser/site/drills.py. */
+/**
+ * @typedef {object} SavedRound What continues a streak. The tries are repeated, so a reload undoes no mistake.
+ * @property {Goal} goal Another one means that the level was edited.
+ * @property {GoalState} start
+ * @property {string[]} tries
+ */
 
 /** @param {Round} round @param {(result: Try) => void} onTry */
 const questionOf = ({ turns }, onTry) =>
@@ -20,6 +26,7 @@ const questionOf = ({ turns }, onTry) =>
 
 export class LevelAttempt {
   isComplete = false; // The round in which the goal was reached has ended.
+  /** @type {SavedRound | undefined} */ saved;
   #onChange;
 
   /** @param {Level} level @param {() => void} onChange @param {number} [first] The index of a linked round. */
@@ -47,14 +54,27 @@ export class LevelAttempt {
     return this.isIntroduction ? (example ?? rounds[this.goal.upcoming]) : rounds[this.index];
   }
 
+  /** Makes the next `openRound` continue an earlier attempt. @param {SavedRound | undefined} saved */
+  restore(saved) {
+    if (JSON.stringify(saved?.goal) === JSON.stringify(this.level.goal)) this.saved = saved;
+  }
+
   openRound() {
-    this.goal.nextRound();
+    const earlier = this.isIntroduction ? this.saved : undefined;
+    if (earlier) this.goal.state = earlier.start;
+    else this.goal.nextRound();
+    this.saved = { goal: this.level.goal, start: this.goal.state, tries: [] };
     this.question = questionOf(this.round, (result) => this.#count(result));
     this.#onChange();
+    for (const key of earlier?.tries ?? []) {
+      if (key) this.question.choose(key);
+      else this.question.showAnswer();
+    }
   }
 
   /** @param {Try} result */
   #count(result) {
+    this.saved?.tries.push(result.key);
     this.goal.count(result, this.question.isSolved);
     this.isComplete ||= this.goal.isReached && this.question.isSolved;
     this.#onChange();

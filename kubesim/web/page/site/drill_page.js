@@ -1,7 +1,7 @@
 // @ts-check
 // The page of a drill, in which the student makes a component's decisions, level by level. It needs no Python.
 
-/** @import { Drill } from "./drill_level.js" */
+/** @import { Drill, SavedRound } from "./drill_level.js" */
 
 import { Stage } from "../lesson/lesson_stage.js";
 import { $, make, mark } from "../shared/dom.js";
@@ -12,7 +12,8 @@ import { moveWithArrows } from "../turns/turn_question.js";
 import { tell } from "../workspace/panels.js";
 import { LevelAttempt } from "./drill_level.js";
 import { fetched, LOCAL, link, loadStyle } from "./link.js";
-import { markDone, resultsOf, savePosition, saveResult } from "./progress.js";
+import { resultsOf, saveParts, savePosition, saveResult } from "./progress.js";
+import { loadFromTab, saveInTab } from "./tab_storage.js";
 
 const PASSED = "passed";
 const isEmbedded = link.embed !== null; // An embed stores nothing, and does not take the focus.
@@ -32,12 +33,20 @@ export async function showDrillPage() {
   new DrillPage(drill, isInCourse ? library.leadOn() : library.leadOnInTopic()).openLinkedLevel();
 }
 
+const streakName = (/** @type {string} */ title) => `streak ${link.step} ${title}`;
+
+/** @param {string} title @returns {SavedRound | undefined} */
+function loadStreak(title) {
+  const text = loadFromTab(streakName(title));
+  return text ? JSON.parse(text) : undefined;
+}
+
 class DrillPage {
   #drill;
   #onward;
   #stage;
   #attempt;
-  /** @type {Set<string>} The titles of the completed levels. */ #passed;
+  /** @type {Set<string>} The titles of the completed levels. */ #passed = new Set();
   #parts = {
     levels: make("ol", { class: "levels", "aria-label": "Levels" }),
     task: make("div", { class: "task", tabindex: -1 }),
@@ -51,8 +60,12 @@ class DrillPage {
   constructor(drill, onward) {
     this.#drill = drill;
     this.#onward = onward;
-    const results = isEmbedded ? {} : resultsOf(link.step);
-    this.#passed = new Set(Object.keys(results).filter((title) => results[title] === PASSED));
+    if (!isEmbedded)
+      saveParts(
+        link.step,
+        drill.levels.map(({ title }) => title),
+      );
+    this.#readPassed();
     this.#attempt = this.#newAttempt(0);
     const { levels, task, rows, reply, streak, buttons } = this.#parts;
     const brief = make("section", { class: "brief" }, make("h1", {}, drill.title), levels, task);
@@ -98,6 +111,8 @@ class DrillPage {
     const level = this.#drill.levels[index];
     const attempt = new LevelAttempt(level, () => this.#update(), firstRound);
     attempt.isComplete = this.#passed.has(level.title);
+    const saved = isEmbedded || attempt.isComplete ? undefined : loadStreak(level.title);
+    if (firstRound === undefined || firstRound === saved?.start.index) attempt.restore(saved);
     return attempt;
   }
 
@@ -130,22 +145,25 @@ class DrillPage {
 
   /** A level without an example shows its first round during the introduction. @param {string} key */
   #select(key) {
-    if (this.#attempt.isIntroduction && !this.#attempt.level.example) this.#openRound();
+    const { isIntroduction, level, saved } = this.#attempt;
+    if (isIntroduction && !level.example) this.#openRound();
+    if (isIntroduction && saved) return; // The click was not meant for the round that continues.
     this.#attempt.question.choose(key);
   }
 
   #update() {
-    const { question, isIntroduction, isComplete, level, round, index } = this.#attempt;
-    if (isComplete && !this.#passed.has(level.title)) this.#pass(level.title);
+    const { question, isIntroduction, round, index } = this.#attempt;
+    this.#save();
     const hadFocus = this.#parts.buttons.contains(document.activeElement);
     const isOver = question.isSolved && !isIntroduction;
     this.#drawFigure();
     this.#drawLevels();
     this.#drawStreak();
-    this.#parts.buttons.replaceChildren(...this.#buttons());
+    const buttons = this.#buttons();
+    this.#parts.buttons.replaceChildren(...buttons);
     if (isOver) question.reply.append(make("p", { class: "answer" }, ...proseElements(round.answer)));
-    if (isOver || hadFocus)
-      /** @type {HTMLElement} */ (this.#parts.buttons.lastElementChild).focus({ preventScroll: true });
+    if (isOver || hadFocus) buttons.at(-1)?.focus({ preventScroll: true });
+    if (question instanceof RowQuestion) this.#uncoverRow(question.figure);
     const address = new URL(location.href);
     address.searchParams.set("level", String(this.#levelIndex + 1));
     address.searchParams.set("round", String(index + 1));
@@ -165,12 +183,30 @@ class DrillPage {
     }
   }
 
-  /** @param {string} title */
-  #pass(title) {
-    this.#passed.add(title);
+  /** On a phone, the reply covers the end of the figure. @param {Element} figure */
+  #uncoverRow(figure) {
+    const answered = figure.querySelector('[data-reply^="is-"]');
+    const footer = this.#parts.reply.parentElement;
+    if (!answered || !footer || getComputedStyle(footer).position !== "sticky") return;
+    const rows = [...figure.querySelectorAll(".turn-row")];
+    const next = rows[rows.indexOf(answered) + 1] ?? answered;
+    const covered = next.getBoundingClientRect().bottom - footer.getBoundingClientRect().top;
+    if (covered > 0) $("page").scrollBy(0, Math.ceil(covered));
+  }
+
+  #save() {
+    const { level, isComplete, saved } = this.#attempt;
+    if (isComplete) this.#passed.add(level.title);
     if (isEmbedded) return;
-    saveResult(link.step, title, PASSED);
-    if (this.#firstOpenLevel < 0) markDone(link.step);
+    if (isComplete) saveResult(link.step, level.title, PASSED);
+    saveInTab(streakName(level.title), saved && !isComplete ? JSON.stringify(saved) : "");
+    this.#readPassed();
+  }
+
+  /** Another tab may have completed a level. */
+  #readPassed() {
+    const results = isEmbedded ? {} : resultsOf(link.step);
+    for (const title of Object.keys(results).filter((each) => results[each] === PASSED)) this.#passed.add(title);
   }
 
   #drawLevels() {
@@ -205,13 +241,13 @@ class DrillPage {
     return streak ? `${streak} of ${length}${unit} in a row` : `Goal: ${length} correct${unit} in a row`;
   }
 
-  /** The last one is the main button, unless the question is open. */
+  /** The last one is the main button, unless the question is open. drill.css keeps "Show answer" out of its place. */
   #buttons() {
-    const { question, isIntroduction, isComplete } = this.#attempt;
+    const { question, isIntroduction, isComplete, saved } = this.#attempt;
     const button = (/** @type {Action} */ { label, action }, kind = "") =>
       make("button", { type: "button", class: kind, onclick: action }, label);
     const nextRound = (/** @type {string} */ label) => ({ label, action: () => this.#openRound() });
-    if (isIntroduction) return [button(nextRound("Start"), "is-main")];
+    if (isIntroduction) return [button(nextRound(saved ? "Continue" : "Start"), "is-main")];
     if (!question.isSolved) return [button({ label: "Show answer", action: () => question.showAnswer() })];
     if (!isComplete) return [button(nextRound("Next round"), "is-main")];
     return [button(nextRound("More rounds")), button(this.#afterLevel(), "is-main")];

@@ -31,7 +31,7 @@ export async function showExperimentPage() {
     if (LOCAL && !link.shared && trials.outcome && !trials.search) prepareNeighbours(link.name, trials.key);
   };
   tell(problems.join("\n"));
-  trials.select(key);
+  trials.open(key);
   if (isEmbedded) return;
   $("page").focus();
   if (link.course && !link.shared) footer.append(await continueButton());

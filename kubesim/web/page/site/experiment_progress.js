@@ -1,13 +1,13 @@
 // @ts-check
-// What is stored of an experiment. The course's progress has the prediction, the shown solutions and Done, and the
-// browser tab has the runs, so that they are still there after "Watch this run".
+// What is stored of an experiment. The course's progress has the prediction, the shown solutions and the solved step.
+// The browser tab has the runs and the student's selections, so that they are still there after a reload.
 
 /** @import { Trials } from "../experiment/trials.js" */
 
 import { choicesOf, readQuery } from "../experiment/combinations.js";
-import { isSolution } from "../experiment/trials.js";
-import { KEY, link, SITE } from "./link.js";
-import { doneSteps, markDone, resultsOf, saveResult } from "./progress.js";
+import { KEY, link } from "./link.js";
+import { doneSteps, resultsOf, saveFinished, saveResult } from "./progress.js";
+import { loadFromTab, saveInTab } from "./tab_storage.js";
 
 const hasProgress = !link.shared;
 
@@ -18,54 +18,38 @@ export function restoreProgress(trials, key) {
   trials.tried = loadKeys("tried").filter((each) => trials.outcomes.has(each));
   trials.shown = new Set(hasProgress ? trials.keys.filter((each) => results[partOf(trials, each)]) : loadKeys("shown"));
   trials.wantsPrediction = !results.prediction && [key, ...trials.tried].every((each) => each === initial);
-  // The page writes the settings into its URL, so a URL without them is a new visit, and not a reload.
-  const isNewVisit = Object.keys(link.settings).length === 0;
-  const linked = isNewVisit ? [] : [...loadKeys("linked"), key];
-  trials.linked = new Set(linked.filter((each) => each !== initial));
+  trials.selected = new Set([initial, ...loadKeys("selected")]);
   trials.canComplete = hasProgress && !doneSteps().includes(link.step);
 }
 
 /** @param {Trials} trials */
 export function saveProgress(trials) {
-  const { key, outcome, shown, linked } = trials;
+  const { key, shown } = trials;
   saveKeys("tried", trials.tried);
-  saveKeys("linked", linked);
   if (!hasProgress) return saveKeys("shown", shown);
-  if (trials.hasPredicted) saveOnce("prediction", "asked");
-  if (shown.has(key)) {
-    saveOnce("solution", "shown");
-    saveOnce(partOf(trials, key), "shown");
-  } else if (trials.canComplete && isSolution(outcome) && !linked.has(key)) {
-    trials.canComplete = false;
-    markDone(link.step);
-  }
+  saveSelection(trials, link.step);
+  if (trials.hasPredicted) saveResult(link.step, "prediction", "asked");
+  if (!shown.has(key)) return;
+  saveResult(link.step, "solution", "shown");
+  saveResult(link.step, partOf(trials, key), "shown");
 }
 
-/** Names a shown solution as cli/learn/experiment_results.py does. @param {Trials} trials @param {string} key */
+/** Stores the student's settings before their result is known. The home page calls it, too. */
+export function saveSelection(/** @type {Trials} */ trials, /** @type {string} */ step) {
+  saveKeys("selected", new Set([...loadKeys("selected", step), ...trials.selected]), step);
+  if (!trials.isSolvedByStudent) return;
+  trials.canComplete = false;
+  saveFinished(step);
+}
+
+/** Names a shown solution. @param {Trials} trials @param {string} key */
 function partOf({ experiment: { settings } }, key) {
   const chosen = choicesOf(settings, key).map(({ value }, index) => `${settings[index].name}=${value}`);
   return ["solution", ...chosen.sort()].join(" ");
 }
 
-/** @param {string} part @param {string} value */
-function saveOnce(part, value) {
-  if (resultsOf(link.step)[part] !== value) saveResult(link.step, part, value);
-}
-
 /** @param {string} list @returns {string[]} */
-function loadKeys(list) {
-  try {
-    return sessionStorage.getItem(`${SITE} ${list} ${KEY}`)?.match(/\S+/g) ?? [];
-  } catch {
-    return [];
-  }
-}
+const loadKeys = (list, step = KEY) => loadFromTab(`${list} ${step}`).match(/\S+/g) ?? [];
 
 /** @param {string} list @param {Iterable<string>} keys */
-function saveKeys(list, keys) {
-  try {
-    sessionStorage.setItem(`${SITE} ${list} ${KEY}`, [...keys].join(" "));
-  } catch {
-    // The browser refuses storage, so the list lasts until the page is closed.
-  }
-}
+const saveKeys = (list, keys, step = KEY) => saveInTab(`${list} ${step}`, [...keys].join(" "));

@@ -11,7 +11,7 @@ import { chapterPicture } from "./home_figures.js";
 import { roundPlaces, showRound } from "./home_round.js";
 import { addressOf, fetched, fileOf, LOCAL, stepAddress } from "./link.js";
 import { mainButton, showPage } from "./page.js";
-import { doneSteps, lastPosition } from "./progress.js";
+import { doneSteps, lastPosition, saveLevels } from "./progress.js";
 
 const FEATURED = "control-plane";
 const EXPERIMENT = "failure-timers";
@@ -28,6 +28,7 @@ export async function showHome() {
   const round = fetched("home-round.json");
   /** @type {[Course[], ListedDrill[]]} */
   const [courses, drills] = await Promise.all([fetched("home.json"), fetched("home-drills.json")]);
+  saveLevels(Object.fromEntries(drills.map(({ id, levels }) => [id, levels])));
   const done = doneSteps();
   for (const step of courses.flatMap(stepsOf)) step.done = done.includes(step.id);
   const featured = courses.find(({ name }) => name === FEATURED) ?? courses[0];

@@ -4,7 +4,7 @@
 import { make, mark } from "../shared/dom.js";
 import { addressOf } from "./link.js";
 
-/** @typedef {{id: string, component: string, decision: string}} ListedDrill See kubesim/lessons/course/outline.py. */
+/** @typedef {{id: string, component: string, decision: string, levels: string[]}} ListedDrill */
 
 /** @param {ListedDrill[]} drills @param {string[]} done The completed steps. */
 export function drillSection(drills, done) {

@@ -8,6 +8,7 @@ import { isSolution } from "../experiment/trials.js";
 import { make } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { loadStyles, loadTrials } from "./experiment_files.js";
+import { saveSelection } from "./experiment_progress.js";
 import { addressOf } from "./link.js";
 
 /** @param {HTMLElement} place @param {string} name */
@@ -25,9 +26,10 @@ export async function showHomeExperiment(place, name) {
   trials.onChange = () => {
     settings.update();
     cases.update();
+    saveSelection(trials, `experiment/${name}`);
     open.textContent = isSolution(trials.outcome) ? "All goals are met. See why" : "Open the experiment";
     open.setAttribute("href", withSettings(page, experiment.settings, trials.key).href);
   };
-  trials.select(readQuery(experiment.settings, page.searchParams).key);
+  trials.open(readQuery(experiment.settings, page.searchParams).key);
   if (hadFocus) open.focus();
 }

@@ -2,7 +2,8 @@
 // Stores which stops of a lesson the student has seen, and the result of each question. A lesson is done when all its
 // stops have been seen, in any order and in any number of visits.
 
-import { doneSteps, markDone, resultsOf, saveResult } from "./progress.js";
+import { PARTS } from "./done.js";
+import { doneSteps, resultsOf, saveParts, saveResult } from "./progress.js";
 
 /** @typedef {{stop: number, part: string}} AskedAt A question: the number of its stop, and the name of its result. */
 /** @typedef {{stops: unknown[], questions?: AskedAt[]}} LessonOutline The file lesson-NAME.json. */
@@ -42,16 +43,16 @@ export class LessonProgress {
 
   /** Release 0.4.0 stored only the position, so the stops before it count as seen. @param {number} stop */
   adoptPosition(stop) {
-    if (Object.keys(resultsOf(this.#step)).length) return;
+    if (Object.keys(resultsOf(this.#step)).some((part) => part !== PARTS)) return;
     for (const earlier of this.unseenStops.filter((each) => each < stop)) this.#markSeen(earlier);
   }
 
   /** Call it for each stop that is shown. @param {number} stop */
   see(stop) {
+    saveParts(this.#step, this.#stops.map(partOf));
     if (doneSteps().includes(this.#step)) return;
     this.skipBefore(stop);
-    if (this.unseenStops.includes(stop)) this.#markSeen(stop);
-    if (!this.unseenStops.length) markDone(this.#step);
+    if (this.#stops.includes(stop)) this.#markSeen(stop);
   }
 
   /** Marks the unanswered questions before a stop as skipped, unless the lesson was done earlier. @param {number} stop */

@@ -5,9 +5,10 @@ import { showChapters } from "./chapters.js";
 import { OWN_COURSE, addressOf, fetched, link, searchAddress, stepAddress } from "./link.js";
 import { onwardInTopic } from "./onward.js";
 import { entitle, offer } from "../workspace/panels.js";
-import { allSaved, doneSteps } from "./progress.js";
+import { canLeave, doneSteps, saveLevels } from "./progress.js";
 
 const all = await fetched("library.json");
+if (link.embed === null) saveLevels(all.levels);
 const stepsOf = (course) => course?.chapters.flatMap((chapter) => chapter.steps) ?? [];
 const named = (name) => all.courses.find((course) => course.name === name);
 
@@ -28,7 +29,7 @@ export const currentCourse = () => look().courses.find((course) => course.name =
 
 // As `POST course/go`; without a step, to the first that is not done. `page` is "start" or "end".
 export async function go({ course, step, page }) {
-  await allSaved();
+  if (!(await canLeave())) return {};
   const name = course || link.course, steps = stepsOf(named(name));
   location.assign(page ? addressOf(`course=${name}&${page}`) : stepAddress(step || (steps.find((each) => !each.done) ?? steps[0]).id, name));
   return new Promise(() => {}); // The browser is leaving this page.
@@ -54,7 +55,7 @@ export function leadOn() {
 export function leadOnInTopic() {
   const { label, query } = onwardInTopic(all.topics, link.step);
   const address = new URL(addressOf(query), location); // The lesson's frame, which calls the action, has another base URL.
-  return { label, action: () => location.assign(address) };
+  return { label, action: async () => (await canLeave()) && location.assign(address) };
 }
 
 // A lesson's notes may mention lessons and experiments that a teacher's course does not have.

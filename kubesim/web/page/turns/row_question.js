@@ -46,7 +46,7 @@ export class RowQuestion {
     if (option.isRight || option.reveals) this.#answered.add(option.group);
     this.#drawAnswers();
     this.#explain(rowOf(option));
-    this.#onTry({ isRight: option.isRight, isFirst });
+    this.#onTry({ isRight: option.isRight, isFirst, key });
   }
 
   /** Answers all open groups. */
@@ -58,7 +58,7 @@ export class RowQuestion {
     this.#shownPrefix = heading && `${heading}: `;
     this.#drawAnswers();
     this.#explain(rowOf(open[0]));
-    this.#onTry({ isRight: false, isFirst: !this.#tried.size });
+    this.#onTry({ isRight: false, isFirst: !this.#tried.size, key: "" });
   }
 
   /** @param {Option} option */

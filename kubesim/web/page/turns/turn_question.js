@@ -6,7 +6,7 @@
 
 import { make, whole } from "../shared/dom.js";
 
-/** @typedef {{isRight: boolean, isFirst: boolean}} Try A shown answer is not right. */
+/** @typedef {{isRight: boolean, isFirst: boolean, key: string}} Try A shown answer is not right, and its key is "". */
 
 export class TurnQuestion {
   reply = make("div", { class: "turn-reply", role: "status" });
@@ -69,7 +69,7 @@ export class TurnQuestion {
     } else {
       this.isSolved = isRight;
     }
-    this.#onTry({ isRight: tone === "is-right", isFirst });
+    this.#onTry({ isRight: tone === "is-right", isFirst, key: tone === "is-shown" ? "" : key });
   }
 }
 

@@ -1,0 +1,30 @@
+"""Which steps are done, given the stored results."""
+
+import json
+from pathlib import Path
+
+from kubesim.lessons.course import LIBRARY
+from kubesim.serve.courses.done import steps_done, steps_done_in
+from kubesim.serve.profiles.results import Result, save_result
+from tests.stored import STORED
+
+CASES = json.loads((Path(__file__).parents[2] / "js/done.json").read_text("utf-8"))
+
+
+def test_the_rule_is_that_of_the_pages() -> None:
+    for case in CASES:
+        assert steps_done_in(Result(*each) for each in case["results"]) == case["done"], case["name"]
+
+
+def test_stored_levels_complete_their_drill_without_its_line_in_done_txt(tmp_path: Path) -> None:
+    stored = STORED / "0.6.0/course-progress"
+    lines = (stored / "results.jsonl").read_text("utf-8").splitlines()
+    (tmp_path / "results.jsonl").write_text("\n".join(lines[1:]), "utf-8")
+    expected = set((stored / "done.txt").read_text("utf-8").split()) - {"drill/replicaset-controller"}
+    assert set(steps_done(tmp_path, LIBRARY)) == expected
+
+
+def test_a_drill_stays_done_when_it_gets_another_level(tmp_path: Path) -> None:
+    save_result(tmp_path, Result("drill/kubelet", "[parts]", '["Probes"]'))
+    save_result(tmp_path, Result("drill/kubelet", "Probes", "passed"))
+    assert steps_done(tmp_path, LIBRARY) == ("drill/kubelet",)
