@@ -47,7 +47,7 @@ class Quiz:
         for letter, choice in question.lettered.items():
             self._print(choice.text, mark=f"{letter})")
         try:
-            given = self._chosen(question) if question.choices else self._typed()
+            given = self._chosen(question) if question.choices else self._clear_answer(question)
             right, text = question.reply(given)
             result = CORRECT if given.strip() and right is not False else MISSED
             if question.accept or any(choice.right for choice in question.choices):
@@ -85,6 +85,13 @@ class Quiz:
         if keys[key]:
             self._print(keys[key], mark=">")
         return keys[key]
+
+    def _clear_answer(self, question: Question) -> str:
+        from kubesim.lessons.scenario.typed_answer import ASK_AGAIN, judge_answer
+
+        while judge_answer(given := self._typed(), question.accept) == "unclear":
+            self._print(ASK_AGAIN, mark=" ")
+        return given
 
     def _typed(self) -> str:
         # asyncio's handler would only cancel the run, which cannot notice that while it waits here.

@@ -64,7 +64,9 @@ class File(Model):
 
     path: str = Field(pattern=FILE_PATH, description="`answer.txt`, `web/pod.yaml`.")
     contains: Parts = Field(
-        default=[], description="The file must contain all of these strings. A space matches any whitespace."
+        default=[],
+        description="The file must contain all of these strings, and an answer must "
+        "[state](typed-answers.md#answer-files) them. A space matches any whitespace.",
     )
     lacks: Parts = Field(
         default=[],

@@ -5,13 +5,13 @@ A question does not affect the run. It is a narration line at which a terminal o
 
 from __future__ import annotations
 
-import re
 from string import ascii_lowercase
 from typing import Annotated, Any, Literal, NamedTuple, Self
 
 from pydantic import BeforeValidator, ConfigDict, Field, model_validator
 
 from kubesim.lessons.scenario.model import DEPRECATED, Model
+from kubesim.lessons.scenario.typed_answer import judge_answer
 from kubesim.lessons.scenario.values import Lines, Seconds, as_list
 
 
@@ -59,7 +59,7 @@ class Question(Model):
     )
     choices: list[Choice] = Field(default=[], max_length=9, description="If omitted, the answer is free text.")
     accept: Lines = Field(
-        default=[], description="Free text is correct if it contains one of these words, ignoring case."
+        default=[], description="Free text is correct if it [states](typed-answers.md) one of these words or numbers."
     )
     answer: str = Field("", description="The explanation shown after any answer.")
 
@@ -89,7 +89,7 @@ class Question(Model):
         if chosen is not None and best is not None:
             right = chosen.right
         elif self.accept and given.strip():
-            right = any(re.search(rf"(?<!\w){re.escape(word)}(?!\w)", given, re.IGNORECASE) for word in self.accept)
+            right = judge_answer(given, self.accept) == "right"
         parts = [chosen.say] if chosen is not None else []
         if best is not None and not right:
             parts += [f"The answer: {best.text.rstrip('.')}.", best.say]

@@ -17,6 +17,7 @@ from kubesim.lessons.exercise.schema import File
 from kubesim.lessons.exercise.trial import play_start, trial
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.lessons.scenario.typed_answer import ASK_AGAIN
 
 TEXT = """\
 apiVersion: kubesim.dev/v1alpha1
@@ -202,6 +203,19 @@ def test_an_error_in_an_exercise_file_has_a_line_and_a_message(write: Write, old
         ({"contains": "web-1", "lacks": ["web", "web-1", ""]}, "web-1\n", "web-1 web"),
         ({"contains": "web", "lacks": ["web", "web-1"]}, "web", "web-1"),
         ({"contains": "nginx", "lacks": ":latest"}, "nginx:1.28", "nginx:latest"),
+        ({"contains": "1"}, "one Pod", "0, they stay on node-1"),
+        ({"contains": "5"}, "5.0", "4.5"),
+        ({"contains": "5"}, "5 replicas", "4\n5\n6\n"),
+        ({"contains": "5"}, "It is 5.", "not 5"),
+        ({"contains": ["80", "443"]}, "80\n443", "80 443 8080"),
+        ({"contains": ["404", "GET"]}, "12:00 GET /a 404", "12:00 GET /a 4040"),
+        ({"contains": "node-1"}, "node-1", "node-10"),
+        ({"contains": "node-1"}, "node-1\nnode-2", "node-1 or node-2"),
+        ({"contains": "Ready"}, "Ready", "NotReady"),
+        ({"contains": "Ready"}, "It is Ready.", "ready"),
+        ({"contains": "greeter"}, "lobby/greeter", "not greeter"),
+        ({"contains": "web-"}, "web-5d4f8", "cobweb-1"),
+        ({"contains": "list resource"}, "jane cannot list resource pods", "list resources"),
         ({"where": {"spec.hostPID": {"not": True}}}, "spec: {}", "spec: {hostPID: true}\n---\n"),
         ({"where": {"kind": "Pod"}}, "{kind: List, items: [{kind: Pod}]}", "{kind: List, items: 3}"),
         ({"where": {"items[0].kind": "Pod"}}, "{kind: List, items: [{kind: Pod}]}", "kind: Pod"),
@@ -210,6 +224,14 @@ def test_an_error_in_an_exercise_file_has_a_line_and_a_message(write: Write, old
 def test_a_file_goal_accepts_only_the_right_text(fields: dict[str, object], right: str, wrong: str) -> None:
     goal = File.model_validate({"path": "a", **fields})
     assert [judge(goal, {"a": text}.get, {})[0] for text in (right, wrong)] == [True, False]
+
+
+def test_an_answer_with_several_numbers_is_asked_again_unless_the_goals_require_all_of_them() -> None:
+    port, count = (File(path="a", contains=[number]) for number in ("80", "3"))
+    files = {"a": "3 Pods on port 80"}.get
+    assert judge(port, files, {}) == (False, f'a says "3 Pods on port 80". {ASK_AGAIN}')
+    assert judge(port, files, {}, goals=[port, count]) == (True, "")
+    assert judge(port, files, {}, given="3 Pods on port 8080") == (True, "")
 
 
 def test_the_manifests_of_an_exercise_may_have_any_suffix_and_encoding(write: Write, tmp_path: Path) -> None:

@@ -28,6 +28,7 @@ FREE = {"question": "?", "accept": [4, "four"], "answer": "Four."}
         (CHOICE, "", (None, "The answer: 2. A pair.")),
         (FREE, "I guess FOUR", (True, "Four.")),
         (FREE, "14", (False, "Four.")),
+        (FREE, "0, they stay on node-4", (False, "Four.")),
         ({"question": "?", "choices": ["tea", "coffee"]}, "a", (None, "")),
     ],
 )
@@ -54,7 +55,8 @@ def test_on_a_terminal_the_run_waits_for_each_answer_and_stores_its_result(tmp_p
         try:
             assert "The bug is in the selector" not in until("Enter: show the answer", "\r")
             assert "The answer: The endpoints" in until("Press any key", " ")
-            until(">  ", "its selector\n")
+            until(">  ", "its port or its selector\n")
+            until("Give exactly one answer", "its selector\n")
             assert "Correct." in until("Press any key", "q")
             end = until("expectations met")
             assert "The bug is in the selector" in end

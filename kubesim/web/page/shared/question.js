@@ -3,6 +3,7 @@
 
 import { make, mark } from "./dom.js";
 import { proseElements } from "./prose.js";
+import { ASK_AGAIN, judgeAnswer } from "./typed_answer.js";
 
 /** @typedef {import("./prose.js").ProseNode[]} Rendered */
 /** @typedef {{text: string, right?: boolean, mark?: string, prose: {text: Rendered, say: Rendered}}} Choice */
@@ -10,15 +11,6 @@ import { proseElements } from "./prose.js";
 /** @typedef {"correct" | "missed"} Result A shown answer is missed. If no answer is marked as right, any is correct. */
 
 const ANSWER = "The answer: ";
-
-/**
- * @param {string} text
- * @param {string} word
- */
-function containsWord(text, word) {
-  const escaped = word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
-  return new RegExp(`(?<![\\p{L}\\d_])${escaped}(?![\\p{L}\\d_])`, "iu").test(text);
-}
 
 /** @param {Choice} choice @returns {Rendered} */
 const namedAnswer = ({ text, prose }) => [ANSWER, ...prose.text, text.endsWith(".") ? "" : "."];
@@ -68,14 +60,16 @@ export function questionCard(question, onContinue, onResult) {
   };
   const hasAnswered = (/** @type {Choice | undefined} */ chosen) =>
     Boolean(chosen) || (!accept.length && field.value.trim() !== "");
+  const askAgain = (/** @type {string} */ reason) => {
+    reply.replaceChildren(reason);
+    field.focus();
+    actions.scrollIntoView({ block: "nearest" });
+  };
   const submit = () => {
-    if (field.value.trim() === "") {
-      reply.replaceChildren("Type an answer first.");
-      field.focus();
-      actions.scrollIntoView({ block: "nearest" });
-      return;
-    }
-    reveal(accept.length ? accept.some((word) => containsWord(field.value, word)) : undefined);
+    const verdict = judgeAnswer(field.value, accept);
+    if (field.value.trim() === "") askAgain("Type an answer first.");
+    else if (verdict === "unclear") askAgain(ASK_AGAIN);
+    else reveal(accept.length ? verdict === "right" : undefined);
   };
   const submitOnEnter = (/** @type {KeyboardEvent} */ event) => {
     if (event.key !== "Enter" || event.isComposing) return;

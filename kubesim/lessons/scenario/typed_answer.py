@@ -1,0 +1,164 @@
+"""The rule that judges a typed answer: to a lesson's question, or in the answer file of an exercise.
+
+web/page/shared/typed_answer.js has the same rule for the pages. tests/js/typed_answer.json has the cases of both.
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Iterator, Sequence
+from typing import Literal, NamedTuple
+
+Verdict = Literal["right", "wrong", "unclear"]
+ASK_AGAIN = "Give exactly one answer: a single number or term."
+
+ONES = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
+TEENS = ("ten", "eleven", "twelve", "thirteen", "fourteen", "fifteen", "sixteen", "seventeen", "eighteen", "nineteen")
+TENS = ("twenty", "thirty", "forty", "fifty", "sixty", "seventy", "eighty", "ninety")
+FROM_TWENTY = tuple(word for tens in TENS for word in (tens, *(f"{tens}-{ones}" for ones in ONES)))
+SPELLED = {word: str(value) for value, word in enumerate(("zero", *ONES, *TEENS, *FROM_TWENTY))}
+SPELLED |= {"none": "0", "half": "0.5", "hundred": "100", "thousand": "1000"}
+UNITS = {"s": "s(ec(ond)?s?)?", "m": "m(in(ute)?s?)?", "h": "h(rs?|ours?)?", "%": "%|percent"}
+
+# A token is a whole name or number, so node-1 and 10.0.0.1 contain no number.
+TOKEN = re.compile(r"(?:(?<![\w.-])[-.](?=[0-9]))?\w+(?:-\w+|\.[0-9]\w*)*")
+DIGITS = re.compile(r"(-?(?:[0-9]+(?:\.[0-9]+)?|\.[0-9]+))(?:-([0-9]+(?:\.[0-9]+)?))?(?!(?:st|nd|rd|th|k|xx)$)([a-z]*)")
+UNIT = re.compile(r" ?(%|[a-z]+)")
+NEGATIONS = "not|cannot|never|neither|nor|without|except|anything but|instead of|rather than|dont|isnt"
+FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|with|by|on|in|to|for|kubectl"
+NEGATED = re.compile(rf"(?:(?:\b(?:{NEGATIONS})|n't) (?:(?:{FILLERS}) )*|\bno |\bnon-|(?:!=|≠) ?)[\"'`-]*$")
+BOUND_BEFORE = re.compile(r"(?:\b(?:than|least|most|up to|over|under|above|below|minus) |(?<![-=])[<>≤≥]=? ?)$")
+BOUND_AFTER = re.compile(r"\+| at (?:least|most)\b")
+OR_BEFORE = re.compile(r"\bor (?:[\w-]+ ){0,2}$")
+OR_AFTER = re.compile(r"(?: [\w-]+){0,2}[,?]? or \S")
+BARE_LIST = re.compile(r"[\w-]+(?:(?:,? or |, ?)[\w-]+){2,}[.?]?")
+CONTEXT = 60  # So many characters beside a word can change its meaning.
+
+
+class Mention(NamedTuple):
+    """A number or a word in an answer, with the text beside it."""
+
+    text: str
+    before: str
+    after: str
+
+
+def judge_answer(given: str, accepted: Sequence[str]) -> Verdict:
+    """Whether an answer states one of the accepted words or numbers. An unclear answer is asked again."""
+    if _normalized(given) in map(_normalized, accepted):
+        return "right"
+    if is_unclear(given, accepted):
+        return "unclear"
+    return "right" if any(states(given, each) for each in accepted) else "wrong"
+
+
+def states(given: str, expected: str) -> bool:
+    """Whether an answer has this whole word or number, without a negation before it."""
+    return bool(_statements(_normalized(given), _normalized(expected)))
+
+
+def is_unclear(given: str, accepted: Sequence[str]) -> bool:
+    """Whether an answer gives a bound in place of a number, or several candidates that are not all accepted."""
+    text = _normalized(given)
+    entries = [_normalized(each) for each in accepted]
+    return _has_unclear_number(text, entries) or _has_other_name(text, entries) or _has_alternative(text, entries)
+
+
+def is_number(expected: str) -> bool:
+    """Whether a text is only a number, without a unit."""
+    number = _expected_number(_normalized(expected))
+    return number is not None and not number.after
+
+
+def _normalized(text: str) -> str:
+    text = " ".join(unicodedata.normalize("NFKC", text).lower().replace("\u2019", "'").split())
+    text = re.sub(r"(?<=[0-9]),(?=[0-9]{3}(?![0-9]))", "", text)
+    return re.sub(rf"\b({'|'.join(TENS)}) (?=(?:{'|'.join(ONES)})\b)", r"\1-", text)
+
+
+def _statements(text: str, entry: str) -> list[Mention]:
+    expected = _expected_number(entry)
+    found = _words(text, entry) if expected is None else (each for each in _numbers(text) if _equals(each, expected))
+    return [each for each in found if not NEGATED.search(each.before)]
+
+
+def _words(text: str, word: str) -> Iterator[Mention]:
+    start = r"(?<![^\W_])(?!(?<=[0-9]\.)[0-9])" if word[:1].isalnum() else ""
+    end = r"(?![^\W_])(?!(?<=[0-9])\.[0-9])" if word[-1:].isalnum() else ""
+    return (_mention(word, match) for match in re.finditer(start + re.escape(word) + end, text) if word)
+
+
+def _mention(text: str, match: re.Match[str], unit: str = "") -> Mention:
+    start, end = match.span()
+    return Mention(text, match.string[max(0, start - CONTEXT) : start], unit + match.string[end : end + CONTEXT])
+
+
+# -- numbers ------------------------------------------------------------------------------------------
+
+
+def _numbers(text: str) -> Iterator[Mention]:
+    for token in TOKEN.finditer(text):
+        if token[0] in SPELLED:
+            yield _mention(SPELLED[token[0]], token)
+        elif digits := DIGITS.fullmatch(token[0]):
+            yield from (_mention(each, token, digits[3]) for each in digits.group(1, 2) if each)
+
+
+def _expected_number(entry: str) -> Mention | None:
+    """The number, if an accepted entry has nothing else but a unit. `None` is also a value of `clusterIP`."""
+    numbers = list(_numbers(entry))
+    if len(numbers) != 1 or numbers[0].before or entry == "none":
+        return None
+    return numbers[0] if not numbers[0].after or UNIT.fullmatch(numbers[0].after) else None
+
+
+def _equals(number: Mention, expected: Mention) -> bool:
+    """5.0 is 5. But 1.3 is not 1.30, which may be a version."""
+    shortest = re.sub(r"^\.", "0.", re.sub(r"^0+(?=[0-9])|\.0+$|(\.[0-9]*[1-9])0+$", r"\1", number.text))
+    return expected.text in (number.text, shortest) and (not expected.after or _unit(number) == _unit(expected))
+
+
+def _unit(number: Mention) -> str:
+    word = found[1] if (found := UNIT.match(number.after)) else ""
+    return next((unit for unit, spellings in UNITS.items() if re.fullmatch(spellings, word)), word)
+
+
+# -- unclear answers ----------------------------------------------------------------------------------
+
+
+def _has_unclear_number(text: str, entries: list[str]) -> bool:
+    expected = [number for entry in entries if (number := _expected_number(entry))]
+    if not expected:
+        return False
+    words = [entry for entry in entries if _expected_number(entry) is None and _statements(text, entry)]
+    for word in words:
+        text = text.replace(word, "_")
+    numbers = list(_numbers(text))
+    if any(NEGATED.search(each.before) or _is_bound(each) for each in numbers):
+        return True
+    is_several = bool(words) or len({float(each.text) for each in numbers}) > 1
+    return is_several and not all(any(_equals(number, each) for each in expected) for number in numbers)
+
+
+def _is_bound(number: Mention) -> bool:
+    return bool(BOUND_BEFORE.search(number.before) or BOUND_AFTER.match(number.after))
+
+
+def _has_other_name(text: str, entries: list[str]) -> bool:
+    """Whether it has several names such as node-1 and node-2, where one such name is expected."""
+    stems = {entry.rstrip("0123456789") for entry in entries if re.fullmatch(r"[a-z][\w-]*-[0-9]+", entry)}
+    candidates = {name for name in TOKEN.findall(text) if name.rstrip("0123456789") in stems}
+    names = {name for name in candidates if _statements(text, name)}
+    return len(names) > 1 and not names <= set(entries)
+
+
+def _has_alternative(text: str, entries: list[str]) -> bool:
+    found = [each for entry in entries for each in _statements(text, entry)]
+    if found and BARE_LIST.fullmatch(text):
+        candidates = re.split(",? or |,", text)
+    elif any(OR_BEFORE.search(each.before) or OR_AFTER.match(each.after) for each in found):
+        candidates = text.split(" or ")
+    else:
+        return False
+    return not all(any(_statements(candidate, entry) for entry in entries) for candidate in candidates)

@@ -1,0 +1,16 @@
+// @ts-check
+// Typed answers. tests/lessons/scenario/test_typed_answer.py runs the same cases for a terminal and for grading.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { judgeAnswer } from "../../kubesim/web/page/shared/typed_answer.js";
+
+test("a page judges a typed answer as a terminal does", () => {
+  const cases = JSON.parse(readFileSync(new URL("typed_answer.json", import.meta.url), "utf8"));
+  for (const { accept, ...answers } of cases) {
+    for (const [verdict, texts] of Object.entries(answers)) {
+      for (const text of texts) assert.equal(judgeAnswer(text, accept), verdict, `"${text}" for ${accept}`);
+    }
+  }
+});
