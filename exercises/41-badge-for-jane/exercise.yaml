@@ -37,9 +37,8 @@ spec:
       say: Jane's request is the one that she submitted
   hints:
     - "`kubectl get csr` lists the requests. They stay Pending until an administrator approves or denies them."
-    - The requested identity is encoded in `spec.request`. To read it, run `kubectl get csr NAME -o
-      jsonpath='{.spec.request}' | base64 -d | openssl req -noout -subject`.
-    - In the subject, CN is the username and O is the group. One request is for the group `admins`.
+    - The requested identity is encoded in `spec.request`. `kubectl describe csr` shows it under Subject.
+    - The Common Name is the username, and the Organization is the group. One request is for the group `admins`.
     - "`kubectl certificate approve new-colleague`, and `kubectl certificate deny for-the-weekend`."
   solution:
     - certificate approve new-colleague
