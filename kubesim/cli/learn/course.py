@@ -143,7 +143,7 @@ def start(
 @click.option(
     "--port",
     type=click.IntRange(1024, 65535),
-    help="The port on 127.0.0.1 [default: the previous port, or a free one].",,
+    help="The port on 127.0.0.1 [default: the previous port, or a free one].",
 )
 @click.option("--untrusted", is_flag=True, help="Reject a course that uses Python or files outside its directory.")
 @click.option("--review", is_flag=True, help="Open the course's last page, which asks missed questions again.")
