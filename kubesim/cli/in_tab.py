@@ -103,4 +103,5 @@ def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Atte
 
 # The entry points of the browser version, which web/page/site/loading.js imports.
 open_tab = partial(tab.open_tab, attempt)
+open_file = tab.open_file
 record_link = tab.record_link

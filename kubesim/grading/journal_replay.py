@@ -8,10 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import NamedTuple
-
-import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.grading.attempts import LOOKS_MAX, WAIT_SECONDS
@@ -20,13 +17,12 @@ from kubesim.lessons.exercise.saved_text import decode_text
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
-from kubesim.serve.browser.journal import Journal, OpeningError, Segment
+from kubesim.serve.browser.journal import Journal, OpeningError
 from kubesim.serve.browser.links import MAIN_FILES, files_id, pack_directory, pack_step
+from kubesim.serve.browser.replay import not_a_download, parse_journal, replay_segments
 from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.sim import NANOSECONDS_PER_SECOND
-from kubesim.sim.simulation import collecting_rarely
 
-DAYS_MAX = 31  # In virtual time.
 OTHER_BUILD = "recorded by another build of kubesim, so the result comes from replaying its commands"
 OTHER_FILES = "recorded with another version of the step's files, so the result comes from replaying its commands"
 EDITED = "the replay's final state differs from the browser's: the download or the exercise has been edited since"
@@ -99,62 +95,33 @@ def _files_in_course(journal: Journal, path: Path, directory: Path | None) -> st
 def decode_journal(content: bytes, name: str) -> Journal:
     """Decodes a journal. Raises OpeningError, whose message refers to the file as `name`."""
     try:
-        journal = msgspec.json.decode(decode_text(content), type=Journal)
-    except (msgspec.MsgspecError, UnicodeError) as error:
-        raise OpeningError(f'{name} is not a file saved by "Download" in the browser version ({error})') from None
-    last_ns = sum(map(last_time_ns, journal.segments))
-    if not journal.segments or last_ns > DAYS_MAX * 86400 * NANOSECONDS_PER_SECOND:
-        raise OpeningError(f"{name} contains no run, or one longer than {DAYS_MAX} days")
-    return journal
-
-
-def last_time_ns(segment: Segment) -> int:
-    """The latest virtual time that a replay of the segment reaches."""
-    return max(0, segment.end_ns, *(each.time_ns for each in segment.inputs), *map(max, segment.skips))
+        return parse_journal(decode_text(content), name)
+    except UnicodeError as error:
+        raise not_a_download(name, error) from None
 
 
 def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:
     """Replays a journal. `exercise_file` overrides the journal's `start`."""
     values = GeneratedValues()
-    adapted = replay_segments(journal, exercise_file, values)
-    if adapted.is_same or not values.has_replaced:
-        return adapted
-    # If the replay generates the same names as the browser, a name that does not exist was a typing error.
-    literal = replay_segments(journal, exercise_file, None)
-    return literal if literal.is_same else adapted
-
-
-def replay_segments(journal: Journal, exercise_file: Path | None, values: GeneratedValues | None) -> ReplayResult:
-    """Replays every segment, each from the final snapshot of the previous one."""
-    shown: list[Object] = []
-    snapshot = None
-    sheet: Object = {}
-    differing = []
-    for segment in journal.segments:
-        with TemporaryDirectory() as folder, collecting_rarely():
-            running = TabCluster(
-                journal.start, Path(folder), shown.append, segment, snapshot, file=exercise_file, values=values
-            )
-            snapshot = running.snapshot()
-            digest = running.digest()
-            if digest != segment.digest:
-                differing.append(segment)
-            terminal = "".join(each.get("out", "") for each in shown)
-            if segment is journal.segments[-1]:
-                sheet = judge(running)
-            running.close()
-            shown[:] = [{"out": terminal}]
+    ended = replay_segments(journal, exercise_file, values, judge)
+    replaced_names = values.names
+    if ended.differing and values.has_replaced:
+        # If the replay generates the same names as the browser, a name that does not exist was a typing error.
+        literal = replay_segments(journal, exercise_file, None, judge)
+        if not literal.differing:
+            ended = literal
+            replaced_names = {}
     has_other_files = _has_other_files(journal, exercise_file)
     return ReplayResult(
         step=journal.start.step,
-        terminal=terminal,
-        sheet=sheet,
+        terminal=ended.last.terminal,
+        sheet=ended.sheet,
         seconds=sum(segment.end_ns for segment in journal.segments) / NANOSECONDS_PER_SECOND,
-        digest=digest,
-        is_same=not differing,
+        digest=ended.digest,
+        is_same=not ended.differing,
         # A segment that differs also changes the snapshot of all later ones.
-        is_other_build=bool(differing) and (has_other_files or differing[0].build != build_id()),
-        replaced_names=values.names if values is not None else {},
+        is_other_build=bool(ended.differing) and (has_other_files or ended.differing[0].build != build_id()),
+        replaced_names=replaced_names,
         has_other_files=has_other_files,
     )
 

@@ -176,6 +176,11 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
     from kubesim.serve.browser.site.steps import check_setup, warn_about_binary_files
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
+    if folder.is_file() and folder.suffix == ".json":
+        raise click.UsageError(
+            f'{folder} is not a directory. If "Download" has saved it, send the file itself: "Open" on the page where '
+            "it was saved restores its cluster, and `kubesim run FILE` prints its terminal"
+        )
     if not any((folder / name).is_file() for name in MAIN_FILES):
         raise click.UsageError(
             f"{folder} is not a directory with an {' or a '.join(MAIN_FILES)}; `kubesim new` creates one"

@@ -88,6 +88,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     is_paused: bool
     checkpoint: Checkpoint | None = None
     initial_state: bytes = b""  # Release 0.3.0 stored this part of the checkpoint, and earlier releases none.
+    terminal: str = ""  # The shell's output so far, if the snapshot comes from the replay of a download.
 
     def to_checkpoint(self) -> Checkpoint:
         """The state outside etcd, as far as it was stored."""

@@ -143,7 +143,7 @@ class Tab:
         self._journal = kept.journal
         if again := self._replay(kept):
             return again
-        self._messages[:] = [{"out": f"{RESTARTED}\r\n"}]
+        self._messages[:] = [{"out": f"{kept.last.terminal}{RESTARTED}\r\n"}]
         self._journal.segments.append(Segment(has_earlier_defaults=False))
         return self._boot(kept.last)
 
@@ -161,6 +161,8 @@ class Tab:
         """Replays the last segment; None if that would take too long, or does not reach the stored state."""
         if kept.last.etcd.revision - (kept.first.etcd.revision if kept.first else 0) > REPLAYED_REVISIONS_MAX:
             return None
+        if kept.first is not None and kept.first.terminal:
+            self._messages.append({"out": kept.first.terminal})
         again = self._boot(kept.first)
         if again.digest() == again.segment.digest and again.workspace.shell.save() == kept.last.shell:
             return again
@@ -250,6 +252,17 @@ def open_tab(command_line: CommandLine, start: str, kept: Any) -> Tab | str:
         return Tab(command_line, msgspec.json.decode(start, type=Start), Path(mkdtemp()), kept.to_bytes())
     except OpeningError as error:
         return str(error)
+
+
+def open_file(start: str, name: str, text: str) -> tuple[bytes, str, str]:
+    """Replays a download for a link (a `Start` as JSON). Returns the state to store, a note, and an error or ""."""
+    from kubesim.serve.browser.opening import open_download  # A cluster starts without it.
+
+    _enable_garbage_collection()
+    try:
+        return *open_download(text, name, msgspec.json.decode(start, type=Start)), ""
+    except OpeningError as error:
+        return b"", "", str(error)
 
 
 def record_link(start: str, progress: Callable[[float], object]) -> tuple[str, str]:
