@@ -1,22 +1,25 @@
 """A terminal that enters queued commands one at a time, for the run button of a lesson's or exercise's text.
 
 Lines that are pasted together are echoed at once, between the output of earlier commands. Here each line waits for
-its prompt instead.
+its prompt instead. The editor's Apply does not wait: it runs beside a command such as `kubectl get --watch`.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections import deque
+from collections.abc import Awaitable, Callable
 
 from kubesim.api.session import STDIN, Frame, Session
-from kubesim.containers.program import Read, Write
+from kubesim.client.client import Ended
+from kubesim.containers.program import OUT, Read, Write
 from kubesim.containers.sockets import ProgramNetwork
 from kubesim.containers.terminal import Terminal
 from kubesim.kubectl.shell.console import Keys
 from kubesim.sim import Mode, SimLoop
 
 COMMANDS = 100  # The session channel for lines to queue. It is not part of Kubernetes' streaming protocols.
+AT_ONCE = 101  # Likewise, for a command that must not wait for the one that is running.
 PAUSE_SECONDS = 0.5  # Between two commands, so that controllers react to the first, as they do for a person who types.
 CLEAR_LINE = b"\x05\x15"
 CONTINUATION_PROMPT = "> "
@@ -40,6 +43,15 @@ class QueueingTerminal(Terminal):
         self._queue.extend(commands.strip().expandtabs().splitlines())
         if was_idle:
             self._enter_next()
+
+    async def run_at_once(self, command: bytes, run_separately: Callable[[str], Awaitable[Ended]]) -> None:
+        """Enters a command at the prompt. If the shell is busy, runs it in another one and prints its output."""
+        if self._is_at_prompt and not self._queue and not self._lines:
+            self.enqueue(command)
+            return
+        line = command.decode(errors="replace").strip()
+        ended = await run_separately(line)
+        await super().write(Write(OUT, f"\n[second shell] {line}\n{ended.stdout}{ended.stderr}\n".encode()))
 
     def clear_queue(self) -> None:
         """Discards the lines that were not entered yet."""

@@ -30,7 +30,7 @@ from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.shell.console import Console, Keys, Main, read_file, write_file
 from kubesim.kubectl.shell.help import KUBECTL_SUGGESTIONS, print_help
 from kubesim.kubectl.shell.localhost import Localhost
-from kubesim.kubectl.shell.queued_commands import COMMANDS, QueueingTerminal
+from kubesim.kubectl.shell.queued_commands import AT_ONCE, COMMANDS, QueueingTerminal
 from kubesim.sim import Tasks
 from kubesim.sim.clock import VIRTUAL_EPOCH
 
@@ -109,7 +109,7 @@ class StudentShell:
     async def attach(self, session: Session, script: str | None = None, *, tty: bool = True) -> int:
         """Serves a terminal until `exit` or a disconnect, or only runs `script` if given. Returns the exit code.
 
-        Keys arrive on STDIN, lines to enter one at a time on COMMANDS, and all output goes to STDOUT.
+        Keys arrive on STDIN, and commands on COMMANDS and AT_ONCE. All output goes to STDOUT.
         """
         keys: Keys = []
         shell = self._new_shell(keys, is_terminal=tty)
@@ -119,7 +119,11 @@ class StudentShell:
         program = _logged_in(shell) if script is None else shell.script(script)
         try:
             async with Tasks("shell") as tasks:
-                tasks.spawn(keyboard.carry(session, terminal), "keyboard")
+
+                def run_at_once(command: bytes) -> None:
+                    tasks.spawn(terminal.run_at_once(command, self.run), "command")
+
+                tasks.spawn(keyboard.carry(session, terminal, run_at_once), "keyboard")
                 return await _to_its_end(terminal, shell.processes.run(program, shell.streams))
         finally:
             session.finish()
@@ -249,11 +253,14 @@ class Keyboard:
         self._complete_others = shell.programs.complete
         shell.programs = shell.programs._replace(complete=self._complete)
 
-    async def carry(self, session: Session, terminal: QueueingTerminal) -> None:
+    async def carry(self, session: Session, terminal: QueueingTerminal, run_at_once: Callable[[bytes], None]) -> None:
         """Forwards keys until the other end disconnects."""
         while (frame := await session.receive()) is not None:
             if frame.channel == COMMANDS:
                 terminal.enqueue(frame.data)
+                continue
+            if frame.channel == AT_ONCE:
+                run_at_once(frame.data)
                 continue
             if INTERRUPT in frame.data:
                 terminal.clear_queue()

@@ -14,7 +14,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.shell import Console
-from kubesim.kubectl.shell.queued_commands import COMMANDS
+from kubesim.kubectl.shell.queued_commands import AT_ONCE, COMMANDS
 from kubesim.kubectl.shell.student import HOME
 from kubesim.serve.browser.generated_values import AdaptingKubectl, GeneratedValues
 from kubesim.serve.browser.journal import Attempt
@@ -85,7 +85,7 @@ class Workspace:
         if path == "keys":
             self._keyboard.send(STDIN, body["text"].encode())
         elif path == "run":
-            self._keyboard.send(COMMANDS, body["text"].encode())
+            self._keyboard.send(AT_ONCE if body.get("atOnce") else COMMANDS, body["text"].encode())
         elif path == "write":
             self.shell.write(body["path"], self._adapted(body["text"], self.text_of(body["path"]) or ""))
         elif path == "edited" and self._editor.file is not None:

@@ -2,6 +2,7 @@
 
     POST terminal {"keys", "after", "shell"}    sends keys; returns the `text` since `after`, and a `file` to edit
     POST terminal {"run", …}                    also queues commands, which are entered one at a time
+    POST terminal {"atOnce", …}                 also runs commands, in a second shell if the first is busy
     POST terminal/edited {"text"}               closes the editor; null discards
     POST terminal/files {}                      the `paths` in the home directory
     POST terminal/read {"path"}                 the `text` of a file, or null
@@ -89,7 +90,12 @@ class PageTerminal:
         after = body.get("after") if body.get("shell") == self._name else 0
         if not isinstance(keys, str) or not isinstance(after, int):
             raise BadRequestError('"keys" must be a string, and "after" must be the "next" of the last response')
-        for channel, sent in ((STDIN, keys), (queued_commands.COMMANDS, str(body.get("run") or ""))):
+        inputs = {
+            STDIN: keys,
+            queued_commands.COMMANDS: str(body.get("run") or ""),
+            queued_commands.AT_ONCE: str(body.get("atOnce") or ""),
+        }
+        for channel, sent in inputs.items():
             if sent:
                 if self._keyboard.incoming.is_closed:  # After `exit`.
                     self._log_in()

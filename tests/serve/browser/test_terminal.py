@@ -56,3 +56,18 @@ def test_compose_reads_the_hidden_files_of_a_subdirectory(visit: Visit) -> None:
 
 def test_why_gives_the_overview_of_all_namespaces(visit: Visit) -> None:
     assert visit().type("kubesim why -A").startswith("No failure was found in the cluster")
+
+
+def test_apply_runs_beside_a_watch_and_otherwise_at_the_prompt(visit: Visit) -> None:
+    page = visit()
+    page.type("kubectl run web --image=nginx --dry-run=client -o yaml > pod.yaml")
+    page.ask("keys", text="kubectl get pods -w\r")
+    page.ask("run", text="kubectl apply -f ~/pod.yaml", atOnce=True)
+    page.wait(10)
+    assert "[second shell] kubectl apply -f ~/pod.yaml\npod/web created\n" in page.screen
+    assert "Running" in page.screen
+    assert visit(kept=page.tab.kept()).screen == page.screen
+    page.ask("keys", text="\x03")
+    page.ask("run", text="kubectl apply -f ~/pod.yaml", atOnce=True)
+    page.wait(1)
+    assert "$ kubectl apply -f ~/pod.yaml\npod/web " in page.screen
