@@ -336,12 +336,14 @@ def command(shell: Shell, words: Sequence[str]) -> Program:
 
 
 def exec_(shell: Shell, words: Sequence[str]) -> Program:
-    """Replaces the shell with a program. The shell exits even if the program is not found."""
+    """Replaces the shell with a program. Only an interactive bash continues if the program is not found."""
     words = options_of(words, "", leading=True).words
     if not words:
         return 0
     if shell.programs.find(shell, words[0]) is None:
         yield shell.complaint(f"exec: {words[0]}: not found")
+        if shell.is_bash and shell.is_interactive:
+            return NOT_FOUND
         raise Exit(NOT_FOUND)
     raise Exit((yield from shell.run_words(words, is_last=True)))
 

@@ -18,6 +18,7 @@ def read_commands(shell: Shell, prompt: bool) -> Program:
     """Reads lines and runs them until there are no more."""
     pending = ""
     shell.line = int(not prompt)
+    shell.is_interactive = prompt
     while True:
         try:
             line = yield from (_typed(shell, "> " if pending else shell.prompt()) if prompt else shell.read_line())

@@ -117,6 +117,7 @@ class Shell(Variables):
         self.traps: dict[str, str] = {}
         self.jobs: list[Job] = []
         self.history: list[str] = []  # The command history of an interactive shell.
+        self.is_interactive = False  # Whether it reads its commands at a prompt.
         self.is_last = False  # Whether the program that is started is the last one of the script.
         self._successor: Shell | None = None  # The shell that its last command has started in its place.
         self._depth = 0
@@ -397,6 +398,7 @@ class Shell(Variables):
         child.output = child.output_of_script
         child.variables, child.exported = dict(self.variables), dict(self.exported)
         child.arrays = dict(self.arrays)
+        child.is_interactive = False
         child._depth += 1
         child.options, child.functions, child.aliases = dict(self.options), dict(self.functions), dict(self.aliases)
         child.traps, child.jobs, child.arguments, child.hidden = {}, [], self.arguments, {}

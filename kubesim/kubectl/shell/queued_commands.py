@@ -12,9 +12,10 @@ from collections.abc import Awaitable, Callable
 
 from kubesim.api.session import STDIN, Frame, Session
 from kubesim.client.client import Ended
-from kubesim.containers.program import OUT, Read, Write
+from kubesim.containers.program import ERR, OUT, Effect, Read, Write
 from kubesim.containers.sockets import ProgramNetwork
 from kubesim.containers.terminal import Terminal
+from kubesim.kubectl.shell.bash import describe_error
 from kubesim.kubectl.shell.console import Keys
 from kubesim.sim import Mode, SimLoop
 
@@ -66,6 +67,17 @@ class QueueingTerminal(Terminal):
             return await super().read(effect)
         finally:
             self._is_at_prompt = False
+
+    async def wait(self, effect: Effect) -> bytes | None:
+        """An error in kubesim, such as during a connection, interrupts the command instead of ending the shell."""
+        try:
+            return await super().wait(effect)
+        except Exception as error:
+            if not self._tty:
+                raise
+            await self.write(Write(ERR, f"kubesim: {describe_error(error)}\n".encode()))
+            self._interrupted = True
+            return None
 
     async def write(self, effect: Write) -> None:
         """Sends output, which may be the prompt of a remote shell."""

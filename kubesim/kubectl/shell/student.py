@@ -20,13 +20,14 @@ from kubesim.api.yaml_writer import to_yaml
 from kubesim.client.client import Ended
 from kubesim.containers.environment import ContainerEnvironment, File
 from kubesim.containers.program import ERR, KEPT_BYTES, OUT, Program, Write
-from kubesim.containers.shell import Interpreter, processes
+from kubesim.containers.shell import processes
 from kubesim.containers.shell.files import Files, absolute_from, is_link
 from kubesim.containers.shell.interactive import read_commands
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.sockets import ProgramNetwork
 from kubesim.containers.terminal import INTERRUPT, Runner
 from kubesim.kubectl import Kubectl, KubectlError
+from kubesim.kubectl.shell.bash import Bash
 from kubesim.kubectl.shell.console import Console, Keys, Main, read_file, write_file
 from kubesim.kubectl.shell.help import KUBECTL_SUGGESTIONS, print_help
 from kubesim.kubectl.shell.localhost import Localhost
@@ -225,15 +226,6 @@ class StudentShell:
             yield folder + name + "/" * is_folder, file
             if is_folder:
                 yield from self._walk(f"{folder}{name}/")
-
-
-class Bash(Interpreter):
-    """The shell of a Linux workstation: it has no image, and its tools use GNU messages and exit codes."""
-
-    @property
-    def base(self) -> str:
-        """The base system whose tools the shell provides."""
-        return "debian"
 
 
 class Keyboard:

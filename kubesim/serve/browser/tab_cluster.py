@@ -27,6 +27,7 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.cluster.earlier_rules import use_earlier_rules
 from kubesim.defaults import EARLIER_DEFAULTS, STORAGE_ADDONS, STORAGE_CLASS, STORAGE_PROVISIONER
 from kubesim.etcd.balancer import current_state, load_state
+from kubesim.kubectl.shell.bash import describe_error
 from kubesim.lessons.course import LIBRARY
 from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.load import load_scenario
@@ -34,7 +35,7 @@ from kubesim.lessons.scenario.nodes import node_names
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Input, OpeningError, Segment, Snapshot, Start
 from kubesim.serve.browser.links import published_consent, unpack
-from kubesim.serve.browser.terminal import Post, Workspace, describe_error
+from kubesim.serve.browser.terminal import Post, Workspace
 from kubesim.serve.checkpoint.restart import Restart, take_checkpoint
 from kubesim.serve.control.saved_nodes import save_nodes_on_change
 from kubesim.serve.control.scenario_player import seconds_to_reach

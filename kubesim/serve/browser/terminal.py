@@ -14,6 +14,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.shell import Console
+from kubesim.kubectl.shell.bash import describe_error
 from kubesim.kubectl.shell.queued_commands import AT_ONCE, COMMANDS
 from kubesim.kubectl.shell.student import HOME
 from kubesim.serve.browser.generated_values import AdaptingKubectl, GeneratedValues
@@ -159,10 +160,3 @@ class Workspace:
         files = {f"{HOME}/{path}": text for path in paths if (text := self.text_of(path)) is not None}
         self._attempts.append(self.command_line(words, answers, files, console.absolute("."), self.columns))
         return self._attempts[-1]
-
-
-def describe_error(error: BaseException | None) -> str:
-    """The message for an unhandled exception."""
-    if isinstance(error, ModuleNotFoundError):
-        return f"this needs the package {error.name}, which the browser version does not have; install kubesim"
-    return f"this is a bug in kubesim: {type(error).__name__}: {error}"
