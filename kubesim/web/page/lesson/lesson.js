@@ -33,10 +33,6 @@ export class Lesson {
     $("stop-back").onclick = () => this.back();
     $("stop-replay").onclick = () => this.go(this.index, true);
     $("stop-next").onclick = () => (this.#mustAnswer ? this.next() : this.#continue());
-    // After a click with the mouse, the space bar still means Next.
-    for (const id of ["stop-back", "stop-replay"]) {
-      $(id).addEventListener("click", ({ detail }) => detail && $("stop-next").focus());
-    }
   }
 
   get stop() {

@@ -3,6 +3,7 @@
 // The browser version, `kubesim course open` and `kubesim dashboard` differ only in their Connection.
 
 import { $, make } from "../shared/dom.js";
+import { passSpaceTo } from "../shared/keys.js";
 import { Editor } from "./editor.js";
 import { showExercise } from "./exercise.js";
 import { entitle, frame, hideTerminal, offer, read, reveal, shownPanel } from "./panels.js";
@@ -62,6 +63,7 @@ export class Workspace {
       frame(addressOf(`dashboard.html#${fragment}`), "Figure of the cluster")
     );
     shareQuestions(figure);
+    passSpaceTo(figure);
     this.terminal.begin();
     if (started) await whileStarting(started);
     this.#editor.begin();
