@@ -82,6 +82,45 @@ test("a Pod in two EndpointSlices counts once", () => {
   assert.match(header(SERVICE, serviceWith({}, [POD], [POD])), /1 ready/);
 });
 
+/** A Deployment and a Service with a Pod on each node, of which those in `off` are powered off. @param {string[]} nodes @param {string[]} off */
+function workloadOn(nodes, off) {
+  const pods = nodes.map((node) => `Pod default/web-${node}`);
+  const ownerReferences = [{ kind: "Deployment", name: "web", uid: "1" }];
+  const counts = { spec: { replicas: nodes.length }, status: { readyReplicas: nodes.length } };
+  const { changes, shown } = serviceWith({}, pods);
+  changes.push(created("Deployment default/web", { metadata: { uid: "1" }, ...counts }));
+  changes.push(created("Deployment default/other", { metadata: { uid: "2" }, ...counts }));
+  nodes.forEach((node, index) => {
+    changes.push(created(pods[index], { metadata: { ownerReferences } }));
+    const sign = off.includes(node) ? "believed" : "running";
+    Object.assign(shown, { [pods[index]]: { type: "Pod", node: `Node ${node}`, sign } });
+  });
+  return { changes, shown };
+}
+
+test("a count that includes Pods on a node that is powered off says so", () => {
+  const web = "Deployment default/web";
+  assert.match(header(web, workloadOn(["a"], ["a"])), /1 of 1 Pod still shows as ready, but a is powered off$/);
+  const data = () => workloadOn(["a", "b", "c"], ["a", "b"]);
+  assert.match(header(web, data()), /3 of 3 Pods still show as ready, but a and b are powered off$/);
+  assert.match(header(SERVICE, data()), /3 endpoints still show as ready, but a and b are powered off$/);
+  assert.match(header("Deployment default/other", data()), /3 of 3 Pods ready$/);
+});
+
+test("a tab says that the cluster is stopped, and loads its answer when it runs again", async ({ mock }) => {
+  const fetch = mock.method(globalThis, "fetch", () => Promise.reject(new TypeError("Failed to fetch")));
+  const loader = new Loader();
+  const shown = async () => {
+    loader.element.replaceChildren();
+    while (!loader.element.textContent) await wait(10);
+    return loader.element.textContent;
+  };
+  loader.request({ subject: "present" }, async () => [await ask("do/why", {})]);
+  assert.equal(await shown(), "The cluster is not running.");
+  fetch.mock.mockImplementation(async () => Response.json("answer"));
+  assert.equal(await shown(), "answer");
+});
+
 test("an endpoint that is only an address is not a Pod", () => {
   assert.match(related(SERVICE, serviceWith({}, [POD])), /web-0/);
   assert.equal(related(SERVICE, serviceWith({}, ["10.0.0.1"])), "");

@@ -30,19 +30,22 @@ function update(entries, updates) {
   }
 }
 
+/** A Pod's entry with the colour that the figure gives it. @param {any} pod @param {boolean} hasRows */
+export const asDrawn = (pod, hasRows) => (pod && hasRows ? { ...pod, colour: pod.revisionColour } : pod);
+
 /** Collects the entries of the overview by their type. @param {Map<string, any>} entries */
 function overviewOf(entries) {
   const types = Map.groupBy(entries, ([, entry]) => entry.type);
   const all = (/** @type {string} */ type) => new Map(types.get(type));
-  const { ready = 0, wanted = 0, off, hasRows } = entries.get("Cluster") ?? {};
+  const { ready = 0, wanted = 0, off, hasRows = false } = entries.get("Cluster") ?? {};
   const allPods = all("Pod");
-  if (hasRows) for (const [key, pod] of allPods) allPods.set(key, { ...pod, colour: pod.revisionColour });
+  if (hasRows) for (const [key, pod] of allPods) allPods.set(key, asDrawn(pod, hasRows));
   const pods = new Map([...allPods].filter(([key]) => !key.startsWith("Pod kube-")));
   /** @type {Map<string, string[]>} */
   const services = new Map([...all("Service").keys()].map((key) => [key, []]));
   for (const slice of all("Slice").values()) services.get(slice.service)?.push(...slice.pods);
   for (const [key, endpoints] of services) services.set(key, [...new Set(endpoints)]); // Slices can overlap.
-  return { entries, off: new Set(off), nodes: all("Node"), allPods, pods, services, ready, wanted };
+  return { entries, off: new Set(off), nodes: all("Node"), allPods, pods, services, ready, wanted, hasRows };
 }
 
 /**

@@ -87,6 +87,7 @@
  * @property {Map<string, string[]>} services
  * @property {number} ready
  * @property {number} wanted
+ * @property {boolean} hasRows The figure has a row for each workload, and a colour means only a revision.
  */
 
 /**

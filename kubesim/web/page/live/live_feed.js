@@ -11,7 +11,13 @@ import { ask, follow } from "./server.js";
 const RETRY_MILLISECONDS = 1000;
 const ROWS_MAX = 4000; // After so many changes or details, the page loads what the cluster still remembers.
 const REBUILD_SHARE = 0.2; // Of the browser's time, however much happens.
-const NOT_RUNNING = "The cluster is not running. This page reconnects when it starts.";
+
+/** Why the page has no cluster, and what to do. It cannot tell a stopped cluster from a deleted one. @param {Error} error @param {string} path The page's. */
+export function connectionProblem({ name, message }, path) {
+  if (name !== "TypeError") return `This page has expired. ${message}`;
+  if (path.startsWith("/cluster/")) return `${message} Reload this page, while kubesim course open is running.`;
+  return `${message} If it was only stopped, this page reconnects when it starts. If it was deleted, run kubesim dashboard again.`;
+}
 
 /** @typedef {{isPaused: boolean, speed: number, seconds: number, heartbeats?: Record<string, number>}} Clock */
 
@@ -101,7 +107,7 @@ export class LiveFeed {
   async #load() {
     const data = await ask("cluster").catch((/** @type {Error} */ error) => {
       this.setClock({ isPaused: true });
-      this.#handlers.onConnection(error.name === "TypeError" ? NOT_RUNNING : `This page has expired. ${error.message}`);
+      this.#handlers.onConnection(connectionProblem(error, location.pathname));
     });
     try {
       if (data) this.#begin(data);

@@ -6,7 +6,9 @@ export const preview = undefined;
 
 // The cluster's answer: an object, or a Blob for a file. TypeError: no cluster answers; any other error: it refuses.
 export async function ask(path, body) {
-  const response = await fetch(path, body && { method: "POST", body: JSON.stringify(body) });
+  const response = await fetch(path, body && { method: "POST", body: JSON.stringify(body) }).catch(() => {
+    throw new TypeError("The cluster is not running.");
+  });
   const isJson = response.headers.get("Content-Type")?.startsWith("application/json");
   if (!response.ok && !isJson) throw new Error(await response.text());
   if (!response.ok) throw new Error((await response.json()).message ?? response.statusText);

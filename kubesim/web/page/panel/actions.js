@@ -197,8 +197,7 @@ export class Actions {
     try {
       finish(await this.#ask("do/act", { key: this.#key, name }));
     } catch (error) {
-      const text = error instanceof TypeError ? "The cluster is not running." : /** @type {Error} */ (error).message;
-      finish({ command, text, isFailed: true });
+      finish({ command, text: /** @type {Error} */ (error).message, isFailed: true });
     }
     this.#running.delete(command);
     this.#load();

@@ -2,6 +2,7 @@
 // Shows the command of an action, and its result once it has run. A preview never changes the height.
 
 import { make, mark } from "../shared/dom.js";
+import { unbrokenWords } from "../shared/prose.js";
 
 /** @typedef {{at: string, text: string, details: string[]}} Hop */
 /** @typedef {{command: string, text: string, isFailed?: boolean, hops?: Hop[]}} Result */
@@ -101,11 +102,6 @@ export class CommandView {
       this.#copy.textContent = "Ctrl+C";
     }
   }
-}
-
-/** A line must not break at a hyphen of a name or an option. @param {string} command */
-function unbrokenWords(command) {
-  return command.split(/( )/).map((part) => (part.includes("-") ? make("span", {}, part) : part));
 }
 
 /** @param {Hop[]} hops */

@@ -9,8 +9,10 @@ import { make, mark } from "../shared/dom.js";
 import { clock } from "../shared/words.js";
 import { COMPONENTS } from "./components.js";
 import { partsOf, podSymbol } from "./links.js";
+import { ownersOf } from "./related.js";
 
 const SCALED_KINDS = ["Deployment", "ReplicaSet", "ReplicationController", "StatefulSet"];
+const NODE_NAMES_MAX = 2;
 
 /** @typedef {{text: string, sign?: string}} State `sign` is the name of a mark. */
 
@@ -36,6 +38,38 @@ const readiness = (ready = 0, desired = 0) => ({
   text: `${ready} of ${desired} ${desired === 1 ? "Pod" : "Pods"} ready`,
 });
 
+/** The Pods that still show as Ready on a node that is powered off. @param {Map<string, any>} pods */
+const stalePods = (pods) => [...pods].filter(([, pod]) => pod.sign === "believed");
+
+/**
+ * Qualifies a count of ready Pods or endpoints that includes such Pods.
+ * @param {State} state Its text has the word "ready". @param {number} ready @param {[string, any][]} stale @returns {State}
+ */
+function withStale(state, ready, stale) {
+  if (!ready || !stale.length) return state;
+  const nodes = [...new Set(stale.map(([, pod]) => partsOf(pod.node).name))];
+  const names = nodes.length > NODE_NAMES_MAX ? `${nodes.length} nodes` : nodes.sort().join(" and ");
+  const counted = `${state.text.replace(" ready", "")} still ${ready === 1 ? "shows" : "show"} as ready`;
+  return {
+    sign: stale.length < ready ? "waiting" : "failed",
+    text: `${counted}, but ${names} ${nodes.length === 1 ? "is" : "are"} powered off`,
+  };
+}
+
+/** @param {string} key @param {Picture} picture */
+function workloadState(key, picture, ready = 0, desired = 0) {
+  const stale = stalePods(picture.allPods).filter(([pod]) => ownersOf(pod, picture).includes(key));
+  return withStale(readiness(ready, desired), ready, stale);
+}
+
+/** @param {string[]} endpoints @param {Picture} picture */
+function serviceState(endpoints, { allPods }) {
+  const count = endpoints.length;
+  const state = { sign: "running", text: `${count} ready ${count === 1 ? "endpoint" : "endpoints"}` };
+  const stale = stalePods(allPods).filter(([pod]) => endpoints.includes(pod));
+  return withStale(state, count, stale);
+}
+
 /** @param {{conditions?: {type: string, status: string}[], active?: number}} status @returns {State} */
 function jobState({ conditions = [], active = 0 }) {
   const has = (/** @type {string} */ type) => conditions.some((each) => each.type === type && each.status === "True");
@@ -53,15 +87,15 @@ export function stateOf(key, picture) {
   if (pod?.sign === "believed") return { text: `still shows as Ready, but ${partsOf(pod.node).name} is powered off` };
   if (pod) return { text: [pod.caption, pod.node && `on ${partsOf(pod.node).name}`].filter(Boolean).join(", ") };
   if (object.metadata.deletionTimestamp) return { sign: "ending", text: "Terminating" };
-  const endpoints = picture.services.get(key)?.length;
-  if (endpoints) return { sign: "running", text: `${endpoints} ready ${endpoints === 1 ? "endpoint" : "endpoints"}` };
+  const endpoints = picture.services.get(key);
+  if (endpoints?.length) return serviceState(endpoints, picture);
   const selectsPods = object.spec?.selector && object.spec.type !== "ExternalName";
-  if (endpoints === 0 && selectsPods) return { sign: "failed", text: "no ready endpoints" };
+  if (endpoints && selectsPods) return { sign: "failed", text: "no ready endpoints" };
   const { kind } = partsOf(key);
   const { spec, status = {} } = object;
   if (kind === "Job") return jobState(status);
-  if (kind === "DaemonSet") return readiness(status.numberReady, status.desiredNumberScheduled);
-  if (SCALED_KINDS.includes(kind)) return readiness(status.readyReplicas, spec?.replicas ?? 1);
+  if (kind === "DaemonSet") return workloadState(key, picture, status.numberReady, status.desiredNumberScheduled);
+  if (SCALED_KINDS.includes(kind)) return workloadState(key, picture, status.readyReplicas, spec?.replicas ?? 1);
   return { text: String(status.phase ?? "") };
 }
 
@@ -79,7 +113,8 @@ function componentState(name, picture) {
 function describe({ key, run, picture }) {
   const { kind, name, namespace } = partsOf(key);
   if (kind === "cluster") {
-    const text = picture.wanted ? readiness(picture.ready, picture.wanted).text : "";
+    const { ready, wanted, pods } = picture;
+    const text = wanted ? withStale(readiness(ready, wanted), ready, stalePods(pods)).text : "";
     return { title: ["Cluster"], state: { text } };
   }
   if (kind === "component") {

@@ -1,13 +1,14 @@
 // @ts-check
 // The tab "History": what has happened to an object and what caused it, and who wrote which field.
 
-/** @import { Beat, Change } from "../details/types.js" */
+/** @import { Change } from "../details/types.js" */
 /** @import { Context } from "./panel_types.js" */
 
 import { writtenFields } from "../details/objects.js";
 import { note, redraw } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 import { clock, span } from "../shared/words.js";
+import { Causes } from "./causes.js";
 import { hasHappened, lineButton } from "./narration_tab.js";
 import { podChanges, podDisruptions } from "./pod_disruptions.js";
 
@@ -15,17 +16,6 @@ const LINES_MAX = 60;
 const WRITES_MAX = 40;
 const FIELDS_MAX = 6;
 const NO_FIELDS = "The changed fields are not shown, such as timestamps or the values of a Secret.";
-
-/** The causes of a line. Of a line about several Pods, only the selected one is followed. @param {any} line @param {Context} context @returns {Beat[]} */
-function causesOf(line, context) {
-  const { key, run } = context;
-  const reasons = [...line.reasons].filter((revision) => run.writeOf(revision, line.t)?.key === key);
-  const isShared = line.objects.length > 1 && line.objects.includes(key);
-  const own = { ...line, objects: [key], reasons: reasons.length ? reasons : line.reasons };
-  const beat = run.causeOf(isShared ? own : line);
-  if (!beat) return [];
-  return [beat, ...causesOf(beat.lines.find((each) => each.objects.includes(key)) ?? beat.line, context)];
-}
 
 /** Names a workload's Pods in a line that is also about other Pods. @param {any} line @param {Map<string, string>} pods */
 function ownPods({ objects }, pods) {
@@ -42,17 +32,19 @@ export function threadOf(context, count) {
   const lines = [...run.lifeOf(key).filter(isPast), ...podDisruptions(run, key, picture.turn, isPast)];
   lines.sort((a, b) => a.number - b.number);
   const own = new Set(lines.slice(-count));
-  const found = new Set([...own].flatMap((line) => [...causesOf(line, context), run.beats[line.beat]]));
-  const beats = [...found].sort((a, b) => a.number - b.number);
-  const items = beats.flatMap((beat, number) => {
-    const line = beat.lines.find((each) => own.has(each)) ?? beat.line;
-    const pause = number ? beat.t - beats[number - 1].t : 0;
+  const causes = new Causes(run);
+  const subjectOf = (/** @type {any} */ { objects }) => [key, ...pods.keys()].find((each) => objects.includes(each));
+  const found = [...own, ...[...own].flatMap((line) => causes.of(line, subjectOf(line) ?? key))];
+  const firstOfBeats = [...Map.groupBy(found, (line) => line.beat).values()].map(([first]) => first);
+  const shown = firstOfBeats.sort((a, b) => a.beat - b.beat);
+  const items = shown.flatMap((line, number) => {
+    const pause = number ? run.beats[line.beat].t - run.beats[shown[number - 1].beat].t : 0;
     return [
       pause >= 1 ? make("li", { class: "gap" }, note(`${span(pause)} later`)) : "",
       make(
         "li",
         { class: own.has(line) ? "own" : "cause" },
-        lineButton(line, context, !own.has(line)),
+        lineButton(line, context, !own.has(line) && !line.objects.length),
         ownPods(line, pods),
       ),
     ];

@@ -16,12 +16,6 @@ const REFRESH_SECONDS = 5; // Ages and Events change without a change of the pic
 /** The moment as the fields of a request. The present has none. @param {Context} context */
 export const positionOf = ({ run, moment, isPresent }) => (isPresent ? {} : run.figurePosition(moment));
 
-/** A TypeError is a failed connection. Any other error is the cluster's answer. @param {Error} error */
-function describeError(error) {
-  if (error instanceof TypeError) return `This cannot be loaded: ${error.message}`;
-  return error.message.charAt(0).toUpperCase() + error.message.slice(1);
-}
-
 /** @typedef {{subject: string, state?: string, version?: string}} Topic */
 /** @typedef {Topic & {load: () => Promise<Child[]>}} Request */
 
@@ -73,13 +67,19 @@ export class Loader {
     this.#timer = setTimeout(() => this.#load(), Math.max(0, this.#loadedAt + this.#pause() - performance.now()));
   }
 
+  /** A TypeError is a failed connection, so the request is sent again. @param {Request} request @param {Error} error */
+  #fail(request, error) {
+    if (error instanceof TypeError && this.#wanted === request) this.#wanted = { ...request };
+    return [note(error.message.charAt(0).toUpperCase() + error.message.slice(1))];
+  }
+
   async #load() {
     const request = this.#wanted;
     if (!request || !this.element.isConnected) return;
     const began = performance.now();
     this.#sent = request;
     this.#isLoading = true;
-    const children = await request.load().catch((error) => [note(describeError(error))]);
+    const children = await request.load().catch((error) => this.#fail(request, error));
     this.#isLoading = false;
     this.#loadedAt = performance.now();
     const duration = this.#loadedAt - began;

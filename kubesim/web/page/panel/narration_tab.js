@@ -3,6 +3,7 @@
 
 /** @import { Context } from "./panel_types.js" */
 
+import { asDrawn } from "../details/history.js";
 import { textOfLine } from "../details/run.js";
 import { note } from "../details/widgets.js";
 import { make, mark } from "../shared/dom.js";
@@ -29,10 +30,11 @@ const origin = ({ actor, because }, time) =>
   note(make("time", {}, time), ` ${actor}`, ...unbroken(because ? ` ← ${because}` : ""));
 
 /** A line as a button that goes to its moment. @param {any} line @param {Context} context */
-export function lineButton(line, { run, seekLine }, countsSimilar = true) {
+export function lineButton(line, { run, picture, seekLine }, countsSimilar = true) {
   const more = run.beats[line.beat].lines.length - 1;
   const addition = countsSimilar && more ? `, and ${more} more` : "";
-  const symbolOf = (/** @type {string} */ key) => podEntrySymbol(run.history.lastEntry(key, run.beats[line.beat].last));
+  const symbolOf = (/** @type {string} */ key) =>
+    podEntrySymbol(asDrawn(run.history.lastEntry(key, run.beats[line.beat].last), picture.hasRows));
   const pods = [...line.objects].filter((key) => key.startsWith("Pod "));
   const symbols = pods.length <= SYMBOLS_MAX && pods[0] === line.objects[0] ? pods.map(symbolOf) : [];
   const words = textOfLine(line);
@@ -89,7 +91,8 @@ export class NarrationTab {
 
   /** An unchanged line keeps its element. @param {number} index @param {any} line @param {Context} context */
   #itemAt(index, line, context) {
-    const signature = [line.number, line.seconds, line.text, context.run.beats[line.beat].lines.length].join();
+    const { run, picture } = context;
+    const signature = [line.number, line.seconds, line.text, run.beats[line.beat].lines.length, picture.hasRows].join();
     const old = this.#rows[index];
     if (old?.signature === signature) return old.item;
     const item = lineItem(line, context);

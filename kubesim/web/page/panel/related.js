@@ -21,7 +21,7 @@ function directOwners(key, { objects }) {
 }
 
 /** The chain of owners, the topmost first. @param {string} key @param {Picture} picture */
-function ownersOf(key, picture) {
+export function ownersOf(key, picture) {
   /** @type {string[]} */
   const owners = [];
   for (let [next] = directOwners(key, picture); next && !owners.includes(next); [next] = directOwners(next, picture)) {

@@ -34,8 +34,9 @@ function proseElement(node) {
     : element;
 }
 
-/** A line break inside a word would look like a space. @param {string} part A word, or the space between two. */
-const unbrokenWord = (part) => (part.trim() ? make("span", { class: "word" }, ...whole(part)) : part);
+/** A line break inside a word of a command would look like a space. @param {string} command */
+export const unbrokenWords = (command) =>
+  command.split(/(\S+)/).map((part) => (part.trim() ? make("span", { class: "word" }, ...whole(part)) : part));
 
 /**
  * A page with a terminal listens for clicks on `data-command`.
@@ -43,7 +44,7 @@ const unbrokenWord = (part) => (part.trim() ? make("span", { class: "word" }, ..
  * @param {boolean} isCommand
  */
 function codeBlock(text, isCommand) {
-  const code = make("code", {}, ...text.split(/(\S+)/).map(unbrokenWord));
+  const code = make("code", {}, ...unbrokenWords(text));
   if (!isCommand) return make("pre", {}, code);
   const unfoldObservation = () => {
     const next = block.nextElementSibling;
