@@ -19,7 +19,7 @@ from kubesim.presentation.figures.cluster_state import ClusterState, PodView, Vi
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.write_labels import label_of
-from kubesim.presentation.picture.entries import owner_of
+from kubesim.presentation.picture.entries import owner_of, short
 from kubesim.presentation.picture.pods import state_of
 from kubesim.presentation.picture.revisions import revision_number
 from kubesim.sim import DecisionRecord
@@ -64,6 +64,7 @@ class ControlLoop(View, frozen=True):
     owner: Owner | None = None
     shows_owner: bool = False  # A lesson leaves it out unless one of its stops highlights it.
     is_refused: bool = False  # The ReplicaSet reports that its Pods cannot be created or deleted.
+    workload: str = ""  # `Deployment web`, or a ReplicaSet without an owner.
 
 
 class ControlLoopFigure(Figure):
@@ -155,6 +156,7 @@ class ControlLoopFigure(Figure):
         stored = owned_by(key, cluster.all("Pod"))
         cached = owned_by(key, self._pods.objects)
         owner = self._owner(key)
+        workload = cluster.workload_of(key)
         unready = [each for each, pod in stored.items() if state_of(pod)[0] != "ready"]
         places = self._places.assign(list(stored | cached), [*focus.objects, *unready])
         is_at_rest = stored.keys() == cached.keys() and len(stored) == replicas_of(cluster.get(key))
@@ -175,6 +177,7 @@ class ControlLoopFigure(Figure):
             owner,
             owner is not None and (focus.is_live or owner.key in self.highlighted(focus)),
             not focus.is_asking and condition(cluster.get(key) or {}, "ReplicaFailure").get("status") == "True",
+            f"{kind_of(workload)} {short(workload)}" if workload else "",
         )
 
     def _owner(self, replica_set: str) -> Owner | None:

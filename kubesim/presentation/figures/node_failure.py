@@ -287,7 +287,7 @@ class NodeFailureFigure(Figure):
         for key, pod in (pods | cluster.all("Pod")).items():
             by_node.setdefault(node_of(pod), []).append(cluster.pod_view(key))
         unscheduled = [each for each in by_node.get("", []) if each.key in pods]  # They are drawn in its card.
-        shown, others = self._selection.choose([*focus.objects, self._failed_node()])
+        shown, others = self._selection.choose([*focus.objects, self._failed_node()], is_sorted=focus.is_live)
         columns = [self._column(key, by_node.get(key, []), focus) for key in shown]
         outage = self._outage
         if outage is not None and any(each.toleration for each in columns if each.key == outage.node):

@@ -9,7 +9,7 @@ from kubesim.api.conditions import condition
 from kubesim.phrases import pluralize
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, node_of
 from kubesim.presentation.figures.figure import Places
-from kubesim.presentation.picture.entries import short
+from kubesim.presentation.picture.entries import by_number, short
 
 STATUS_WORDS = {"True": "Ready", "False": "NotReady"}
 RUNNING = "running"
@@ -48,20 +48,34 @@ class NodeSelection:
         self._capacity = capacity
         self._places = Places(capacity - 1)
 
-    def choose(self, objects: Sequence[str], busy: Sequence[str] = ()) -> tuple[list[str], list[str]]:
-        """Returns the nodes to show, and the lines of the summary of all others. `busy` ones precede the rest."""
+    def choose(
+        self, objects: Sequence[str], busy: Sequence[str] = (), *, is_sorted: bool = False
+    ) -> tuple[list[str], list[str]]:
+        """Returns the nodes to show, and the lines of the summary of all others. `busy` ones precede the rest.
+
+        Unless `is_sorted`, a node keeps its place when another one is replaced.
+        """
         cluster = self._cluster
         keys = cluster.node_keys()
         if len(keys) <= self._capacity:
             return keys, []
         named = [node_of(pod) if key.startswith("Pod ") and (pod := cluster.get(key)) else key for key in objects]
-        statuses = {key: status_of(cluster, key) for key in keys}
-        unhealthy = [key for key in keys if statuses[key] != "Ready" or machine_state(cluster, key) != RUNNING]
+        statuses = {key: _summary_state(cluster, key) for key in keys}
+        unhealthy = [key for key in keys if statuses[key] != "Ready"]
         shown = list(filter(None, self._places.assign(keys, [*named, *unhealthy, *busy])))
+        if is_sorted:
+            shown.sort(key=by_number)
         others = {key: status for key, status in statuses.items() if key not in shown}
         pods = sum(node_of(pod) in others for pod in cluster.all("Pod").values())
         counts = [f"{count} {status}" for status, count in sorted(Counter(others.values()).items())]
         return shown, [f"+{pluralize(len(others), 'node')}", *counts, pluralize(pods, "Pod")]
+
+
+def _summary_state(cluster: ClusterState, key: str) -> str:
+    """A failed node is not counted as Ready, even if the API still shows it so."""
+    status = status_of(cluster, key)
+    machine = machine_state(cluster, key)
+    return machine if status == "Ready" and machine != RUNNING else status
 
 
 class PodPlaces:

@@ -21,7 +21,7 @@ from kubesim.presentation.figures.cluster_state import ClusterState, PodView, Vi
 from kubesim.presentation.figures.control_loop import replicas_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.traffic_rows import TrafficRow, TrafficRows
-from kubesim.presentation.picture.entries import owner_of
+from kubesim.presentation.picture.entries import owner_of, short
 from kubesim.presentation.picture.pods import state_of
 from kubesim.presentation.picture.revisions import revision_number
 
@@ -74,6 +74,7 @@ class RollingUpdate(View, frozen=True):
     deadline: Deadline | None = None
     traffic: list[TrafficRow] | None = None
     is_complete: bool = False  # Whether the last rollout has ended, so that the limits no longer apply.
+    name: str = ""  # Of the Deployment.
 
 
 class Rollout:
@@ -251,6 +252,7 @@ class RollingUpdateFigure(Figure):
             self._deadline(deployment, spec.get("progressDeadlineSeconds", 0), focus),
             self._traffic.rows() if "requests" in focus.shown else None,
             rollout.is_complete(cluster.get(deployment) or {}),
+            short(deployment),
         )
 
     def _deadline(self, deployment: str, seconds: int, focus: Focus) -> Deadline | None:

@@ -400,6 +400,7 @@ def test_a_failure_in_a_later_tier_is_drawn_with_its_last_hop(tmp_path):
     state = final_state(stops_of(rows_of(path, seed=1))[0][-1])
     assert [each.title for each in state.flows] == ["node-1 → front", "back → db"]
     assert [each.trail.reason for each in state.flows] == ["call to back fails", "no endpoints"]
+    assert [each.trail.is_relayed for each in state.flows] == [True, False]
     assert [each.unused for each in state.clients] == [("Service default/db",), ("Service default/front",)]
 
 

@@ -132,6 +132,55 @@ async def test_a_failed_job_and_an_unschedulable_pod_are_named(cluster):
     assert (summary_of(rows["huge"]), rows["huge"]["cells"][""]["problem"]) == (("0/1", "down", False), "Pending")
 
 
+@pytest.mark.parametrize("kind", ["Job", "CronJob"])
+@pytest.mark.parametrize(
+    "mistake", [{"image": "nginx:1.277"}, {"command": ["false"]}, {"resources": {"requests": {"cpu": "900"}}}]
+)
+async def test_a_job_whose_pods_fail_is_failing(cluster, kind, mistake):
+    manifest = workload("report", kind)
+    job = manifest["spec"]["jobTemplate"] if kind == "CronJob" else manifest
+    job["spec"]["template"]["spec"]["containers"][0] |= mistake
+    viewer = await view(cluster, *idle(3), manifest, seconds=150)
+    assert viewer.state["grid"]["verdicts"] == {"failing": 1}
+
+
+async def test_a_quota_makes_a_rollout_stuck_and_a_job_fail_until_it_is_deleted(cluster):
+    viewer = await view(cluster, *idle(3), workload("web", "Deployment"))
+    await cluster.kubectl.run("create quota few --hard=pods=1")
+    await viewer.labels(5)
+    await cluster.kubectl.run("set image deployment/web main=nginx:1.28")
+    await cluster.apply(workload("migrate", "Job"))
+    await viewer.labels(10)
+    assert viewer.state["grid"]["verdicts"] == {"stuck": 1, "failing": 1}
+    await cluster.kubectl.run("delete quota few")
+    await viewer.labels(120)
+    assert viewer.state["grid"]["verdicts"] == {}
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
+async def test_a_rollout_is_stuck_only_while_its_new_pods_fail(cluster, kind):
+    viewer = await view(cluster, *idle(3), workload("web", kind, 3))
+    await cluster.kubectl.run(f"set image {kind}/web main=nginx:1.28")
+    for _ in range(30):
+        await viewer.labels(1)
+        assert "stuck" not in viewer.state["grid"]["verdicts"]
+    await cluster.kubectl.run(f"set image {kind}/web main=nginx:1.277")
+    await viewer.labels(60)
+    assert viewer.state["grid"]["verdicts"] == {"stuck": 1}
+
+
+async def test_failed_nodes_without_a_column_are_counted_and_their_pods_are_marked():
+    async with SimCluster(12) as cluster:
+        viewer = await view(cluster, *idle(3), workload("agent", "DaemonSet"))
+        for number in range(8, 3, -1):
+            cluster.faults.crash(f"node-{number}")
+            await viewer.labels(1)
+        assert [node["name"] for node in viewer.state["nodes"]] == ["node-4", "node-5", "node-6"]
+        assert viewer.state["otherNodes"] == ["+9 nodes", "7 Ready", "2 powered off", "9 Pods"]
+        cell = rows_of(viewer)["agent"]["cells"]["other"]
+        assert {count: pod["key"] in cell["stale"] for pod, count in cell["tallies"]} == {7: False, 2: True}
+
+
 async def test_a_colour_means_only_a_revision_in_every_figure(cluster):
     viewer = await view(cluster, *application(3))
     kubelet = Viewer(cluster, "kubelet", viewer.figures, "deployment/checkout")

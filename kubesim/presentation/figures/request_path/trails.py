@@ -36,6 +36,7 @@ def trail_of(request: Request, to: str, balancer: str) -> Trail:
         response,
         reason if request.result.failure else "",
         is_lost=path.status in (LOST, "timeout"),
+        is_relayed=end == "pod" and path.call is not None and path.status.startswith("HTTP "),
         uses_dns=path.uses_dns,
         uses_balancer=bool(balancer) and path.address == balancer,
         node=request.node,

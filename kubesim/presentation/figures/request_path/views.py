@@ -27,6 +27,7 @@ class Trail(View, frozen=True):
     response: str
     reason: str = ""  # Why it has failed.
     is_lost: bool = False  # No response returns.
+    is_relayed: bool = False  # Its Pod has responded, with an error because of a later tier.
     is_consequence: bool = False  # Another flow shows the call at which its failure began.
     uses_dns: bool = False
     uses_balancer: bool = False

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from kubesim.api.conditions import condition, is_active
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, kind_of, node_of
 from kubesim.presentation.figures.whole_cluster.views import Verdict
-from kubesim.presentation.picture.entries import counts
+from kubesim.presentation.picture.entries import counts, owner_of
+from kubesim.presentation.picture.revisions import revision_key, revision_number
 
 
 class Availability(NamedTuple):
@@ -27,9 +28,9 @@ def availability_of(cluster: ClusterState, key: str, pods: Mapping[str, Object],
     if obj is None and kind in WORKLOAD_KINDS and not any(map(is_active, pods.values())):
         return Availability(verdict="deleted")
     if kind == "CronJob":
-        return Availability()
+        return _of_cron_job(cluster, key, pods)
     if kind == "Job" and obj:
-        return _of_job(obj)
+        return Availability("{}/{}".format(*counts("Job", obj)), _job_verdict(cluster, key, pods))
     phases = {(pod.get("status") or {}).get("phase") for pod in pods.values()}
     desired = _desired(kind, obj)
     if desired is None and phases <= {"Succeeded", "Failed"}:
@@ -44,14 +45,69 @@ def availability_of(cluster: ClusterState, key: str, pods: Mapping[str, Object],
     if verdict == "down" and not _has_condition(obj or {}, "ReplicaFailure", "True"):
         is_starting = (_is_starting(cluster, each, pod, off) for each, pod in pods.items())
         verdict = "waiting" if all(is_starting) else "down"
+    if obj and running and running == counted and _is_stuck(cluster, key, obj, pods):
+        verdict = "stuck"
     return Availability(f"{counted}/{desired}", verdict, running < counted)
 
 
-def _of_job(job: Object) -> Availability:
-    count = "{}/{}".format(*counts("Job", job))
+def _of_cron_job(cluster: ClusterState, key: str, pods: Mapping[str, Object]) -> Availability:
+    """A failed run counts until a later one completes."""
+    jobs = [each for each, job in cluster.all("Job").items() if owner_of(job) == key]
+    verdicts = [_job_verdict(cluster, job, pods) for job in jobs]
+    ended = [each for each in verdicts if each in ("done", "failed")]
+    if "failing" in verdicts or ended[-1:] == ["failed"] or _is_refused(cluster, key):
+        return Availability(verdict="failing")
+    return Availability()
+
+
+def _job_verdict(cluster: ClusterState, key: str, pods: Mapping[str, Object]) -> Verdict:
+    job = cluster.get(key) or {}
     if _has_condition(job, "Failed", "True"):
-        return Availability(count, "failed")
-    return Availability(count, "done" if _has_condition(job, "Complete", "True") else "")
+        return "failed"
+    if _has_condition(job, "Complete", "True"):
+        return "done"
+    if (job.get("spec") or {}).get("suspend"):
+        return ""
+    own = [each for each, pod in pods.items() if owner_of(pod) == key]
+    active = [each for each in own if is_active(pods[each])]
+    # A retry has not recovered from the failure before it until it is ready.
+    started = [state for state in map(cluster.pod_state, own) if state in ("ready", "completed", "stopped")]
+    is_failing = started[-1:] == ["stopped"] or _has_blocked_pod(cluster, active) or _is_refused(cluster, key)
+    return "failing" if is_failing else ""
+
+
+def _is_stuck(cluster: ClusterState, key: str, obj: Object, pods: Mapping[str, Object]) -> bool:
+    """Whether a rollout is unfinished, and its new Pods cannot be created, scheduled or started."""
+    if not _is_rolling(kind_of(key), obj):
+        return False
+    is_reported = _has_condition(obj, "ReplicaFailure", "True") or _has_condition(obj, "Progressing", "False")
+    if is_reported or _is_refused(cluster, key):
+        return True
+    revisions = {each: revision_key(pod) for each, pod in pods.items() if is_active(pod)}
+    numbers = {each: revision_number(cluster.get(each) or {"metadata": {}}) for each in revisions.values()}
+    if len(numbers) < 2:
+        return False
+    newest = max(reversed(revisions.values()), key=numbers.__getitem__)
+    return _has_blocked_pod(cluster, [each for each, revision in revisions.items() if revision == newest])
+
+
+def _is_rolling(kind: str, obj: Object) -> bool:
+    status = obj.get("status") or {}
+    if kind == "DaemonSet":
+        return bool(status.get("updatedNumberScheduled", 0) < status.get("currentNumberScheduled", 0))
+    return kind in ("Deployment", "StatefulSet") and status.get("updatedReplicas", 0) < status.get("replicas", 0)
+
+
+def _has_blocked_pod(cluster: ClusterState, keys: Sequence[str]) -> bool:
+    return any(
+        cluster.pod_state(key) == "stopped" or _has_condition(cluster.get(key) or {}, "PodScheduled", "False")
+        for key in keys
+    )
+
+
+def _is_refused(cluster: ClusterState, key: str) -> bool:
+    """Only a Deployment has a condition for a rejected write. For other kinds, the controller's decision tells."""
+    return any(each.rule.id.endswith(".request-failed") for each in cluster.decisions(key))
 
 
 def _desired(kind: str, obj: Object | None) -> int | None:

@@ -15,6 +15,7 @@ import { badge, messages, NARROW_TOKEN_SCALE, pod } from "./symbols.js";
  * @property {"running" | "starting" | "stopped"} status
  * @property {{key: string, replicas: number, isMatched: boolean}} [owner]
  * @property {boolean} [showsOwner]
+ * @property {string} [workload]
  * @property {boolean} [isRefused]
  */
 /** @typedef {[x: number, y: number, width: number, height: number]} Area */
@@ -179,7 +180,7 @@ function comparison(desired, actual, { areas, scale, font }) {
 }
 
 /** @param {State} state @param {Layout} layout */
-function apiServer({ stored, owner }, layout) {
+function apiServer({ stored, owner, workload }, layout) {
   const { areas, scale, font } = layout;
   const [x, y, width] = areas.pods;
   const places = layout.owner ? Math.min(stored.replicas ?? 0, 2 * PODS_PER_ROW) : 0;
@@ -187,6 +188,12 @@ function apiServer({ stored, owner }, layout) {
   return [
     box("api", ...areas.api, { part: "api" }),
     title(areas.api[0] + 20 * scale, areas.api[1] + 26 * scale, "API server", { size: font + 3 }),
+    workload &&
+      label(areas.api[0] + areas.api[2] - 16 * scale, areas.api[1] + 26 * scale, workload, {
+        size: font,
+        fit: areas.api[2] - 190 * scale,
+        ...END,
+      }),
     deployment(owner, layout),
     card("spec", ...areas.spec, { part: "spec" }),
     replicasText("ReplicaSet", stored.replicas, areas.spec, layout),

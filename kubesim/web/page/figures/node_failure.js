@@ -333,6 +333,8 @@ function nodeMachine({ key, name, machine: state }, x, { machine, column, paddin
 function pods(node, left, { pod: { size, step, y }, machine, column, font, isNarrow }) {
   const x = (/** @type {number} */ index) => left + column.width / 2 + (index - 1) * step;
   const containerY = machine.y + machine.height - machine.pod / 2 - (isNarrow ? 8 : 12);
+  const hasCount = node.hiddenPods > 0 && !isNarrow;
+  const containerX = (/** @type {number} */ index) => (hasCount ? left + 34 + index * (machine.pod + 14) : x(index));
   const captions = [...new Set(node.pods.flatMap((view) => (view ? [view.caption] : [])))];
   const caption = [...(node.hiddenPods ? [`+${node.hiddenPods} more`] : []), ...captions].join(", ");
   return [
@@ -341,9 +343,10 @@ function pods(node, left, { pod: { size, step, y }, machine, column, font, isNar
     isNarrow &&
       node.hiddenPods > 0 &&
       label(left + column.width - 4, column.y + 34, `+${node.hiddenPods}`, { size: font, ...END }),
+    hasCount && label(left + column.width - 8, containerY, `+${node.hiddenPods}`, { size: font, ...END }),
     node.containers.map(
       (view, index) =>
-        view && pod(`container ${node.key} ${view.key}`, x(index), containerY, view, { size: machine.pod }),
+        view && pod(`container ${node.key} ${view.key}`, containerX(index), containerY, view, { size: machine.pod }),
     ),
   ];
 }

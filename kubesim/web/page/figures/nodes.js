@@ -24,6 +24,9 @@ export function distinctName(name, nodes, width, size) {
   return distinct.length > room ? `…${distinct.slice(-kept)}` : distinct;
 }
 
+/** The counts of failed nodes in a summary, which begins with all nodes and ends with their Pods. @param {string[]} lines */
+export const troublesOf = (lines) => lines.slice(1, -1).filter((words) => !words.endsWith(" Ready"));
+
 /**
  * The summary of the nodes that have no place. It opens the details.
  * @param {string[]} lines @param {number} x @param {number} y @param {number} width @param {number} height @param {number} size
@@ -35,7 +38,10 @@ export function otherNodes([heading, ...counts], x, y, width, height, size) {
   return [
     card("other nodes", x, y, width, height, { fill: "panel", object: "", name: `${heading}: ${counts.join(", ")}` }),
     title(middle, top, heading, { size: size + 2, ...MIDDLE }),
-    counts.map((words, index) => label(middle, top + (index + 1) * (size + 6), words, { size, ...MIDDLE })),
+    counts.map((words, index) => {
+      const colour = troublesOf([heading, ...counts]).includes(words) ? "failed" : "quiet";
+      return label(middle, top + (index + 1) * (size + 6), words, { size, colour, fit: width - 4, ...MIDDLE });
+    }),
   ];
 }
 

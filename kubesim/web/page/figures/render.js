@@ -11,8 +11,9 @@ const FADE_MILLISECONDS = 200;
 const ORDINAL_OR_TAG = /[a-z][\d-]*?(-\d+|:[\w.-]+)$/;
 const LAST_OF_THREE_PARTS = /\w-[a-z\d]+(-[a-z\d]+)$/;
 const SHARED_START_MIN = 2; // The names of a Helm release differ only in their last part.
+const RESTORED_START_MIN = 8;
 
-/** @typedef {{element: SVGElement, children: Map<string, Drawn>, names?: string[], style?: string, text?: string, fit?: number, fades: boolean}} Drawn */
+/** @typedef {{element: SVGElement, children: Map<string, Drawn>, names?: string[], style?: string, text?: string, fades: boolean}} Drawn */
 
 export class FigureCanvas {
   /** @type {Map<string, Drawn>} */ #drawn = new Map();
@@ -92,11 +93,12 @@ export class FigureCanvas {
     drawn.style = shape.style;
     if (typeof shape.children !== "string") {
       drawn.children = this.#patch(element, drawn.children, shape.children, isKnown && this.#isAnimated);
-    } else if (drawn.text !== shape.children || drawn.fit !== shape.fit) {
-      const isFitted = setText(/** @type {SVGTextElement} */ (element), shape.children, shape.fit);
-      drawn.text = isFitted ? shape.children : undefined;
-      drawn.fit = shape.fit;
+      return;
     }
+    const text = [shape.children, shape.brief, shape.fit, shape.style].join("\n"); // A bold text is wider.
+    if (drawn.text === text) return;
+    const isFitted = setText(/** @type {SVGTextElement} */ (element), shape.children, shape);
+    drawn.text = isFitted ? text : undefined;
   }
 
   /** @param {SVGElement} element */
@@ -118,14 +120,27 @@ function keepAfter(previous, element) {
 /** @param {string} tag */
 const createElement = (tag) => /** @type {SVGElement} */ (document.createElementNS(SVG_NAMESPACE, tag));
 
+/** A brief text, after as much of the start that it leaves out as fits. @param {SVGTextElement} element @param {string} words @param {string} brief @param {number} width */
+function widened(element, words, brief, width) {
+  const omitted = brief.startsWith("…") && words.endsWith(brief.slice(1)) ? words.length - brief.length : 0;
+  for (let length = omitted; length >= RESTORED_START_MIN; length--) {
+    element.textContent = words.slice(0, length) + brief;
+    if (element.getComputedTextLength() <= width) return element.textContent;
+  }
+  return brief;
+}
+
 /**
  * Sets a text, and shortens it to a width. Returns false if it cannot be measured, because the figure is hidden.
- * @param {SVGTextElement} element @param {string} words @param {number} [width]
+ * @param {SVGTextElement} element @param {string} words @param {Pick<Shape, "fit" | "brief">} shape
  */
-function setText(element, words, width) {
+function setText(element, words, { fit: width, brief }) {
   element.textContent = words;
   if (width === undefined || !words) return true;
   if (!element.getComputedTextLength()) return false;
+  if (brief && element.getComputedTextLength() > width) {
+    return setText(element, widened(element, words, brief, width), { fit: width });
+  }
   const characters = [...words];
   const ordinal = ORDINAL_OR_TAG.exec(words)?.[1];
   const ending = ordinal ?? LAST_OF_THREE_PARTS.exec(words)?.[1] ?? "";

@@ -40,6 +40,7 @@ import { badge, countdown, messages, NARROW_TOKEN_SCALE, pod } from "./symbols.j
  * @property {{seconds: number, due?: number}} [deadline]
  * @property {{to: string, failed?: number, samples: number[]}[]} [traffic]
  * @property {boolean} [isComplete]
+ * @property {string} [name]
  */
 
 const WIDE_LAYOUT = {
@@ -96,6 +97,7 @@ export function drawRollingUpdate(state, scene) {
   const shapes = [
     state.sets.map((set, index) => replicaSet(set, index, layout)),
     controller(layout),
+    state.name && deploymentName(state.name, layout),
     trafficRows(state, layout),
     progressDeadline(state, scene.now, layout),
     box("now", now.x - now.width / 2, nowTop, now.width, height - nowTop, { part: "now" }),
@@ -175,6 +177,13 @@ function controller({ controller: { x, y, width, height }, font, heading }) {
     title(x + width / 2, y + height / 2 - font * 0.7, "Deployment", { size: heading - 1, ...MIDDLE }),
     label(x + width / 2, y + height / 2 + font * 0.7, "controller", { size: font, ...MIDDLE }),
   ];
+}
+
+/** Left of the controller, above the route of its messages. @param {string} name @param {Layout} layout */
+function deploymentName(name, { controller, set, font, isNarrow }) {
+  const x = isNarrow ? 4 : set.width + 12;
+  const options = { size: font, fit: controller.x - x - 6 };
+  return [label(x, 6, "Deployment", options), title(x, 8 + font, name, options)];
 }
 
 /** @param {ReplicaSet} view @param {number} index @param {Pick<Layout, "set" | "width" | "font" | "heading" | "isNarrow">} layout */

@@ -17,7 +17,7 @@ export const OFF = { fill: "ground", stroke: "wire", dash: "7 6" };
 export const paint = (colour) => (colour === "none" ? colour : `var(--${colour})`);
 
 /** @typedef {Pick<Shape, "part" | "choice" | "object" | "name" | "legend" | "pod" | "podColour" | "app">} Meaning */
-/** @typedef {{size?: number, colour?: string, bold?: boolean, anchor?: string, mono?: boolean, fit?: number, key?: string}} TextOptions */
+/** @typedef {{size?: number, colour?: string, bold?: boolean, anchor?: string, mono?: boolean, fit?: number, brief?: string, key?: string}} TextOptions */
 /** @typedef {{fill?: string, stroke?: string, weight?: number, dash?: string, alpha?: number, radius?: number} & Meaning} ShapeOptions */
 
 /**
@@ -37,7 +37,7 @@ export function group(key, x, y, children, { motion = "glides", opacity = 1, sca
  * @returns {Shape}
  */
 export function text(x, y, words, options = {}) {
-  const { size = 17, colour = "text", bold = false, anchor = "start", mono = false, fit } = options;
+  const { size = 17, colour = "text", bold = false, anchor = "start", mono = false, fit, brief } = options;
   const font = `font-size:${size}px;font-weight:${bold ? 700 : 400};font-family:var(--${mono ? "mono" : "sans"})`;
   return {
     tag: "text",
@@ -46,6 +46,7 @@ export function text(x, y, words, options = {}) {
     style: `fill:${paint(colour)};${font}`,
     children: String(words),
     fit,
+    brief,
   };
 }
 

@@ -35,6 +35,7 @@
  * @property {number} [podColour] For the legend. A Pod without a letter has it too.
  * @property {string} [app] For the legend: the name of the workload that has that colour.
  * @property {number} [fit] The maximum width of a text, beyond which it ends in an ellipsis.
+ * @property {string} [brief] It replaces a text that does not fit.
  */
 /** @typedef {Shape | false | "" | 0 | null | undefined | ShapeList} Shapes Nested lists, in which falsy items are skipped. */
 /** @typedef {{[index: number]: Shapes, length: number}} ShapeList */

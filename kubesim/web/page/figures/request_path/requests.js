@@ -29,7 +29,8 @@ export function requestShapes(flow, state, scene, layout) {
   const hasFailed = hasArrived && Boolean(trail.reason);
   const lines = [
     hasLookup && arrow(`${key} lookup`, lookup, { stroke: "text", weight: 3, dash: "2 7" }),
-    hasArrived && arrow(`${key} trail`, points, { stroke: hasFailed ? "failed" : "text", weight: 4 }),
+    hasArrived &&
+      arrow(`${key} trail`, points, { stroke: hasFailed && !trail.isRelayed ? "failed" : "text", weight: 4 }),
   ];
   /** @type {Shapes[]} */
   const signs = [hasFailed && failure(key, points[points.length - 1], trail, state, layout)];
@@ -98,7 +99,7 @@ function failure(key, point, trail, state, layout) {
   const scale = layout.isNarrow ? 0.9 : 1.25;
   return [
     first?.trail === trail && note(`${key} reason`, place, trail.reason ?? "", layout),
-    badge(`${key} cross ${x} ${y}`, x, y, "cross", scale),
+    !trail.isRelayed && badge(`${key} cross ${x} ${y}`, x, y, "cross", scale),
     circle(`${key} halo`, x, y, 15 * scale, { stroke: "none", part: "failure" }),
   ];
 }

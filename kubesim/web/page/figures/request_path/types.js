@@ -6,7 +6,7 @@
 /** @typedef {{text: string, matches?: boolean}} Tag */
 /** @typedef {"dns" | "egress" | "network" | "node" | "ingress" | "service" | "policy" | "pod"} End */
 /** @typedef {{usesDns?: boolean, usesBalancer?: boolean, node?: string, rule?: string, service?: string, pod?: string}} Hops */
-/** @typedef {Hops & {end: End, label: string, response: string, reason?: string, isLost?: boolean, isConsequence?: boolean}} Trail */
+/** @typedef {Hops & {end: End, label: string, response: string, reason?: string, isLost?: boolean, isRelayed?: boolean, isConsequence?: boolean}} Trail */
 /** @typedef {{letter?: string, colour?: number, failure?: string}} Result */
 /** @typedef {{client: string, title: string, results: Result[], trail?: Trail, isSending?: boolean, isEarlier?: boolean}} Flow */
 /** @typedef {{key: string, name: string, pod?: Pod, tags?: Tag[], isIsolated?: boolean, unused?: string[]}} Client */

@@ -14,7 +14,7 @@ import { badge, pod } from "../symbols.js";
 const GAP = 5;
 const POD_WIDTH = 29;
 const CAPTION_WIDTH_MIN = 70;
-const BY_SEVERITY = ["stopped", "starting", "notReady", "terminating", "ready", "completed"];
+const BY_SEVERITY = ["stopped", "starting", "notReady", "terminating", "stale", "ready", "completed"];
 
 /** @param {Row} row @param {{key: string, area: Area, node?: Node}} column @param {number} y @param {GridLayout} layout */
 export function gridCell(row, { key, area, node }, y, { font, smallPod: size }) {
@@ -30,7 +30,7 @@ export function gridCell(row, { key, area, node }, y, { font, smallPod: size }) 
     const tooltip = { tag: "title", key: "name", attributes: {}, children: name };
     symbol.children = [/** @type {Shapes} */ (symbol.children), tooltip];
     const one = { pod: view, name: `Pod ${view.letter}, ${name}, ${view.caption}` };
-    const isStale = node?.machine === "powered off" && view.state === "ready";
+    const isStale = cell.stale?.includes(view.key);
     return [
       { ...symbol, ...(count > 1 ? { object: row.key, name, pod: undefined, isCopy: true } : one) },
       isStale && badge(`stale ${view.key}`, x - GAP, y - size / 2 + 3, "stale", 0.5),
@@ -44,7 +44,8 @@ export function gridCell(row, { key, area, node }, y, { font, smallPod: size }) 
 }
 
 /** The most detailed symbols that fit. @param {Cell} cell @param {number} room @param {number} font @returns {Item[]} */
-function itemsOf({ pods, tallies }, room, font) {
+function itemsOf(cell, room, font) {
+  const { pods, tallies } = cell;
   /** @param {Pod} view @param {number} count @param {string} words @returns {Item} */
   const item = (view, count, words, widthMin = POD_WIDTH) => {
     const width = words.length > 2 ? widthOf(words, font) + 12 : widthMin;
@@ -64,18 +65,21 @@ function itemsOf({ pods, tallies }, room, font) {
   );
   if (fitting) return fitting;
   // "1+" is one Pod in the worst state, and others.
-  const [view, count] = worstOf(tallies);
+  const [view, count] = worstOf(cell);
   const total = tallies.reduce((sum, [, each]) => sum + each, 0);
   return [{ view, count: total, words: total > count ? `${count}+` : String(count), width: Math.min(room, 44) }];
 }
 
-/** @param {Cell["tallies"]} tallies */
-const worstOf = (tallies) =>
-  tallies.toSorted(([a], [b]) => BY_SEVERITY.indexOf(a.state) - BY_SEVERITY.indexOf(b.state))[0];
+/** @param {Cell} cell */
+function worstOf({ tallies, stale = [] }) {
+  const rankOf = (/** @type {Pod} */ { key, state }) => BY_SEVERITY.indexOf(stale.includes(key) ? "stale" : state);
+  return tallies.toSorted(([a], [b]) => rankOf(a) - rankOf(b))[0];
+}
 
 /** A single new Pod is the last of its cell. @param {Cell} cell */
-function captionOf({ pods, tallies, problem, new: added = 0 }) {
-  if (problem) return { words: problem, colour: CAPTION_COLOURS[worstOf(tallies)[0].state] ?? "quiet" };
+function captionOf(cell) {
+  const { pods, problem, new: added = 0 } = cell;
+  if (problem) return { words: problem, colour: CAPTION_COLOURS[worstOf(cell)[0].state] ?? "quiet" };
   const isPlain = added === pods.length || (added === 1 && pods.length === 2);
   return { words: added ? `${isPlain ? "" : `${added} `}new` : "", colour: "text" };
 }

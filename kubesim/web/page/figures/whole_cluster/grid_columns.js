@@ -6,11 +6,12 @@
 import { bottomOf, middleOf, zoneAreas } from "./layout.js";
 import { nodeNotes } from "./live_nodes.js";
 import { barrierColour, namesFitBesideStatus, nodeBoxes, nodeContents } from "./nodes.js";
-import { distinctName } from "../nodes.js";
+import { distinctName, troublesOf } from "../nodes.js";
 import { box, label, MIDDLE, OFF, path, text, title, widthOf } from "../shapes.js";
 import { badge } from "../symbols.js";
 
 const SLIM_BARRIER_HEIGHT = 7;
+const HEADER_LINES_MAX = 4;
 
 /** @param {Node} node */
 export const isTroubled = ({ status, machine, link }) =>
@@ -58,10 +59,16 @@ function slimHeader(node, { nodes }, { nodes: areas, header, font: size }) {
   ];
 }
 
-/** The lines of a header, from the bottom up. @param {string[]} lines @param {Area} area @param {string} colour @param {GridLayout} layout */
-const headerLines = (lines, area, colour, { header, line, font: size }) =>
+/** The lines of a header, from the bottom up. @param {string[]} lines @param {Area} area @param {(words: string) => string} colourOf @param {GridLayout} layout */
+const headerLines = (lines, area, colourOf, { header, line, font: size }) =>
   lines.map((words, index) =>
-    text(middleOf(area), area.y + header - 12 - index * line, words, { size, colour, fit: area.width, ...MIDDLE }),
+    text(middleOf(area), area.y + header - 12 - index * line, words, {
+      size,
+      colour: colourOf(words),
+      fit: area.width,
+      brief: words.replace("powered off", "off"),
+      ...MIDDLE,
+    }),
   );
 
 /** @param {GridState} state @param {GridLayout} layout */
@@ -71,7 +78,7 @@ function bootingColumn({ nodes, bootingNodes: count }, layout) {
   const lines = area.width > 64 ? ["booting", `+${count}`] : [`+${count}`];
   return [
     box("booting", area.x, area.y, area.width, area.height, { ...OFF, stroke: "waiting" }),
-    headerLines(lines, area, "waiting", layout),
+    headerLines(lines, area, () => "waiting", layout),
   ];
 }
 
@@ -80,13 +87,27 @@ function otherColumn({ otherNodes }, layout) {
   if (!otherNodes) return [];
   const area = layout.nodes[layout.nodes.length - 1];
   const [heading, ...counts] = otherNodes;
-  const lines = layout.hasNotes
-    ? [heading, ...counts.slice(0, -1)]
-    : heading.split(" ").slice(0, area.width > 48 ? 2 : 1);
+  const troubles = troublesOf(otherNodes);
+  const outline = { object: "", name: otherNodes.join(", "), ...(troubles.length > 0 && { stroke: "failed" }) };
+  const frame = box("other nodes", area.x, area.y, area.width, area.height, outline);
+  if (layout.hasNotes) {
+    const healthy = counts.slice(0, -1).filter((words) => !troubles.includes(words));
+    const lines = [heading, ...troubles, ...healthy].slice(0, HEADER_LINES_MAX).toReversed();
+    return [frame, headerLines(lines, area, (words) => (troubles.includes(words) ? "failed" : "text"), layout)];
+  }
+  const lines = heading.split(" ").slice(0, area.width > 48 && !troubles.length ? 2 : 1);
+  const signY = area.y + layout.header - 29;
   return [
-    box("other nodes", area.x, area.y, area.width, area.height, { object: "", name: otherNodes.join(", ") }),
-    headerLines(lines.toReversed(), area, "text", layout),
+    frame,
+    troubles.length > 0 && badge("sign other", middleOf(area), signY, signOfOthers(troubles), 0.7),
+    headerLines(lines.toReversed(), area, () => "text", layout),
   ];
+}
+
+/** @param {string[]} troubles */
+function signOfOthers(troubles) {
+  if (troubles.some((words) => words.endsWith("powered off"))) return "stale";
+  return troubles.every((words) => words.endsWith("Unknown")) ? "unknown" : "cross";
 }
 
 /** It counts only the Pods of its block. @param {Line[]} lines @param {GridLayout} layout */
@@ -99,7 +120,7 @@ export function unscheduledColumn(lines, layout) {
   const options = { fill: "ground", stroke: count ? "waiting" : "line", part: "unscheduled" };
   return [
     box("unscheduled", area.x, area.y, area.width, area.height, options),
-    headerLines(words, area, count ? "waiting" : "quiet", layout),
+    headerLines(words, area, () => (count ? "waiting" : "quiet"), layout),
   ];
 }
 

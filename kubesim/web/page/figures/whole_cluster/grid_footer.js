@@ -9,7 +9,7 @@ import { NOTE_HEIGHT } from "./grid_layout.js";
 import { nodeNotes } from "./live_nodes.js";
 import { barrierColour } from "./nodes.js";
 import { noteLine } from "./notes.js";
-import { STATUS_COLOURS } from "../nodes.js";
+import { STATUS_COLOURS, troublesOf } from "../nodes.js";
 import { title, widthOf } from "../shapes.js";
 
 /** @typedef {{names: string, notes: Note[]}} Entry */
@@ -20,7 +20,7 @@ const NAMES_MAX = 3;
 
 /** @param {GridState} state @param {GridLayout} layout @param {number} now */
 export function gridFooter(state, layout, now) {
-  if (layout.hasNotes) return { shapes: [], bottom: 0 };
+  if (layout.hasNotes) return { shapes: [], lines: 0, end: 0, bottom: 0 };
   const linesMax = Math.max(1, Math.floor(layout.footer.height / NOTE_HEIGHT + 0.01));
   /** @type {Entry[]} */
   let entries = [];
@@ -36,7 +36,7 @@ export function gridFooter(state, layout, now) {
 }
 
 /** Failures come first. @param {GridState} state @param {GridLayout} layout @param {number} now @returns {Entry[]} */
-function entriesOf({ nodes, bootingNodes: booting }, layout, now) {
+function entriesOf({ nodes, otherNodes = [], bootingNodes: booting }, layout, now) {
   const noted = [...nodes.filter(isTroubled), ...nodes.filter((node) => !isTroubled(node))]
     .map((node) => ({ name: node.name, notes: notesOf(node, layout, now) }))
     .filter(({ notes }) => notes.length);
@@ -45,6 +45,8 @@ function entriesOf({ nodes, bootingNodes: booting }, layout, now) {
     names: same.length > NAMES_MAX ? `${same.length} nodes` : same.map(({ name }) => name).join(", "),
     notes: same[0].notes,
   }));
+  const troubles = troublesOf(otherNodes).map((words) => ({ words, colour: "failed" }));
+  if (troubles.length) entries.push({ names: "other nodes", notes: troubles });
   if (!booting) return entries;
   const names = `+${booting} node${booting === 1 ? "" : "s"}`;
   return [...entries, { names, notes: [{ words: "booting", colour: "waiting" }] }];
@@ -85,5 +87,6 @@ function flow(entries, { footer, font: size, isNarrow }) {
       }),
     ];
   });
-  return { shapes, lines, bottom: isNarrow ? footer.y + lines * NOTE_HEIGHT : 0 };
+  const isInLastLine = lines > 0 && (lines + 0.99) * NOTE_HEIGHT > footer.height;
+  return { shapes, lines, end: isInLastLine ? x : 0, bottom: isNarrow ? footer.y + lines * NOTE_HEIGHT : 0 };
 }
