@@ -47,7 +47,7 @@ chapters:
   - title: Helm and Kustomize
     outcome: You can adapt an application with Helm and Kustomize.
     minutes: 30
-    about: The second step requires helm to be installed.
+    about: The exercise with a Helm chart requires helm to be installed.
     steps:
       - exercise/overlay-for-production
       - exercise/chart-with-other-values

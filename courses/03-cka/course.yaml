@@ -38,7 +38,7 @@ chapters:
   - title: "Architecture: Helm, Kustomize and API extensions"
     outcome: You can use Helm and Kustomize, and extend the API with custom resources and admission policies.
     minutes: 70
-    about: The second step requires helm to be installed.
+    about: The exercise with a Helm chart requires helm to be installed.
     steps:
       - exercise/overlay-for-production
       - exercise/chart-with-other-values

@@ -29,6 +29,8 @@ BLOCKS = "document.querySelectorAll('.parts [data-command]')"
 MAIN_BUTTONS = "[...document.querySelectorAll('.exercise .is-main:not([hidden])')]"
 MAIN_BUTTON_TEXTS = f"{MAIN_BUTTONS}.map((each) => each.textContent)"
 IS_JUDGED = "Boolean(document.querySelector('.outcome'))"
+IS_IN_TERMINAL = "Boolean(document.activeElement.closest('#terminal-panel'))"
+RUN_LABEL = f"getComputedStyle({BLOCKS}[0], '::after').content"
 POLLED_MILLISECONDS = 1500  # The page has then asked for its goals again.
 IS_EDITING = "document.querySelector('.CodeMirror') && document.querySelector('.file-bar code').checkVisibility()"
 
@@ -202,3 +204,69 @@ def test_a_practice_that_the_student_solves_by_typing_shows_its_summary(
     practice.run_until("document.querySelector('.solved')")
     browser.until("document.querySelector('.help').hidden")
     assert browser.out_of_view(".solved") == []
+
+
+def test_enter_alone_leads_through_a_practice_and_only_the_focused_button_offers_it(
+    browser: Browser, address: str, visit: Callable[..., Page]
+) -> None:
+    practice = OpenPractice(browser, address, visit("practice/image"))
+    for part in range(3):
+        assert browser.run(f"[document.activeElement === {BLOCKS}[0], {RUN_LABEL}]") == [True, '"Run ⏎"']
+        browser.press("Enter")
+        assert browser.run(IS_IN_TERMINAL)
+        if part < 2:
+            practice.run_until("document.activeElement.textContent === 'Continue'")
+            browser.press("Enter")
+    practice.run_until("document.querySelector('.solved') && document.activeElement.matches('.acts .is-main')")
+    assert browser.complaints == []
+
+
+def test_typing_in_a_practice_goes_to_the_terminal_and_shift_tab_returns_to_the_main_button(
+    browser: Browser, address: str, visit: Callable[..., Page]
+) -> None:
+    practice = OpenPractice(browser, address, visit("practice/image"))
+    browser.strike("echo one two\r")
+    practice.run_until(f"{SCREEN}.includes('\\none two')")
+    assert browser.run(f"[{IS_IN_TERMINAL}, {RUN_LABEL}]") == [True, '"Run"']
+    browser.press("Tab", shift=True)
+    browser.press("Enter")
+    browser.strike("ls")
+    practice.run_until(f"{BLOCKS}[0].matches('.has-run')")
+    assert browser.run(IS_IN_TERMINAL)
+    browser.press("Tab", shift=True)
+    assert browser.run("document.activeElement.textContent") == "Continue"
+
+
+def test_run_first_runs_the_parts_that_were_skipped_and_a_phone_shows_the_solution_beside_the_terminal(
+    browser: Browser, address: str, visit: Callable[..., Page]
+) -> None:
+    practice = OpenPractice(browser, address, visit("practice/image"))
+    browser.resize(390, 844)
+    browser.push("Instructions")
+    browser.push("Continue")
+    browser.push("Continue")
+    assert "solved" not in browser.text()
+    browser.run(f"{BLOCKS}[0].click()")
+    practice.run_until("document.querySelector('.solved')")
+    assert re.findall(r"\$ kubectl run (\w+)", practice.page.screen) == ["hello", "typo"]
+    assert browser.run("document.querySelector('#choose-terminal').ariaPressed") == "true"
+    assert "solved" in browser.text()
+    assert browser.out_of_view("#solved-badge, #choose-terminal") == []
+
+
+def test_a_student_who_types_and_has_skipped_a_part_is_led_back_to_it(
+    browser: Browser, address: str, visit: Callable[..., Page]
+) -> None:
+    practice = OpenPractice(browser, address, visit("practice/image"))
+    browser.push("Continue")
+    browser.push("Continue")
+    for line, output in (("kubectl run typo --image=ngnix", "created"), ("kubectl get pods", "READY")):
+        browser.strike(f"{line}\r")
+        practice.run_until(f"{SCREEN}.includes('{output}') && {SCREEN}.endsWith('$')")
+    browser.reads(".skipped", "Run an image")
+    browser.push("Go to that part")
+    practice.run_block(0)
+    browser.push("Continue")
+    browser.push("Continue")
+    practice.run_block(0)
+    practice.run_until("document.querySelector('.solved')")

@@ -4,7 +4,7 @@
 import "./fake_page.js";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandBlock } from "../../kubesim/web/page/workspace/command_block.js";
+import { blocksToCatchUp, CommandBlock } from "../../kubesim/web/page/workspace/command_block.js";
 import { Practice } from "../../kubesim/web/page/workspace/practice.js";
 import { ShellOutput } from "../../kubesim/web/page/workspace/shell_output.js";
 
@@ -91,4 +91,30 @@ test("a solved practice stays finished after Back and Continue, although a block
     return practice.isFinished(true);
   });
   assert.deepEqual(finished, [false, true]);
+});
+
+test("skipped blocks are caught up in their order, unless they wait for the student", () => {
+  const blocks = ["a", "b", "c", "kubectl edit pod a", "kubectl get pods -w", "d"].map(
+    (text) => new CommandBlock(text),
+  );
+  blocks[1].finish();
+  assert.deepEqual(
+    blocksToCatchUp(blocks).map((block) => block.text),
+    ["c", "d"],
+  );
+});
+
+test("a part is skipped unless the student has typed its command, in any wording", () => {
+  const parts = ["kubectl run hello --image=nginx", "ls"].map((text, index) => {
+    return { title: `Part ${index + 1}`, before: [["pre", { isCommand: true }, text]], prediction: null, after: [] };
+  });
+  const titles = ["kubectl get pods", "k run hello --image nginx"].map((typed) => {
+    const saved = { current: 0, reached: 0, answers: {} };
+    const practice = new Practice(parts, saved, (position) => Object.assign(saved, position));
+    practice.finished(typed);
+    practice.forward.dispatchEvent(new Event("click"));
+    practice.finished("ls");
+    return new Practice(parts, saved, () => {}).skippedTitle;
+  });
+  assert.deepEqual(titles, ["Part 1", undefined]);
 });

@@ -58,11 +58,11 @@ export async function experimentNote(ask) {
   return [make("p", {}, `To ${purpose}, run `, code("kubesim course open"), " or ", code(`kubesim run ${name}`), " in a terminal.")];
 }
 
-// The introduction of the course's chapter, if this cluster is the chapter's first exercise.
+// The introduction of the course's chapter, if this cluster is one of the chapter's exercises.
 export async function chapterIntroduction(ask) {
   const { courses = [], course, loaded, prose } = await ask("do/course", {}).catch(() => ({}));
   const chapters = courses.find((each) => each.name === course)?.chapters ?? [];
-  const about = chapters.find(({ steps }) => loaded && steps.find((step) => step.kind === "exercise")?.id === loaded)?.about;
+  const about = chapters.find(({ steps }) => steps.some((step) => step.kind === "exercise" && step.id === loaded))?.about;
   return about ? [make("p", { class: "chapter-introduction" }, ...proseElements(prose[about] ?? about))] : [];
 }
 

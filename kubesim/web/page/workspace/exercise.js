@@ -4,6 +4,7 @@
 
 import { chapterIntroduction, experimentNote, nextButton } from "./course.js";
 import { $, make, mark } from "../shared/dom.js";
+import { showSolved } from "./panels.js";
 import { Practice } from "./practice.js";
 import { proseElements } from "../shared/prose.js";
 import { questionCard } from "../shared/question.js";
@@ -101,6 +102,7 @@ class TaskPane {
       part("div", "repairs"),
       part("div", "prose"),
       part("div", "sentences", { role: "status" }),
+      part("div", "skipped"),
       part("ol", "hints"),
       part("div", "ending"),
     );
@@ -233,12 +235,14 @@ function drawExercise(pane, sheet, refresh) {
   const metCount = goals.filter((goal) => goal.holds).length;
   const progress = practice ? "" : `goals met: ${metCount} of ${goals.length}`;
   const status = isFinished ? "solved" : progress;
-  pane.put("title", status, () => [title, " ", make("small", { class: isFinished && "is-solved" }, status)]);
+  const drawTitle = () => [title, " ", make("small", { class: isFinished && "is-solved" }, status)];
+  if (pane.put("title", status, drawTitle)) showSolved(isFinished);
   if (!practice) pane.put("prose", prose.question, () => proseElements(prose.question));
 
   const shownGoals = !practice || (isAtEnd && !isFinished) ? goals : [];
   pane.put("goals", shownGoals, () => shownGoals.map((goal, index) => goalItem(goal, prose.goals[index])));
   drawActions(pane, sheet, isFinished, refresh);
+  if (practice) drawSkipped(pane, practice, isAtEnd && !solved);
 
   const hints = isAtEnd && !solved ? prose.hints : [];
   if (pane.put("hints", hints, () => hints.map((hint) => make("li", { class: "prose" }, ...proseElements(hint))))) {
@@ -247,6 +251,21 @@ function drawExercise(pane, sheet, refresh) {
   if (!pane.put("ending", isFinished, () => (isFinished ? ending(prose.because, sheet.ask) : []))) return;
   pane.watchEnding();
   if (!(guided && practice?.hasObservation)) pane.scrollTo(pane.parts.ending.firstElementChild);
+}
+
+/** @param {TaskPane} pane @param {Practice} practice @param {boolean} isStuck */
+function drawSkipped(pane, practice, isStuck) {
+  const title = isStuck ? practice.skippedTitle : undefined;
+  const onclick = () => practice.goToSkipped();
+  const draw = () => [
+    make("p", {}, `The commands of “${title}” have not run in this page's terminal.`),
+    make(
+      "p",
+      { class: "acts" },
+      make("button", { type: "button", class: "act-on is-main", onclick }, "Go to that part"),
+    ),
+  ];
+  if (pane.put("skipped", title, () => (title ? draw() : []))) pane.scrollTo(pane.parts.skipped.firstElementChild);
 }
 
 /**

@@ -7,6 +7,7 @@ import { addSplitter } from "./splitter.js";
 const NAMES = { cluster: "Figure", text: "Instructions", editor: "Editor", terminal: "Terminal" };
 const ALWAYS = { wide: ["text", "terminal"], stacked: ["terminal"], single: [] };
 const WIDE = matchMedia("(min-width: 60rem)"), NARROW = matchMedia("(max-width: 40rem)");
+const SOLVED = make("small", { id: "solved-badge" }, "solved");
 const root = document.documentElement;
 let offered = [];
 let chosen;
@@ -23,6 +24,12 @@ export function offer(names, first) {
   offered = names;
   chosen = first;
   arrange();
+}
+
+// A narrow window may show another panel than the instructions.
+export function showSolved(isSolved) {
+  if (isSolved) $("choose-text").append(SOLVED);
+  else SOLVED.remove();
 }
 
 export function reveal(name) {

@@ -1,11 +1,11 @@
 // @ts-check
 // The text of a practice, one part at a time. A prediction must be answered before its commands are shown, and
-// is judged when they have finished.
+// is judged when they have finished. A Run button first runs the commands of the parts that the student has skipped.
 
 /** @import { ProseNode } from "../shared/prose.js" */
 /** @import { Question } from "../shared/question.js" */
 
-import { blocksIn } from "./command_block.js";
+import { blocksIn, blocksToCatchUp } from "./command_block.js";
 import { make } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { predictionCard, verdictOn } from "../shared/question.js";
@@ -46,7 +46,10 @@ export class Practice {
   /** Shows the position that the cluster has, which a preview may not have known. @param {Position} saved */
   restore(saved) {
     const isShown = JSON.stringify(saved) === JSON.stringify(this.#progress);
-    if (!isShown && !this.#hasChanged) this.#load(saved);
+    if (isShown || this.#hasChanged) return;
+    const hadFocus = this.list.contains(document.activeElement);
+    this.#load(saved);
+    if (hadFocus) this.#focus("h4");
   }
 
   get current() {
@@ -67,6 +70,19 @@ export class Practice {
     return Boolean(this.list.querySelector(".observation, .result"));
   }
 
+  /** The title of the first part with commands that were left out, once this part's commands have run. */
+  get skippedTitle() {
+    return this.hasRun ? this.#parts[this.#skippedPart]?.title : undefined;
+  }
+
+  /** Returns to that part. The later commands may have failed without it, so they are due again. */
+  goToSkipped() {
+    const part = this.#skippedPart;
+    const blocks = this.#blocks.slice(part).flat();
+    for (const block of blocks.slice(blocks.findIndex((each) => each.isSkipped))) block.reset();
+    this.#go(part);
+  }
+
   /**
    * Whether the summary is due. A student who reaches the goals early still has the rest of the text to read and run.
    * @param {boolean} isSolved
@@ -81,6 +97,7 @@ export class Practice {
   finished(line) {
     const shown = this.#blocks.slice(0, this.#progress.reached + 1).flat();
     const running = shown.filter((block) => block.isRunning);
+    if (!running.length) this.#blocks[this.current].find((block) => !block.hasRun)?.notice(line);
     const block = [...running, ...this.#blocks[this.current], ...shown].find((each) => each.accept(line));
     if (block?.hasRun) this.#saveBlocks();
   }
@@ -89,6 +106,10 @@ export class Practice {
   interrupted() {
     for (const block of this.#blocks.flat()) block.isRunning = false;
     this.#drawBlocks();
+  }
+
+  get #skippedPart() {
+    return this.#blocks.slice(0, this.current).findIndex((blocks) => blocks.some((block) => block.isSkipped));
   }
 
   get #hasCommandsToJudge() {
@@ -137,6 +158,7 @@ export class Practice {
   }
 
   #save() {
+    this.#progress.ran = this.#blocks.flat().flatMap((block, number) => (block.hasRun ? [number] : []));
     this.#hasChanged = true;
     this.#progress.outline = this.#outline;
     this.#onChange(this.#progress);
@@ -144,22 +166,30 @@ export class Practice {
 
   /** @param {number} index */
   #go(index) {
+    for (const block of this.#blocks[this.current]) {
+      if (index > this.current && block.isBegun && !block.isRunning) block.finish();
+    }
     this.#progress.current = index;
     this.#progress.reached = Math.max(index, this.#progress.reached);
     this.#update("h4");
   }
 
-  /** @param {string} focused The selector of the element in the current part that gets the focus. */
+  /** Focuses the Run button that is due, or else this element of the current part. @param {string} selector */
+  #focus(selector) {
+    const element = this.list.querySelector(".is-main") ?? this.list.querySelector(`[aria-current] ${selector}`);
+    /** @type {HTMLElement | null} */ (element)?.focus();
+  }
+
+  /** @param {string} focused The selector for `#focus`. */
   #update(focused) {
     this.#draw();
     this.#save();
-    /** @type {HTMLElement | null} */ (this.list.querySelector(`[aria-current] ${focused}`))?.focus();
+    this.#focus(focused);
     [...this.list.querySelectorAll("pre")].at(-1)?.scrollIntoView({ block: "nearest" });
     if (focused === "h4") this.list.querySelector("h4")?.scrollIntoView({ block: "nearest" });
   }
 
   #saveBlocks() {
-    this.#progress.ran = this.#blocks.flat().flatMap((block, number) => (block.hasRun ? [number] : []));
     this.#drawBlocks();
     this.#save();
     [...this.list.querySelectorAll(".observation[open], .result")].at(-1)?.scrollIntoView({ block: "nearest" });
@@ -201,7 +231,7 @@ export class Practice {
 
   /** @param {Part} part */
   #currentItem({ title, before, prediction, after }) {
-    const text = make("div", { class: "prose" }, ...proseElements(before));
+    const text = make("div", { class: "prose", role: "group", "aria-label": title }, ...proseElements(before));
     const chosen = this.#progress.answers[this.current];
     const answer = (/** @type {number} */ index) => {
       this.#progress.answers[this.current] = index;
@@ -213,13 +243,21 @@ export class Practice {
       if (label.textContent === "Your turn:") label.parentElement?.classList.add("your-turn");
     }
     for (const [index, button] of [...text.querySelectorAll("[data-command]")].entries()) {
-      button.addEventListener("run", () => {
-        this.#blocks[this.current][index].isRunning = true;
-        this.#drawBlocks();
-      });
+      button.addEventListener("run", () => this.#start(index));
     }
     const count = make("span", { class: "count" }, `${this.current + 1} of ${this.#parts.length}`);
     return make("li", { "aria-current": "step" }, make("h4", { tabindex: -1 }, title, " ", count), text);
+  }
+
+  /** The workspace runs the block itself, after those that this sends to it. @param {number} index */
+  #start(index) {
+    const isInOrder = this.#blocks.slice(this.current).every((blocks) => blocks.every((block) => block.isSkipped));
+    for (const block of isInOrder ? blocksToCatchUp(this.#blocks.slice(0, this.current).flat()) : []) {
+      block.start();
+      this.list.dispatchEvent(new CustomEvent("catch-up", { bubbles: true, detail: block.text }));
+    }
+    this.#blocks[this.current][index].start();
+    this.#drawBlocks();
   }
 
   /** The text after a prediction. The page cannot see commands in another terminal. @param {ProseNode[]} after */

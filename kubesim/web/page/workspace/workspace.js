@@ -7,6 +7,7 @@ import { passSpaceTo } from "../shared/keys.js";
 import { Editor } from "./editor.js";
 import { showExercise } from "./exercise.js";
 import { entitle, frame, hideTerminal, offer, read, reveal, shownPanel } from "./panels.js";
+import { leadByKeyboard } from "./practice_keys.js";
 import { Terminal } from "./terminal.js";
 
 /**
@@ -65,6 +66,7 @@ export class Workspace {
     shareQuestions(figure);
     passSpaceTo(figure);
     this.terminal.begin();
+    leadByKeyboard();
     if (started) await whileStarting(started);
     this.#editor.begin();
     document.documentElement.classList.add("is-ready");
@@ -113,6 +115,7 @@ function kindOf(task) {
 
 /** @param {(command: string) => void} run */
 function onRunButton(run) {
+  $("text-panel").addEventListener("catch-up", (event) => run(/** @type {CustomEvent<string>} */ (event).detail));
   $("text-panel").addEventListener("click", ({ target }) => {
     const button = /** @type {Element} */ (target).closest("[data-command]");
     if (!button) return;
