@@ -1,19 +1,23 @@
 // The page's end of the worker in which the cluster runs.
 
-import { $ } from "../shared/dom.js";
+import { $, make } from "../shared/dom.js";
 import { KEY, SITE, link, listed, note } from "./link.js";
 import { UnsavedInputs, isInput } from "./inputs.js";
 import { tell } from "../workspace/panels.js";
+import { offerOpening } from "./open_download.js";
+import { forgetTask } from "./preview.js";
 import { storage } from "./storage.js";
+import { takeLock, takeOverAction } from "./tab_lock.js";
 
 const LOCK_SECONDS = 5; // The page before a reload lets go within a moment.
-const ANSWER_SECONDS = 0.3; // How long another tab has to report that it stores this cluster.
+const TAKE_OVER_SECONDS = 0.5;
 const REMOVE_SECONDS = 3; // An unfinished transaction of the worker blocks the removal until the page is unloaded.
+const IN_OTHER_TAB = "This cluster is also open in another tab. Changes in this tab are not saved until you close that one.";
+const CONFLICT = 'Another tab has saved different work, so changes in this tab are not saved. Reload to get that work; "Download" keeps this one as a file.';
 const asked = new Map();
 const inputs = new UnsavedInputs();
 const opened = Promise.withResolvers();
-const left = new Promise((resolve) => addEventListener("pagehide", resolve));
-let worker, count = 0, keeps = false;
+let worker, count = 0, keeps = false, hasLock = false, hasInput = false;
 let progress = { text: "Loading the cluster …" }, hasEarlyCommand = false;
 
 // What the worker says unasked, by its name: { out(text), edit(file), news(news), … }.
@@ -64,6 +68,7 @@ function send(path, body = {}, serial = undefined) {
 // A request waits until the cluster is open.
 export async function ask(path, body = {}) {
   const serial = isInput(path) ? inputs.add(path, body) : undefined;
+  hasInput ||= Boolean(serial);
   if (path === "run" && !$("progress").hidden) {
     hasEarlyCommand = true;
     showProgress();
@@ -78,46 +83,76 @@ export const isKeeping = () => keeps;
 // Boots the cluster of this link, or goes on with the kept one. Returns the figure that the dashboard opens with.
 export async function open({ figure = "", subject = "", ...start }) {
   const key = link.embed === null ? KEY : undefined;
-  keeps = Boolean(key) && await isOnlyTab();
+  keeps = hasLock = Boolean(key) && await takeLock(`${SITE} ${KEY}`, LOCK_SECONDS);
   if (keeps) inputs.storeAs(`${SITE} unsaved ${KEY}`);
+  if (key) offerOpening($("open-download"), { start, obstacle, replace });
   const { notice, serial, isSaved } = await send("open", { start, key, keeps, isReset: listed("reset").includes(KEY) });
   if (!isSaved) inputs.stop();
   for (const input of inputs.takeEarlier(serial)) send(input.path, input.body, input.serial).catch(() => {});
   opened.resolve();
-  tell(key && !keeps ? "This cluster is also open in another tab. Changes in this tab are not saved." : notice);
+  tell(key && !keeps ? IN_OTHER_TAB : notice);
+  if (key && !keeps) succeedOtherTab(serial);
   return figure ? { figure, subject } : {};
 }
 
-function isOnlyTab() {
-  if (!navigator.locks) return isFirstOnChannel(); // Only pages from HTTPS and localhost have locks.
-  return new Promise((resolve) => {
-    const hold = () => {
-      resolve(true);
-      return left;
-    };
-    navigator.locks.request(`${SITE} ${KEY}`, { signal: AbortSignal.timeout(LOCK_SECONDS * 1000) }, hold).catch((error) => resolve(error.name === "SecurityError"));
-  });
+// Only the tab that is in use takes over. A forgotten one would get the lock whenever the first tab is reloaded.
+async function succeedOtherTab(loadedSerial) {
+  addEventListener("beforeunload", (event) => !keeps && hasInput && event.preventDefault()); // The browser then asks.
+  while (!hasLock) {
+    await new Promise((resolve) => setTimeout(resolve, TAKE_OVER_SECONDS * 1000));
+    hasLock = document.hasFocus() && await takeLock(`${SITE} ${KEY}`, 0);
+  }
+  const action = takeOverAction({ hasOtherChanged: await hasChangedSince(loadedSerial).catch(() => true), hasThisChanged: hasInput });
+  if (action === "reload") return location.reload();
+  if (action === "save") return takeOver();
+  tell(CONFLICT);
+  $("notice-text").append(make("button", { type: "button", class: "act-on", onclick: takeOver }, "Save this tab's work instead"));
 }
 
-async function isFirstOnChannel() {
-  const channel = new BroadcastChannel(`${SITE} ${KEY}`);
-  left.then(() => channel.close());
-  const isFirst = await new Promise((resolve) => {
-    channel.onmessage = ({ data }) => data === "taken" && resolve(false);
-    channel.postMessage("request");
-    setTimeout(resolve, ANSWER_SECONDS * 1000, true);
+async function hasChangedSince(serial) {
+  const stored = storage(SITE), unsaved = new UnsavedInputs();
+  unsaved.storeAs(`${SITE} unsaved ${KEY}`);
+  const latest = (await stored.get(`${KEY} opened`))?.serial ?? await stored.get(`${KEY} serial`);
+  return (listed("reset").includes(KEY) ? undefined : latest) !== serial || unsaved.hasEarlier(serial);
+}
+
+async function takeOver() {
+  inputs.storeAs(`${SITE} unsaved ${KEY}`);
+  inputs.takeEarlier(); // They belong to the other tab's cluster.
+  tell("");
+  keeps = await send("takeOver");
+  if (keeps) return;
+  inputs.stop();
+  tell('This browser cannot read its storage, so this cluster is not saved. Use "Download" to save your work.');
+}
+
+const obstacle = () => (hasLock ? "" : "This cluster is also open in another tab. Close that tab, and try again.");
+
+// Continues with the state of a download. Nothing is given up until that is stored.
+async function replace(kept) {
+  await storage(SITE).put(`${KEY} opened`, { kept, serial: Date.now() }).catch((error) => {
+    throw new Error(`This browser cannot store its cluster (${error?.name}). Allow this site to store data, or free some space.`);
   });
-  if (isFirst) channel.onmessage = ({ data }) => data === "request" && channel.postMessage("taken");
-  return isFirst;
+  stopCluster();
+  note("kept", KEY);
+  note("reset", KEY, false);
+  await forgetTask();
+  location.reload();
+}
+
+// The user has agreed to give up this cluster, so the browser need not ask again.
+function stopCluster() {
+  worker.onmessage = null;
+  worker.terminate();
+  inputs.stop();
+  addEventListener("beforeunload", (event) => event.stopImmediatePropagation(), { capture: true });
 }
 
 // It asks nothing of the worker, which may be stuck. A terminated worker can still finish saving the cluster after it
 // was removed here, so the list "reset" makes the next page ignore what is stored.
 async function startAgain() {
   if (!confirm("Delete this cluster and your files, and start over?")) return;
-  worker.onmessage = null;
-  worker.terminate();
-  inputs.stop();
+  stopCluster();
   if (keeps) {
     note("kept", KEY, false);
     note("reset", KEY);

@@ -26,6 +26,11 @@ export class UnsavedInputs {
     this.#store();
   }
 
+  /** Whether the earlier visit has left inputs after this one. */
+  hasEarlier(serial = 0) {
+    return this.#ofEarlierVisit.some((input) => input.serial > serial);
+  }
+
   /** Returns the input's serial number, which also grows between visits. @param {string} path @param {object} body */
   add(path, body) {
     this.#serial = Math.max(this.#serial + 1, Date.now());

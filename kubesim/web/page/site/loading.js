@@ -34,7 +34,7 @@ export async function loadKubesim(store, progress, hasServiceWorker) {
   progress("Starting Python …");
   const python = await startPython({ loadPyodide, createModule, bundle, memory, indexURL, stdLibURL: fileOf("others/empty.zip") });
   progress("Importing kubesim …");
-  python.runPython("import gc; gc.disable(); from kubesim.cli.in_tab import open_tab, record_link");
+  python.runPython("import gc; gc.disable(); from kubesim.cli.in_tab import open_file, open_tab, record_link");
   const snapshot = memory ?? python.makeMemorySnapshot();
   let record = !memory && { build, wasm, bundle: new Blob([bundle]), memory: new Blob([snapshot]) };
   snapshot.buffer.transfer?.(0); // Frees 50 MB now, and not at some later collection.
@@ -44,7 +44,7 @@ export async function loadKubesim(store, progress, hasServiceWorker) {
     record = undefined;
     await storing;
   }
-  return { openTab: python.globals.get("open_tab"), recordLink: python.globals.get("record_link"), remember };
+  return { openTab: python.globals.get("open_tab"), openFile: python.globals.get("open_file"), recordLink: python.globals.get("record_link"), remember };
 }
 
 export const isRemembered = async (store) => (await store.get("python"))?.build === (await describeSite()).python;

@@ -43,6 +43,13 @@ export function rememberTask(fields) {
     .catch(() => undefined); // The next visit then waits for the cluster.
 }
 
+/** For a cluster that is replaced. */
+export function forgetTask() {
+  return tasks()
+    .remove(KEY)
+    .catch(() => undefined);
+}
+
 function tasks() {
   database ??= storage(`${SITE} tasks`);
   return database;

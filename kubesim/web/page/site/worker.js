@@ -11,7 +11,7 @@ const say = (...messages) => postMessage(messages);
 const clusters = storage(self.name);
 const pythons = storage(`${SITE_CACHE} python`); // Courses at one URL share it.
 const waiting = [], timers = {};
-let loading, tab, key, before, serial; // `serial` is that of the latest input that the tab has got; see inputs.js.
+let loading, tab, key, readableKey, hasSaved, before, serial; // `serial` is that of the latest input that the tab has got; see inputs.js.
 
 const sayProgress = (text, share) => say({ progress: { text, share } });
 const loadOnce = (hasServiceWorker = false) => (loading ??= loadKubesim(pythons, sayProgress, hasServiceWorker));
@@ -31,16 +31,33 @@ async function open(wanted) {
   const { openTab, remember } = await loadOnce();
   let isReadable = true; // A cluster that could not be read must not be overwritten.
   const read = (name) => clusters.get(name).catch(() => { isReadable = false; });
-  const kept = wanted.key && !wanted.isReset ? await read(wanted.key) : undefined;
-  serial = kept && await read(`${wanted.key} serial`);
+  // "Open" uses a separate key, because the worker of the page before may still have saved its cluster afterwards.
+  const file = wanted.key && !wanted.isReset ? await read(`${wanted.key} opened`) : undefined;
+  const kept = file?.kept ?? (wanted.key && !wanted.isReset ? await read(wanted.key) : undefined);
+  serial = file?.serial ?? (kept && await read(`${wanted.key} serial`));
+  readableKey = isReadable && wanted.key;
   say({ progress: { text: kept ? "Restoring your cluster …" : "Booting the cluster …" } });
   const opened = openTab(JSON.stringify(await withCourse(wanted.start)), kept ?? new Uint8Array());
   remember().then(() => say({ remembered: true }), () => {}); // Without room it is loaded again next time.
   if (typeof opened === "string") throw new Error(opened);
-  [tab, key, before] = [opened, isReadable && wanted.keeps && wanted.key, performance.now()];
+  [tab, key, before] = [opened, wanted.keeps && readableKey, performance.now()];
   turn();
   keepIn(KEEP_AFTER_INPUT_SECONDS);
   return { notice: isReadable ? opened.notice : UNREADABLE, isSaved: Boolean(key), serial };
+}
+
+// Begins to save the cluster, once no other tab does.
+async function takeOver() {
+  key = readableKey;
+  await keep();
+  return Boolean(key);
+}
+
+// Replays a download, in a worker that has no cluster.
+async function replay({ start, name, text }) {
+  const [state, note, error] = (await loadOnce()).openFile(JSON.stringify(await withCourse(start)), name, text.toWellFormed());
+  if (error) throw new Error(error);
+  return { kept: state.toJs(), note };
 }
 
 // Records a run of an experiment. The latest recording is stored, for a reload and for the return from its cluster.
@@ -81,7 +98,8 @@ async function keep() {
   const kept = tab.kept(), bytes = kept.toJs(), saved = { serial };
   kept.destroy();
   try {
-    await clusters.putAll({ [key]: bytes, [`${key} serial`]: saved.serial });
+    await clusters.putAll({ [key]: bytes, [`${key} serial`]: saved.serial, ...(!hasSaved && { [`${key} opened`]: undefined }) });
+    hasSaved = true;
     say({ kept: saved });
   } catch (error) {
     if (!keep.hasFailed) say({ trouble: `This browser cannot store your cluster (${error?.name}), so a reload would lose it. Use "Download" to save your work.` });
@@ -95,7 +113,7 @@ function lastWords(error) {
 }
 
 onmessage = ({ data: request }) => {
-  const { number, path, body } = request, own = { load, download, open, keep, record }[path];
+  const { number, path, body } = request, own = { load, download, open, keep, takeOver, replay, record }[path];
   if (own) return own(body).then((answer) => say({ number, answer }), (error) => say({ number, error: lastWords(error) }));
   waiting.push(request);
   if (request.serial) {

@@ -40,12 +40,15 @@ export async function furnish(opening) {
 }
 
 async function download() {
+  const about = await ask("about");
   // Copies of a step may have the same metadata.name.
-  const name = OWN_COURSE && link.step ? link.name : (await ask("about")).name ?? "cluster";
+  const name = OWN_COURSE && link.step ? link.name : about.name ?? "cluster";
   const file = `${name}.tab.json`, address = URL.createObjectURL(new Blob([await ask("journal")]));
   make("a", { href: address, download: file }).click();
   URL.revokeObjectURL(address);
-  tell(`Saved as ${file}, which has everything that you did. To be graded, hand in this file.`);
+  const isExercise = "needs" in about;
+  const handIn = isExercise ? " To be graded, hand in this file." : "";
+  tell(`Saved as ${file}, which has everything that you did. "Open" on this page restores it, also on another computer.${handIn}`);
 }
 
 // Gives the service worker this build's small files, then the page, and only then takes an older build's away.
