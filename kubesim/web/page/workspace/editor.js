@@ -3,6 +3,7 @@
 
 import { CodeEditor } from "./code_editor.js";
 import { make } from "../shared/dom.js";
+import { newFilePath, recoveryPath } from "./file_names.js";
 import { startLine } from "./last_applied.js";
 import { reveal, shownPanel, tell } from "./panels.js";
 
@@ -18,6 +19,10 @@ export class Editor {
   isChosen = false; // Until the student chooses a file, the editor shows the first one that exists.
   saved = "";
   hasSaveFailed = false;
+  awaitsCluster = false; // The last save has failed because the cluster was stopped.
+  isClosing = false; // The user has closed the file that a command is waiting for.
+  /** @type {string[]} The files of the home directory, at the last refresh. */
+  paths = [];
   /** @type {string | undefined} The path of the file that a command is waiting for. */
   awaited;
   /** @type {string | undefined} The text of that file at the last `:w`. */
@@ -26,7 +31,7 @@ export class Editor {
   /**
    * @param {HTMLElement} place
    * @param {import("./workspace.js").Connection} connection
-   * @param {{run: (command: string) => void, focus: () => void}} terminal
+   * @param {{run: (command: string, options: object) => void, focus: () => void}} terminal
    */
   constructor(place, connection, terminal) {
     this.ask = connection.ask;
@@ -66,13 +71,16 @@ export class Editor {
   // Commands write files too, so the editor polls while it is visible.
   begin() {
     if (this.awaited) reveal("editor"); // The command started before a reload.
-    setInterval(() => this.place.hidden || document.hidden || this.refresh(), QUIET_SECONDS * 1000);
+    const isNeeded = () => this.awaitsCluster || !(this.place.hidden || document.hidden);
+    setInterval(() => isNeeded() && this.refresh(), QUIET_SECONDS * 1000);
   }
 
   async refresh() {
     const { path, saved } = this;
     const [paths, text] = await Promise.all([this.ask("files"), this.ask("read", { path })]).catch(() => []);
     if (!paths) return; // The cluster is not running, which the figure reports.
+    this.paths = paths;
+    if (this.awaitsCluster) await this.save();
     if (this.awaited || path !== this.path || saved !== this.saved || this.code.text !== saved) return;
     if (!this.isChosen && text === null && paths.length) return this.open(paths[0]);
     const names = [...new Set([...paths, path])].sort();
@@ -105,14 +113,22 @@ export class Editor {
   }
 
   async create() {
-    const path = prompt("Name of the new file", "new.yaml")?.trim().replace(/^[~.]\/+/, "");
-    if (path) await this.open(path);
+    let question = "Name of the new file", typed = "new.yaml";
+    while ((typed = prompt(question, typed))) {
+      const { path, problem } = newFilePath(typed);
+      if (path) {
+        await this.open(path);
+        break;
+      }
+      question = problem;
+    }
     this.code.focus();
   }
 
   async save() {
     const { path } = this;
     const { text } = this.code;
+    this.awaitsCluster = false;
     if (this.awaited || text === this.saved) return;
     try {
       await this.ask("write", { path, text });
@@ -121,7 +137,9 @@ export class Editor {
       this.hasSaveFailed = false;
     } catch (error) {
       this.hasSaveFailed = true;
-      tell(`${path} could not be saved: ${/** @type {Error} */ (error).message}`);
+      this.awaitsCluster = error.cause === "stopped";
+      const next = this.awaitsCluster ? ". Keep this page open: it saves the file when the cluster starts." : "";
+      tell(`${path} could not be saved: ${error.message}${next}`);
     }
   }
 
@@ -134,18 +152,26 @@ export class Editor {
   close(isSaved) {
     if (!this.awaited) return this.save();
     const text = isSaved ? this.code.text : (this.written ?? null);
-    return this.ask("edited", { text }).catch((error) => tell(`The editor could not be closed: ${error.message}`));
+    this.isClosing = true;
+    return this.ask("edited", { text }).catch((error) => {
+      this.isClosing = false;
+      tell(`The editor could not be closed: ${error.message}`);
+    });
   }
 
   async apply() {
     await this.save();
     if (this.code.text !== this.saved) return; // The notice says why it was not saved.
-    this.terminal.run(`kubectl apply -f ${this.path.startsWith("/") ? "" : "~/"}${quoted(this.path)}`);
+    this.terminal.run(`kubectl apply -f ${this.path.startsWith("/") ? "" : "~/"}${quoted(this.path)}`, { atOnce: true });
   }
 
   /** @param {{path: string, text: string} | null} file The file that a command now waits for; null when it has ended. */
   serve(file) {
-    this.save();
+    const isAbandoned = this.awaited && !this.isClosing && this.code.text !== this.saved;
+    this.isClosing = false;
+    if (isAbandoned) this.recover();
+    else this.save();
+    if (isAbandoned && !file) return;
     if (file && !this.awaited) this.panelBefore = shownPanel();
     this.awaited = file?.path;
     this.written = undefined;
@@ -157,6 +183,16 @@ export class Editor {
     (file ? this.code : this.terminal).focus();
     if (file) this.code.startAt(startLine(file.text));
     else this.refresh();
+  }
+
+  // The command has ended without its text, by Ctrl-C or a restart of the cluster. The text becomes an ordinary file.
+  async recover() {
+    const path = recoveryPath(this.awaited, this.paths);
+    Object.assign(this, { path, isChosen: true, saved: undefined, awaited: undefined, written: undefined });
+    this.tools.hidden = false;
+    this.waiting.hidden = true;
+    await this.save();
+    if (!this.hasSaveFailed) tell(`The command that opened the editor has ended. Your text is in the file ${path}.`);
   }
 
   changed() {

@@ -14,7 +14,7 @@ export function httpConnection(dashboard) {
   /** @type {Connection["ask"]} */
   const post = (path, body = {}) =>
     request(addressOf(path), body).catch((error) => {
-      throw error instanceof TypeError ? new Error("the cluster is not running") : error;
+      throw error instanceof TypeError ? new Error("the cluster is not running", { cause: "stopped" }) : error;
     });
   /** @type {Connection["hearers"]} */
   const hearers = {};
@@ -27,8 +27,8 @@ export function httpConnection(dashboard) {
       saving = saving.catch(() => undefined).then(() => post("do/exercise/position", body));
       return saving;
     },
-    keys: ({ text }) => shell.send(text),
-    run: ({ text }) => shell.send("", `${text}\n`),
+    keys: ({ text }) => shell.send("keys", text),
+    run: ({ text, atOnce }) => shell.send(atOnce ? "atOnce" : "run", `${text}\n`),
     resize() {}, // This shell's output does not depend on the width.
     edited: (body) => post("do/terminal/edited", body).then(() => shell.send()),
     files: async () => (await post("do/terminal/files")).paths,
@@ -55,7 +55,9 @@ export function httpConnection(dashboard) {
 class PolledShell {
   #post;
   #hearers;
-  #input = { keys: "", run: "" };
+  /** @type {{keys?: string, run?: string, atOnce?: string}} */
+  #input = {};
+  #reportedFailure = "";
   #position = {};
   #openFile = "";
   #isWaiting = false;
@@ -68,9 +70,9 @@ class PolledShell {
     this.#hearers = hearers;
   }
 
-  send(keys = "", commands = "") {
-    this.#input.keys += keys;
-    this.#input.run += commands;
+  /** @param {"keys" | "run" | "atOnce"} kind */
+  send(kind = "keys", text = "") {
+    if (text) this.#input[kind] = (this.#input[kind] ?? "") + text;
     this.#delay = POLL_MILLISECONDS_MIN;
     if (!this.#isWaiting) this.#exchange();
   }
@@ -78,17 +80,24 @@ class PolledShell {
   async #exchange() {
     clearTimeout(this.#timer);
     const input = this.#input;
-    this.#input = { keys: "", run: "" };
+    this.#input = {};
     this.#isWaiting = true;
     try {
       this.#receive(await this.#post("do/terminal", { ...input, ...this.#position }));
+      this.#reportedFailure = "";
     } catch (error) {
       this.#delay = POLL_MILLISECONDS_MAX;
-      if (input.keys || input.run) this.#hearers.out(`\r\nNot sent: ${/** @type {Error} */ (error).message}\r\n`);
+      if (Object.keys(input).length) this.#report(/** @type {Error} */ (error).message);
     }
     this.#isWaiting = false;
-    const hasInput = this.#input.keys || this.#input.run;
+    const hasInput = Object.keys(this.#input).length > 0;
     this.#timer = window.setTimeout(() => this.#exchange(), hasInput ? 0 : this.#delay);
+  }
+
+  /** Prints a failure once, however many keys are pressed while it lasts. @param {string} failure */
+  #report(failure) {
+    if (failure !== this.#reportedFailure) this.#hearers.out(`\r\nThe terminal ignores input: ${failure}\r\n`);
+    this.#reportedFailure = failure;
   }
 
   /** @param {{shell: string, next: number, text: string, file: {number: number} | null}} response */

@@ -90,11 +90,14 @@ export class Terminal {
     this.#screen.focus();
   }
 
-  /** The shell enters the lines one at a time, each at its prompt. @param {string} commands */
-  run(commands) {
+  /**
+   * The shell enters the lines one at a time, each at its prompt.
+   * @param {string} commands @param {{atOnce?: boolean}} options With `atOnce`, a second shell runs them if it is busy.
+   */
+  run(commands, options = {}) {
     this.focus();
     this.#screen.scrollToBottom();
-    this.#connection.ask("run", { text: commands.toWellFormed() });
+    this.#connection.ask("run", { text: commands.toWellFormed(), ...options });
   }
 
   #fit() {
