@@ -12,6 +12,7 @@ from tests.e2e.visitor import FRAME, SCREEN
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 
 PRESENT = "This terminal always shows the present."
+ROWS = "document.querySelectorAll('.xterm-rows > div').length"
 FIRST_ROW = """[...document.querySelectorAll('.xterm-rows > div, .is-plain > div > div')]
   .find((row) => row.getBoundingClientRect().top >= document.querySelector('#screen').getBoundingClientRect().top - 1)
   ?.textContent.replaceAll('\\u00a0', ' ')"""
@@ -29,6 +30,9 @@ def test_the_terminal_explains_a_pod_by_its_letter_and_says_that_it_shows_the_pr
     student.type("kubesim why A --verbose; seq 100")
     student.until(rf"/^~ \$ kubesim why A.*\nPod web-/.test({SCREEN})")
     student.sees("More ↓")
+    rows = browser.run(ROWS)
+    browser.resize(1366, 700)
+    student.until(rf"{ROWS} < {rows} && /^~ \$ kubesim why A.*\nPod web-/.test({SCREEN})")
     student.type("echo $((6 * 7))", "42\n~ $")
     student.until("document.querySelector('#more-output').hidden")
 

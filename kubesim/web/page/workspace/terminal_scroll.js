@@ -4,7 +4,7 @@
 import { make } from "../shared/dom.js";
 
 const PROMPT = /^\S+ \$ /;
-const ASKS_WHY = /^\S+ \$ +kubesim +why\b/;
+const ASKS_WHY = /^\S+ \$ (.*[;&])? *kubesim +why\b/;
 const EMPTY_PROMPT = /^\S+ \$ *$/;
 
 /** Whether the shell waits for a command in this line. @param {string} line */
@@ -38,6 +38,23 @@ export function showExplanationsFromStart(terminal) {
     if (!isIdle) return;
     prompt?.dispose();
     prompt = terminal.registerMarker();
+  });
+}
+
+/**
+ * A terminal that loses rows drops them at the top, as when the figure grows after an eviction. While the prompt is out
+ * of view, this keeps the top row instead.
+ * @param {any} terminal @param {() => void} resize
+ */
+export function keepingTopRow(terminal, resize) {
+  const { viewportY, baseY, cursorY } = terminal.buffer.active;
+  const top = viewportY < baseY ? terminal.registerMarker(viewportY - baseY - cursorY) : undefined;
+  resize();
+  if (!top) return;
+  requestAnimationFrame(() => {
+    terminal.scrollToTop(); // xterm.js scrolls relative to its scroll bar, which a resize leaves out of step.
+    terminal.scrollToLine(top.line);
+    top.dispose();
   });
 }
 

@@ -5,7 +5,7 @@
 /** @import { Connection } from "./workspace.js" */
 
 import { make } from "../shared/dom.js";
-import { moreButton, showExplanationsFromStart } from "./terminal_scroll.js";
+import { keepingTopRow, moreButton, showExplanationsFromStart } from "./terminal_scroll.js";
 
 const OPTIONS = {
   scrollback: 3000,
@@ -57,7 +57,7 @@ export async function loadXterm({ addressOf, ask }, send) {
     fit() {
       terminal.options = fontOf(element);
       if (!terminal.element) terminal.open(element);
-      fitAddon.fit();
+      keepingTopRow(terminal, () => fitAddon.fit());
     },
   };
 }
