@@ -125,6 +125,26 @@ def test_an_answer_reveals_its_marks_and_a_second_click_only_repeats_the_reason(
     assert browser.run("document.querySelectorAll('.streak .is-reached').length") == 1
 
 
+def test_a_double_click_answers_once_and_a_reload_keeps_the_answered_rows(browser, site):
+    statuses = "[...document.querySelectorAll('.row-figure button')].map((each) => each.dataset.status)"
+    open_drill(browser, site, REPLICA_SET, "level=1&round=1")
+    browser.double_click(".turn-options button")
+    answered = browser.run(statuses)
+    assert answered.count("right") == 1
+    open_drill(browser, site, REPLICA_SET, "level=1&round=1")
+    assert browser.run(statuses) == answered
+
+
+def test_on_a_phone_a_reply_does_not_cover_the_last_row(browser, site):
+    browser.resize(390, 844)
+    open_drill(browser, site, "kubelet", "level=1&round=1")
+    rows = "[...document.querySelectorAll('.turn-row:has(button)')]"
+    footer = "document.querySelector('.drill footer').getBoundingClientRect().top"
+    for index in range(browser.run(f"{rows}.length")):
+        browser.run(f"{rows}[{index}].querySelector('button').click()")
+        assert browser.run(f"{rows}.at(-1).getBoundingClientRect().top + 40 <= {footer}"), index
+
+
 def test_a_wrong_row_leaves_the_others_open_until_the_answer_is_shown(browser, site):
     open_drill(browser, site, REPLICA_SET, "level=3&round=1")
     statuses = "[...document.querySelectorAll('.row-figure button')].map((each) => each.dataset.status).sort()"

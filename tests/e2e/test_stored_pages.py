@@ -19,7 +19,7 @@ from kubesim.serve.browser.site.drills import drill_data, drill_file
 from kubesim.serve.browser.site.experiments import page_data
 from kubesim.serve.browser.site.pages import index_page, lesson_files, page_files, record_lesson
 from tests.e2e.browser import Browser
-from tests.e2e.experiment_pages import choose, open_experiment
+from tests.e2e.experiment_pages import DONE, choose, open_experiment
 from tests.e2e.test_practices import OpenPractice
 from tests.e2e.test_practices import address as address
 from tests.e2e.visitor import Student, serving
@@ -76,6 +76,17 @@ def test_a_stored_level_is_still_complete(browser: Browser, site: str, student: 
     browser.until("document.querySelector('.option')")
     levels = browser.run("[...document.querySelectorAll('.levels button')].map((each) => each.ariaLabel)")
     assert levels == ["Level 1: Small Pods (complete)", "Level 2: Large Pods"]
+
+
+def test_stored_levels_complete_a_drill_that_was_never_marked(browser: Browser, site: str, student: Student) -> None:
+    """In 0.6.0, levels in two tabs led to this."""
+    key = "localStorage['kubesim / course/class-9 results']"
+    level = json.dumps(json.dumps(["drill/free-cpu", "Large Pods", "passed"]))
+    browser.run(f"{key} = JSON.stringify([...JSON.parse({key}), {level}])")
+    browser.run("""localStorage['kubesim / course/class-9 done'] = '["practice/scaling"]'""")
+    browser.open(site)
+    browser.until("document.querySelector('.outline')")
+    assert browser.run(DONE) == ["drill/free-cpu", "practice/scaling"]
 
 
 def test_the_stored_missed_and_skipped_questions_are_asked_again(browser: Browser, site: str, student: Student) -> None:

@@ -67,6 +67,16 @@ test("after an edit of the text, a position is kept only up to the first part th
   ]);
 });
 
+test("an answer is discarded after an edit of its choices, but not if it was stored without them", () => {
+  const choices = ["Yes", "No"].map((text) => ({ text, prose: { text: [text], say: [] } }));
+  const prediction = { question: "Why?", choices, prose: { question: [], answer: [] } };
+  const parts = [{ title: "a", before: [], prediction, after: [] }];
+  const isAnswered = (/** @type {string} */ outline) =>
+    new Practice(parts, { current: 0, reached: 0, answers: { 0: 1 }, outline: [outline] }, () => {}).isAtEnd;
+  const outlines = ["a\nWhy?\nChoices:\nYes\nNo", "a\nWhy?\nChoices:\nNo\nYes", "a\nWhy?"];
+  assert.deepEqual(outlines.map(isAnswered), [true, false, true]);
+});
+
 test("a practice moves from a preview's position to the cluster's, unless the student has moved", () => {
   const block = ["pre", { isCommand: true }, "ls"];
   const parts = ["a", "b", "c"].map((title) => ({ title, before: [block], prediction: null, after: [] }));

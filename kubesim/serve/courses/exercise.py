@@ -197,8 +197,7 @@ class ServedExercise:
         if isinstance(self._exercise, Task):
             return {"solved": is_solved, "guided": False, "gives": [], "because": "", "ask": []}
         if is_solved and not self._is_ticked:
-            self._is_ticked = True
-            mark_loaded_step_done(self._profile)
+            self._is_ticked = not mark_loaded_step_done(self._profile)  # After an error, the next request tries again.
         spec = self._exercise.spec
         return {
             "solved": is_solved,

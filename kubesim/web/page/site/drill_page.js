@@ -163,7 +163,7 @@ class DrillPage {
     this.#parts.buttons.replaceChildren(...buttons);
     if (isOver) question.reply.append(make("p", { class: "answer" }, ...proseElements(round.answer)));
     if (isOver || hadFocus) buttons.at(-1)?.focus({ preventScroll: true });
-    if (question instanceof RowQuestion) this.#uncoverRow(question.figure);
+    if (question instanceof RowQuestion) this.#uncoverRows(question.figure);
     const address = new URL(location.href);
     address.searchParams.set("level", String(this.#levelIndex + 1));
     address.searchParams.set("round", String(index + 1));
@@ -183,15 +183,16 @@ class DrillPage {
     }
   }
 
-  /** On a phone, the reply covers the end of the figure. @param {Element} figure */
-  #uncoverRow(figure) {
-    const answered = figure.querySelector('[data-reply^="is-"]');
+  /** On a phone, a reply covers the last rows. This scrolls them into view, as far as the answered row stays visible. */
+  #uncoverRows(/** @type {Element} */ figure) {
     const footer = this.#parts.reply.parentElement;
+    const answered = figure.querySelector('[data-reply^="is-"]:not(.is-head), .is-head[data-reply^="is-"] + *');
     if (!answered || !footer || getComputedStyle(footer).position !== "sticky") return;
-    const rows = [...figure.querySelectorAll(".turn-row")];
-    const next = rows[rows.indexOf(answered) + 1] ?? answered;
-    const covered = next.getBoundingClientRect().bottom - footer.getBoundingClientRect().top;
-    if (covered > 0) $("page").scrollBy(0, Math.ceil(covered));
+    const last = [...figure.querySelectorAll(".turn-row")].at(-1) ?? answered;
+    const covered = last.getBoundingClientRect().bottom - footer.getBoundingClientRect().top;
+    const headHeight = figure.querySelector(".is-head")?.getBoundingClientRect().height ?? 0;
+    const room = answered.getBoundingClientRect().top - $("page").getBoundingClientRect().top - headHeight;
+    $("page").scrollBy(0, Math.max(0, Math.ceil(Math.min(covered, room))));
   }
 
   #save() {

@@ -2,12 +2,14 @@
 // The entry point of `kubesim dashboard`.
 
 import { $ } from "../shared/dom.js";
+import { ignoreSecondClicks } from "../shared/second_click.js";
 import { httpConnection } from "./http_connection.js";
 import { tell } from "./panels.js";
 import { Workspace } from "./workspace.js";
 
 const FRAGMENT_POLL_MILLISECONDS = 250;
 const connection = httpConnection("./");
+ignoreSecondClicks();
 
 /** The task pane reloads the page when the cluster of the next step runs. @type {typeof connection.ask} */
 async function ask(path, body) {

@@ -20,6 +20,8 @@ import { predictionCard, verdictOn } from "../shared/question.js";
  */
 /** @typedef {{title: string, before: ProseNode[], prediction: Question | null, after: ProseNode[]}} Part */
 
+const BEFORE_CHOICES = "\nChoices:\n";
+
 export class Practice {
   /** @type {Position} */ #progress = { current: 0, reached: 0, answers: {} };
   #hasChanged = false; // Whether the student has changed the position on this page.
@@ -139,13 +141,18 @@ export class Practice {
   }
 
   get #outline() {
-    return this.#parts.map(({ title, prediction }) => (prediction ? `${title}\n${prediction.question}` : title));
+    return this.#parts.map(({ title, prediction }) => {
+      if (!prediction) return title;
+      return `${title}\n${prediction.question}${BEFORE_CHOICES}${prediction.choices.map(({ text }) => text).join("\n")}`;
+    });
   }
 
   /** Discards what was done in the first part that an edit has changed, and after it. @param {Position} saved */
   #beforeEdit(saved) {
     const outline = this.#outline;
-    const edited = (saved.outline ?? []).findIndex((each, index) => each !== outline[index]);
+    // Up to release 0.6.0, an outline had no choices.
+    const isSame = (stored = "", current = "") => [current, current.split(BEFORE_CHOICES)[0]].includes(stored);
+    const edited = (saved.outline ?? []).findIndex((each, index) => !isSame(each, outline[index]));
     if (edited < 0) return saved;
     const last = Math.min(edited, outline.length - 1);
     const blockCount = this.#blocks.slice(0, edited).flat().length;
