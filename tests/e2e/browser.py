@@ -67,12 +67,39 @@ class Browser:
             self._call("Target.disposeBrowserContext", **self._context)
             self._session, self._context = own, {}
 
+    @contextmanager
+    def second_tab(self) -> Iterator[None]:
+        """Uses another tab of the same window. The tab that is in use at the end is closed."""
+        self._other_session = self._session
+        complaints = self.complaints
+        self._open_tab()
+        self.complaints = complaints
+        try:
+            yield
+        finally:
+            target = self._call("Target.getTargetInfo")["targetInfo"]["targetId"]
+            self.switch_tab()
+            self._call("Target.closeTarget", targetId=target)
+
+    def switch_tab(self) -> None:
+        """Inside `second_tab`, changes to the other one."""
+        self._session, self._other_session = self._other_session, self._session
+        self._call("Page.bringToFront")
+
     def _open_tab(self) -> None:
         target = self._call("Target.createTarget", url="about:blank", **self._context)["targetId"]
         self._session = self._call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         self.complaints = []
         for domain in ("Runtime", "Log", "Page"):
             self._call(f"{domain}.enable")
+
+    def double_click(self, selector: str) -> None:
+        """Clicks twice at the middle of an element, whatever is there after the first click."""
+        box = self.run(f"document.querySelector({json.dumps(selector)}).getBoundingClientRect().toJSON()")
+        point = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2}
+        for count in (1, 2):
+            for kind in ("mousePressed", "mouseReleased"):
+                self._call("Input.dispatchMouseEvent", type=kind, **point, button="left", clickCount=count)
 
     def open(self, address: str) -> None:
         self._call("Page.navigate", url=address)

@@ -5,6 +5,7 @@ import "./fake_page.js";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blocksToCatchUp, CommandBlock } from "../../kubesim/web/page/workspace/command_block.js";
+import { chapterIntroduction } from "../../kubesim/web/page/workspace/course.js";
 import { Practice } from "../../kubesim/web/page/workspace/practice.js";
 import { ShellOutput } from "../../kubesim/web/page/workspace/shell_output.js";
 
@@ -70,9 +71,9 @@ test("after an edit of the text, a position is kept only up to the first part th
 test("an answer is discarded after an edit of its choices, but not if it was stored without them", () => {
   const choices = ["Yes", "No"].map((text) => ({ text, prose: { text: [text], say: [] } }));
   const prediction = { question: "Why?", choices, prose: { question: [], answer: [] } };
-  const parts = [{ title: "a", before: [], prediction, after: [] }];
+  const parts = [prediction, null].map((each) => ({ title: "a", before: [], prediction: each, after: [] }));
   const isAnswered = (/** @type {string} */ outline) =>
-    new Practice(parts, { current: 0, reached: 0, answers: { 0: 1 }, outline: [outline] }, () => {}).isAtEnd;
+    new Practice(parts, { current: 1, reached: 1, answers: { 0: 1 }, outline: [outline, "a"] }, () => {}).isAtEnd;
   const outlines = ["a\nWhy?\nChoices:\nYes\nNo", "a\nWhy?\nChoices:\nNo\nYes", "a\nWhy?"];
   assert.deepEqual(outlines.map(isAnswered), [true, false, true]);
 });
@@ -127,4 +128,13 @@ test("a part is skipped unless the student has typed its command, in any wording
     return new Practice(parts, saved, () => {}).skippedTitle;
   });
   assert.deepEqual(titles, ["Part 1", undefined]);
+});
+
+test("each exercise of a chapter shows the chapter's introduction", async () => {
+  const steps = ["first", "second"].map((id) => ({ id, kind: "exercise" }));
+  const courses = [{ name: "class", chapters: [{ about: "Find each cause.", steps }] }];
+  for (const [loaded, count] of Object.entries({ first: 1, second: 1, other: 0 })) {
+    const shown = await chapterIntroduction(async () => ({ courses, course: "class", loaded, prose: {} }));
+    assert.equal(shown.length, count);
+  }
 });

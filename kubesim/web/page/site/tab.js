@@ -2,10 +2,13 @@
 // and the start of a course preload Python in the background.
 
 import { $, make, unpackedText } from "../shared/dom.js";
+import { passSpaceTo } from "../shared/keys.js";
 import { KEY, LOCAL, OWN_COURSE, SITE, addressOf, chooseCluster, fetched, fileOf, link, listed } from "./link.js";
 import { entitle, frame, offer, read, showOnePanel, tell } from "../workspace/panels.js";
 import { LessonProgress } from "./lesson_progress.js";
-import { allResults, doneSteps, lastPosition, savePosition } from "./progress.js";
+import { allResults, lastPosition, savePosition } from "./progress.js";
+import { ignoreSecondClicks } from "../shared/second_click.js";
+import { watchSaving } from "./unsaved_notice.js";
 
 const isEmbedded = link.embed !== null;
 const isOneStop = link.embed === "stop";
@@ -141,8 +144,9 @@ function showRecording({ title, stops }, run) {
 function followStops(player) {
   const { dataset } = player.contentDocument.documentElement;
   player.contentWindow.focus();
+  passSpaceTo(player);
   addEventListener("keydown", (event) => {
-    if (event.target !== document.body || !player.isConnected || !player.offsetWidth) return;
+    if (event.key === " " || event.target !== document.body || !player.isConnected || !player.offsetWidth) return;
     const { key, ctrlKey, metaKey, altKey } = event;
     player.contentWindow.dispatchEvent(new KeyboardEvent("keydown", { key, ctrlKey, metaKey, altKey }));
   });
@@ -311,8 +315,10 @@ if (isEmbedded) {
   $("library").hidden = true;
 }
 // The back/forward cache restores a list of steps with its old check marks and main button.
-const storedProgress = () => JSON.stringify([doneSteps(), lastPosition(), allResults()]);
+const storedProgress = () => JSON.stringify([lastPosition(), allResults()]);
 const shownProgress = storedProgress();
 addEventListener("pageshow", ({ persisted }) => persisted && !link.step && !link.shared && !isLive && storedProgress() !== shownProgress && location.reload());
 tell("");
+ignoreSecondClicks();
+if (!isEmbedded) watchSaving();
 await begin().catch((error) => tell(`This page cannot be loaded: ${describeFailure(error)}`));

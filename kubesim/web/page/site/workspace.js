@@ -5,8 +5,9 @@ import { tell } from "../workspace/panels.js";
 import { Workspace } from "../workspace/workspace.js";
 import { ask as askCluster, hearers, isKeeping, keep } from "./cluster.js";
 import { go, look, unlinkAbsentLessons } from "./library.js";
-import { CACHE, FIRST_PANEL, OWN_COURSE, fetched, fileOf, link, note } from "./link.js";
+import { CACHE, FIRST_PANEL, OWN_COURSE, fetched, fileOf, link } from "./link.js";
 import { loadPreview, rememberTask } from "./preview.js";
+import { saveFinished } from "./progress.js";
 
 // The page answers the requests about courses, and the worker all others.
 async function ask(path, body) {
@@ -14,7 +15,7 @@ async function ask(path, body) {
   if (path === "do/course/go") return keep().then(() => go(body));
   if (isKeeping() && path === "do/exercise/position") rememberTask({ position: body });
   const answer = await askCluster(path, body);
-  if (link.step && path === "do/exercise" && answer.solved) note("done", link.step);
+  if (link.step && path === "do/exercise" && answer.solved) saveFinished(link.step);
   if (isKeeping() && path === "do/exercise") rememberTask(answer);
   return answer;
 }
