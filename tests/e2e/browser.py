@@ -71,6 +71,7 @@ class Browser:
     def second_tab(self) -> Iterator[None]:
         """Uses another tab of the same window. The tab that is in use at the end is closed."""
         self._other_session = self._session
+        self._session = ""  # A session that another one has attached ends with that one.
         complaints = self.complaints
         self._open_tab()
         self.complaints = complaints
