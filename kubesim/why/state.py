@@ -56,14 +56,26 @@ def _verb_for_report(past: History, node: str | None) -> str:
 
 def _pod_statuses(past: History, workload: Object, prefix: str = "") -> str:
     """` (1 CrashLoopBackOff)`: kubectl's words for the Pods of a workload that are neither Running nor Completed."""
+    words = Counter(map(status_column, _pods_of(past, workload)))
+    counts = [f"{count} {word}" for word, count in words.most_common() if word not in ("", "Running", "Completed")]
+    return f" ({prefix}{', '.join(counts)})" if counts else ""
+
+
+def _ready_count(past: History, workload: Object, ready: int, desired: int) -> str:
+    """The count is out of date if it includes a Pod whose kubelet is down or cut off."""
+    count = f"{ready} of {pluralize(desired, 'Pod')}"
+    nodes = dict.fromkeys(pod["spec"].get("nodeName") for pod in _pods_of(past, workload) if is_ready(pod))
+    is_stale = ready > 0 and any(node and outage(past, f"kubelet/{node}") for node in nodes)
+    return f"still shows {count} as ready" if is_stale else f"has {count} ready"
+
+
+def _pods_of(past: History, workload: Object) -> list[Object]:
     metadata = workload["metadata"]
     key = f"{metadata['namespace']}/{metadata['name']}-"
     selector = workload["spec"].get("selector") or {}
     selector = equality_selector(selector) if workload["kind"] == "ReplicationController" else label_selector(selector)
     pods = (pod for pod in past.living("Pod", naming=f'"{metadata["name"]}-') if pod.key.startswith(key))
-    words = Counter(status_column(pod.object) for pod in pods if selector.matches(labels_of(pod.object)))
-    counts = [f"{count} {word}" for word, count in words.most_common() if word not in ("", "Running", "Completed")]
-    return f" ({prefix}{', '.join(counts)})" if counts else ""
+    return [pod.object for pod in pods if selector.matches(labels_of(pod.object))]
 
 
 def _policy_state(past: History, policy: Object) -> str:
@@ -97,7 +109,7 @@ def _workload_state(past: History, obj: Object) -> str:
     desired = (obj.get("spec") or {}).get("replicas", 1)
     updated = status.get("updatedReplicas", 0)
     ready = status.get("readyReplicas", 0)
-    state = f"has {ready} of {pluralize(desired, 'Pod')} ready"
+    state = _ready_count(past, obj, ready, desired)
     if ready > desired:
         state = f"has {pluralize(ready, 'Pod')} ready, with {desired} desired"
     if obj["kind"] == "Deployment" and status.get("replicas", 0) > updated < desired:
@@ -112,7 +124,7 @@ def _daemon_set_state(past: History, daemon_set: Object) -> str:
     ready = status.get("numberReady", 0)
     desired = status.get("desiredNumberScheduled", 0)
     statuses = _pod_statuses(past, daemon_set) if ready < desired else ""
-    return f"has {ready} of {pluralize(desired, 'Pod')} ready{statuses}"
+    return _ready_count(past, daemon_set, ready, desired) + statuses
 
 
 def _job_state(_: History, job: Object) -> str:

@@ -36,6 +36,7 @@ async def test_a_service_and_its_ingress_name_a_stopped_node_before_the_control_
         await run_steps(cluster, f"expose deploy {name} --port=80", f"create ingress {name} --rule={name}/*={name}:80")
     await run_steps(cluster, 70, {"stop": "node-2"}, 5)
     (pod,) = [pod.name for pod in cluster.pods(owner="web") if pod.object["spec"]["nodeName"] == "node-2"]
+    assert ask(cluster, "deploy/web")["summary"]["headline"].startswith(f"Deployment web still shows {replicas} of")
     for kind in ("svc", "ingress"):
         summary = ask(cluster, f"{kind}/web")["summary"]
         assert summary["headline"].endswith(f"has not noticed that yet, so it still counts {pod} as ready.")
