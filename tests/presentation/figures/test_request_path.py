@@ -401,6 +401,7 @@ def test_a_failure_in_a_later_tier_is_drawn_with_its_last_hop(tmp_path):
     assert [each.title for each in state.flows] == ["node-1 → front", "back → db"]
     assert [each.trail.reason for each in state.flows] == ["call to back fails", "no endpoints"]
     assert [each.trail.is_relayed for each in state.flows] == [True, False]
+    assert not any(each.has_failed for group in state.groups for each in group.backends)
     assert [each.unused for each in state.clients] == [("Service default/db",), ("Service default/front",)]
 
 

@@ -21,7 +21,7 @@ from kubesim.presentation.figures.request_path.subject import (
     target_ports,
     used_port,
 )
-from kubesim.presentation.figures.request_path.trails import open_ports
+from kubesim.presentation.figures.request_path.trails import is_relayed, open_ports
 from kubesim.presentation.figures.request_path.views import Backend, PodGroup, ServiceCard, Tag
 from kubesim.presentation.picture.entries import app_of, is_of_system, short
 
@@ -206,7 +206,8 @@ class Backends:
         port = request.path.target_port if self._closed and request.path.hop == AT_POD else 0
         listens = open_ports(request.path)
         other = listens.rpartition(" ")[2]
-        return Backend(view, port, bool(listens), bool(request.result.failure), other if other.isdigit() else "")
+        has_failed = bool(request.result.failure) and not is_relayed(request.path)
+        return Backend(view, port, bool(listens), has_failed, other if other.isdigit() else "")
 
 
 def label_tag(name: str, labels: Mapping[str, str], *, matches: bool) -> Tag:

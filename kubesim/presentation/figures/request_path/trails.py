@@ -36,7 +36,7 @@ def trail_of(request: Request, to: str, balancer: str) -> Trail:
         response,
         reason if request.result.failure else "",
         is_lost=path.status in (LOST, "timeout"),
-        is_relayed=end == "pod" and path.call is not None and path.status.startswith("HTTP "),
+        is_relayed=is_relayed(path),
         uses_dns=path.uses_dns,
         uses_balancer=bool(balancer) and path.address == balancer,
         node=request.node,
@@ -65,6 +65,11 @@ def _label(path: RequestPath, to: str) -> str:
         return to
     url = f"{to}/" if path.path == "/" else to
     return url if len(url) <= LABEL_LENGTH_MAX else f"…{path.path}"
+
+
+def is_relayed(path: RequestPath) -> bool:
+    """Whether a Pod has responded, with an error that is due to one of its calls."""
+    return path.call is not None and path.status.startswith("HTTP ")
 
 
 def uses_ingress(path: RequestPath) -> bool:

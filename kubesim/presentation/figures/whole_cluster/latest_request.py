@@ -166,6 +166,7 @@ class LatestRequest:
             self._node_of(target),
             has_failed=bool(request.result.failure),
             until=None if self._is_lasting_failure(request, trail) else flow.seconds + BRIEF_SECONDS,
+            is_relayed=trail.is_relayed,
         )
 
     def _is_lasting_failure(self, request: Request, trail: Trail) -> bool:

@@ -104,7 +104,7 @@ export function requestShapes(state, packet, layout, now) {
     labels: [
       shapes,
       packet && circle("packet", ...pointAlong(whole, packet.progress), 7, { fill: "accent", stroke: "ground" }),
-      !packet && end && badge("request end", ...end, request.hasFailed ? "cross" : "tick", 0.7),
+      !packet && end && !request.isRelayed && badge("request end", ...end, request.hasFailed ? "cross" : "tick", 0.7),
     ],
   };
 }
