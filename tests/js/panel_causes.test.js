@@ -69,3 +69,17 @@ test("a merged line leads to the Pods of the selected Service", () => {
   );
   for (const app of APPS) assert.equal(firstCause(run, `Service default/${app}`), `Pod default/${app}`);
 });
+
+test("a status update without a line leads to the Pod that it counts", () => {
+  const write = (rev = 0, kind = "", name = "", owner = "") => {
+    const metadata = { uid: `${kind} ${name}`, ownerReferences: [{ uid: owner }] };
+    return { kind, name, namespace: "default", verb: "ADDED", turn: rev, t: 1, rev, patch: { metadata } };
+  };
+  const pods = APPS.map((app, place) => write(place + 1, "Pod", app, `ReplicaSet ${app}`));
+  const lines = [
+    ...APPS.map((text, place) => ({ text, turn: place + 1, objects: [`Pod default/${text}`], revisions: [place + 1] })),
+    { turn: 4, objects: ["Deployment default/cart"], reasons: [3] },
+  ].map((line) => ({ ...line, seconds: 1 }));
+  const run = new Run({ changes: [...pods, write(3, "ReplicaSet", "cart")], lines, end: 10, shown: {} });
+  assert.equal(firstCause(run, "Deployment default/cart"), "cart");
+});

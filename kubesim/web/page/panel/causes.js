@@ -2,6 +2,9 @@
 // Follows the causes of a narration line for one of its objects. A line can merge the changes of several workloads.
 
 /** @import { Run } from "../details/run.js" */
+/** @import { Change } from "../details/types.js" */
+
+const LINE_SECONDS = 0.5; // A line merges the changes of this period.
 
 export class Causes {
   #run;
@@ -22,15 +25,24 @@ export class Causes {
   of(line, key) {
     const run = this.#run;
     const own = line.objects.length > 1 && line.objects.includes(key) ? this.#partOf(line, key) : line;
-    const beat = run.causeOf(own);
-    if (!beat) return [];
     const writes = [...own.reasons].flatMap((revision) => run.writeOf(revision, line.t) ?? []);
+    const beat = run.causeOf(own);
+    if (!beat) return this.#throughStatus(line, writes.at(-1));
     const written = writes.filter((write) => run.beatOf.get(write) === beat).map((write) => write.key);
     const objects = beat.lines.flatMap((each) => each.objects);
     const subjects = written.length ? written : [key];
     const next = this.#closest(this.#closest(objects, subjects), [key]).at(-1);
     const cause = beat.lines.find((each) => each.objects.includes(next)) ?? beat.line;
     return [cause, ...this.of(cause, next ?? key)];
+  }
+
+  /** An owner's status update has no line. Its cause is the simultaneous change of an object that it owns. @param {any} line @param {Change | undefined} write */
+  #throughStatus(line, write) {
+    if (!write) return [];
+    const isOwned = (/** @type {string} */ key) => this.#withOwners(key).indexOf(write.key) > 0;
+    const recent = this.#run.lines.filter(({ beat, t }) => beat < line.beat && Math.abs(write.t - t) <= LINE_SECONDS);
+    const cause = recent.findLast(({ objects }) => objects.some(isOwned));
+    return cause ? [cause, ...this.of(cause, cause.objects.findLast(isOwned))] : [];
   }
 
   /** The line as if it were about one of its objects only. @param {any} line @param {string} key */
