@@ -47,8 +47,8 @@ spec:
   hints:
     - Run `kubectl run test --image=nginx`. The error shows what the API server failed to call.
     - "Admission webhooks are registered in cluster-scoped objects: `kubectl get validatingwebhookconfigurations`."
-    - Delete the configuration image-scanner. The ReplicaSet controller retries after a backoff, or immediately after a
-      `rollout restart`.
+    - Delete the configuration image-scanner. The ReplicaSet controller retries after a backoff, or immediately after
+      `kubectl rollout restart deployment/news`.
   solution:
     - delete validatingwebhookconfiguration image-scanner
     - rollout restart deployment/news

@@ -61,7 +61,8 @@ spec:
     - Start with `kubectl --kubeconfig kim.kubeconfig config view`. Without that flag, kubectl reads and changes your
       own kubeconfig.
     - A context combines a cluster and a user, both defined in the same file, with a default namespace.
-    - "`config set-context staging --cluster=… --user=… --namespace=…`, then `config use-context`."
+    - Run `kubectl --kubeconfig kim.kubeconfig config set-context staging --cluster=… --user=… --namespace=…`. Then run
+      `kubectl --kubeconfig kim.kubeconfig config use-context staging`.
   script: >-
     kubectl config set-context staging --cluster=south --user=kim --namespace=shop --kubeconfig kim.kubeconfig &&
     kubectl config use-context staging --kubeconfig kim.kubeconfig

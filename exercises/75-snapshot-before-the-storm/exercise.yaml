@@ -31,8 +31,9 @@ spec:
       say: The control plane kept running throughout
   hints:
     - The API server stores all objects in etcd. The etcd client, etcdctl, is installed on the node.
-    - "`etcdctl snapshot save FILE` takes a snapshot of a running etcd. The target directory must exist."
-    - "`etcdutl snapshot status FILE` verifies the snapshot."
+    - "`kubesim ssh node-1 etcdctl snapshot save FILE` takes a snapshot of a running etcd. The target directory
+      must exist."
+    - "`kubesim ssh node-1 etcdutl snapshot status FILE` verifies the snapshot."
   script: kubesim ssh node-1 'mkdir -p /var/backups && etcdctl snapshot save /var/backups/etcd.db'
   because: |
     A snapshot contains all API objects at one point in time, including Secrets, but no data from volumes. etcd

@@ -40,7 +40,7 @@ spec:
       say: The Secret with its license key is restored
   hints:
     - "You cannot load a snapshot into a running etcd. Restore it to a new data directory:
-      `etcdutl snapshot restore FILE --data-dir DIRECTORY`."
+      `kubesim ssh node-1 etcdutl snapshot restore FILE --data-dir DIRECTORY`."
     - etcd must then use that directory. /etc/kubernetes/manifests/etcd.yaml mentions the data directory three times.
       Which one is the path on the node?
     - Change the `path` of the hostPath volume etcd-data to the new directory, and wait a minute.
