@@ -79,6 +79,7 @@ const NARROW_LAYOUT = {
 
 const TRAFFIC_ROWS = 3;
 const DEADLINE_HEIGHT = 54;
+const NAME_HEIGHT = 24;
 const SLOT_MAX = 84;
 const STACKED_PODS_MAX = 10;
 const CHARACTER_WIDTH = 0.63; // Of a wide font, in font sizes.
@@ -109,7 +110,7 @@ export function drawRollingUpdate(state, scene) {
     terminating(state, layout),
     messages(sent, ({ route }) => routeTo(route, layout), width, scene.isNarrow ? NARROW_TOKEN_SCALE : 1),
   ];
-  return { width, height, shapes };
+  return { width, height: scene.isNarrow ? height + NAME_HEIGHT : height, shapes };
 }
 
 /** Lowers the top of the stacks to make room. @param {Layout} layout @param {State} state @returns {Layout} */
@@ -179,9 +180,10 @@ function controller({ controller: { x, y, width, height }, font, heading }) {
   ];
 }
 
-/** Left of the controller, above the route of its messages. @param {string} name @param {Layout} layout */
-function deploymentName(name, { controller, set, font, isNarrow }) {
-  const x = isNarrow ? 4 : set.width + 12;
+/** Left of the controller. On a phone, messages need that place, so it is below the figure. @param {string} name @param {Layout} layout */
+function deploymentName(name, { controller, set, width, height, font, isNarrow }) {
+  if (isNarrow) return title(4, height + NAME_HEIGHT / 2, `Deployment ${name}`, { size: font, fit: width - 8 });
+  const x = set.width + 12;
   const options = { size: font, fit: controller.x - x - 6 };
   return [label(x, 6, "Deployment", options), title(x, 8 + font, name, options)];
 }
