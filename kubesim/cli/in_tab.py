@@ -20,7 +20,7 @@ import click
 
 from kubesim.api.stored import Object
 from kubesim.cli.main import BAD_INPUT, kubesim
-from kubesim.serve.browser import tab
+from kubesim.serve.browser import opening, tab
 from kubesim.serve.browser.journal import Attempt
 from kubesim.serve.control.client import IN_PROCESS
 from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile, Settings
@@ -103,5 +103,5 @@ def invoke_command(words: Sequence[str], environment: Mapping[str, str]) -> Atte
 
 # The entry points of the browser version, which web/page/site/loading.js imports.
 open_tab = partial(tab.open_tab, attempt)
-open_file = tab.open_file
+open_file = opening.open_file
 record_link = tab.record_link

@@ -10,6 +10,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+import msgspec
 from msgspec.structs import replace
 
 from kubesim.serve.browser.build import build_id
@@ -17,7 +18,7 @@ from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Journal, OpeningError, Snapshot, Start, StoredState
 from kubesim.serve.browser.links import files_id
 from kubesim.serve.browser.replay import parse_journal, replay_segments
-from kubesim.serve.browser.tab import SHOWN_LETTERS_MAX, Tab
+from kubesim.serve.browser.tab import SHOWN_LETTERS_MAX, Tab, enable_garbage_collection
 from kubesim.serve.checkpoint.state import encode
 
 OTHER_BUILD = "It was saved by another build of kubesim."
@@ -33,6 +34,15 @@ class Opened(NamedTuple):
 
     kept: bytes
     note: str
+
+
+def open_file(start: str, name: str, text: str) -> tuple[bytes, str, str]:
+    """For the worker, whose link is a `Start` as JSON. Returns the state to store, a note, and an error or ""."""
+    enable_garbage_collection()
+    try:
+        return *open_download(text, name, msgspec.json.decode(start, type=Start)), ""
+    except OpeningError as error:
+        return b"", "", str(error)
 
 
 def open_download(text: str, name: str, page: Start) -> Opened:

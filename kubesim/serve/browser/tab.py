@@ -248,29 +248,18 @@ def open_tab(command_line: CommandLine, start: str, kept: Any) -> Tab | str:
 
     Returns it to the worker, or an error message.
     """
-    _enable_garbage_collection()
+    enable_garbage_collection()
     try:
         return Tab(command_line, msgspec.json.decode(start, type=Start), Path(mkdtemp()), kept.to_bytes())
     except OpeningError as error:
         return str(error)
 
 
-def open_file(start: str, name: str, text: str) -> tuple[bytes, str, str]:
-    """Replays a download for a link (a `Start` as JSON). Returns the state to store, a note, and an error or ""."""
-    from kubesim.serve.browser.opening import open_download  # A cluster starts without it.
-
-    _enable_garbage_collection()
-    try:
-        return *open_download(text, name, msgspec.json.decode(start, type=Start)), ""
-    except OpeningError as error:
-        return b"", "", str(error)
-
-
 def record_link(start: str, progress: Callable[[float], object]) -> tuple[str, str]:
     """Records an experiment's run for a link (a `Start` as JSON). Returns the player's data, and an error or ""."""
     from kubesim.serve.browser.experiment_runs import record_run  # A cluster starts without it.
 
-    _enable_garbage_collection()
+    enable_garbage_collection()
     wanted = msgspec.json.decode(start, type=Start)
     with TemporaryDirectory() as folder:
         try:
@@ -281,7 +270,8 @@ def record_link(start: str, progress: Callable[[float], object]) -> tuple[str, s
             return "", str(error).replace(f"{folder}/shared/", "")
 
 
-def _enable_garbage_collection() -> None:
+def enable_garbage_collection() -> None:
+    """The worker disables it while it imports kubesim."""
     gc.freeze()  # As in `sim.run`: a cluster keeps its history, so there is little garbage.
     gc.set_threshold(ALLOCATIONS_BETWEEN_COLLECTIONS, 50, 100)
     gc.enable()
