@@ -192,6 +192,7 @@ export class Editor {
     this.tools.hidden = false;
     this.waiting.hidden = true;
     await this.save();
+    await this.refresh();
     if (!this.hasSaveFailed) tell(`The command that opened the editor has ended. Your text is in the file ${path}.`);
   }
 
