@@ -61,7 +61,7 @@ def replay_segments(
     `file` overrides the journal's `start`, `values` adapts its inputs, and `judge` gets the cluster at the end.
     """
     shown: list[Object] = []
-    last = None
+    last: Snapshot | None = None
     sheet: Object = {}
     differing = []
     for segment in journal.segments:
