@@ -6,7 +6,7 @@ about: >-
 assumes:
   - You have taken the first class, or have worked with Pods, Deployments and Services.
   - You can read and edit YAML, and work in a Linux shell.
-  - One exercise needs helm and an installed kubesim.
+  - Two exercises need an installed kubesim. One of them also needs helm.
 chapters:
   - title: "Architecture: nodes and static Pods"
     outcome: You can inspect a node, and manage static Pods.

@@ -20,6 +20,7 @@ from tests.e2e.programs import exercise_commands
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("programs")]
 
 STEPS = [step for step in files() if step.startswith("exercise/")]
+NEED_AN_INSTALLATION = {"exercise/badge-for-jane", "exercise/chart-with-other-values"}
 SHARDS = 2  # Each starts Pyodide once, on one core.
 CODE = re.compile(r"```(\w*)\n(.*?)```|`([^`]+)`", re.DOTALL)
 COMMAND = re.compile(r"[a-z][\w-]* ")
@@ -112,4 +113,4 @@ def test_hints_and_solutions_work_in_the_browser_version_unless_the_page_asks_fo
     results = json.loads(in_node(lzma.decompress(packed_bundle()), program)["results"])
     assert list(results) == list(hints)
     assert {step: problems for step, result in results.items() if (problems := problems_of(**result))} == {}
-    assert {need for result in results.values() for need in result["hints"]["needs"]} <= {"helm"}
+    assert {step for step, result in results.items() if result["hints"]["needs"]} <= NEED_AN_INSTALLATION

@@ -6,7 +6,6 @@ from base64 import b64decode
 from collections.abc import Iterable
 from itertools import product
 
-from kubesim.api.certificate_request import requested_names
 from kubesim.api.durations import SECOND, duration
 from kubesim.kubectl.describe.lines import (
     Context,
@@ -31,7 +30,6 @@ SUBJECT = {  # By the last number of their object identifier, 2.5.4.N.
 }  # fmt: skip
 COMMON_NAME = 3
 SERIAL_NUMBER = 5
-ALTERNATIVES = {"DNS": "DNS Names", "Email": "Email Addresses", "URI": "URIs", "IP": "IP Addresses"}
 
 
 def service_account(obj: Fields, _: Context) -> Lines:
@@ -90,23 +88,27 @@ def signing_request(obj: Fields, context: Context) -> Lines:
 
 
 def _subject(pem: bytes) -> Lines:
+    from cryptography import x509
+
     try:
-        subject, alternatives = requested_names(pem)
+        request = x509.load_pem_x509_csr(pem)
     except ValueError as error:
         raise KubectlError(f"Error parsing CSR: {error}") from None
 
     def part(number: int) -> list[str]:
-        return [value for each, value in subject if each == number]
+        return [str(each.value) for each in request.subject if each.oid.dotted_string == f"2.5.4.{number}"]
 
-    def listed(title: str, values: Iterable[str]) -> Lines:
-        if text := "\n\t\t".join(values):
+    def listed(title: str, values: Iterable[object]) -> Lines:
+        if text := "\n\t\t".join(map(str, values)):
             yield f"\t{title}:\t{text}"
 
     yield f"Subject:\n\tCommon Name:\t{''.join(part(COMMON_NAME)[-1:])}"
     yield f"\tSerial Number:\t{''.join(part(SERIAL_NUMBER)[-1:])}"
     for number, title in SUBJECT.items():
         yield from listed(title, part(number))
-    if alternatives:
+    for others in (each.value for each in request.extensions if isinstance(each.value, x509.SubjectAlternativeName)):
         yield "Subject Alternative Names:"
-    for type_, title in ALTERNATIVES.items():
-        yield from listed(title, (name for each, name in alternatives if each == type_))
+        yield from listed("DNS Names", others.get_values_for_type(x509.DNSName))
+        yield from listed("Email Addresses", others.get_values_for_type(x509.RFC822Name))
+        yield from listed("URIs", others.get_values_for_type(x509.UniformResourceIdentifier))
+        yield from listed("IP Addresses", others.get_values_for_type(x509.IPAddress))

@@ -27,6 +27,7 @@ from kubesim.lessons.exercise.parts import Part
 from kubesim.lessons.exercise.progress import GoalHistory
 from kubesim.lessons.exercise.trial import play_start
 from kubesim.lessons.scenario import Loaded, ScenarioError
+from kubesim.lessons.scenario.check import parse_check
 from kubesim.serve.checkpoint.state import Position, SavedExercise
 from kubesim.serve.courses.hints import give_hint, hints_given
 from kubesim.serve.courses.profile_flag import with_profile_flag
@@ -94,8 +95,13 @@ class ServedExercise:
         return {} if isinstance(self._exercise, Task) else self._exercise.spec.gives
 
     def needs(self) -> Sequence[str]:
-        """The programs that it needs in addition to kubectl."""
-        return () if isinstance(self._exercise, Task) else self._exercise.spec.needs
+        """The programs and packages that it needs, and that the browser version lacks."""
+        if isinstance(self._exercise, Task):
+            return ()
+        spec = self._exercise.spec
+        checks = [parse_check(goal.check) for goal in spec.expect if goal.check is not None]
+        has_csr = any(each.kind == "CertificateSigningRequest" for check in checks for each in check.resources)
+        return [*spec.needs, "the package cryptography"] if has_csr else spec.needs
 
     async def play_start(self, cluster: SimCluster) -> None:
         """Sets up the exercise's broken initial state."""

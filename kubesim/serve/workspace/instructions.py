@@ -34,7 +34,7 @@ help
 
 
 def instructions(described: Description, *, is_users_own: bool = False) -> Object:
-    """Name and title, the rendered text, and the programs that an exercise needs."""
+    """Name and title, the rendered text, and what an exercise needs beyond the browser version."""
     loaded = described.scenario
     if loaded is None:
         is_sandbox = described.exercise is None and not is_users_own

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from typing import NoReturn
 
@@ -43,3 +44,11 @@ def test_mistyped_commands_do_not_end_the_shell(visit: Visit) -> None:
     for line in ("exec web -- sh", "exec -it web", ". missing", "echo ${B:?}", "echo $((1/0))", "fi", "cd /missing"):
         page.type(line)
         assert page.type("echo $A") == "kept", line
+
+
+def test_an_exercise_with_a_csr_asks_for_an_installation(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
+    page = visit("exercise/badge-for-jane")
+    assert page.ask("about")["needs"] == ["the package cryptography"]
+    assert "admins" in page.type("kubectl describe csr for-the-weekend")
+    monkeypatch.setitem(sys.modules, "cryptography", None)
+    assert page.type("kubectl describe csr") == MISSING
