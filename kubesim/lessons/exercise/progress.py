@@ -161,7 +161,6 @@ class Progress:
         self._cluster = cluster
         self._files = files
         self._gives = exercise.spec.gives
-        self._file_goals = [goal.file for goal in exercise.spec.expect if goal.file is not None]
         self.other_files: Callable[[str], str | None] = lambda _: None  # Reads files from a page's shell.
         self._goals = [TrackedGoal(goal, cluster.sim.clock, self.initial) for goal in exercise.spec.expect]
         self._kinds = {resource.kind for watched in self._goals for resource in watched.kinds}
@@ -263,8 +262,7 @@ class Progress:
         """Judges a file in the student's directory and in a page's shell. One answer is enough, and so is one edit."""
         places = [self._files, *([] if self.other_files(goal.path) is None else [self.other_files])]
         given = self._gives.get(goal.path, "")
-        goals = [each for each in self._file_goals if each.path == goal.path]
-        verdicts = [judge(goal, place, self._cluster.observer.latest, given, goals) for place in places]
+        verdicts = [judge(goal, place, self._cluster.observer.latest, given) for place in places]
         return next((each for each in verdicts if each[0] != goal.unchanged), verdicts[-1])
 
     def _missed_fields(self, goal: File) -> str:

@@ -65,8 +65,8 @@ class File(Model):
     path: str = Field(pattern=FILE_PATH, description="`answer.txt`, `web/pod.yaml`.")
     contains: Parts = Field(
         default=[],
-        description="The file must contain all of these strings, and an answer must "
-        "[state](typed-answers.md#answer-files) them. A space matches any whitespace.",
+        description="The file must contain all of these strings. A space matches any whitespace. "
+        "A number does not match [part of a longer number](typed-answers.md#answer-files).",
     )
     lacks: Parts = Field(
         default=[],

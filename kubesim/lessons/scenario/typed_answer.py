@@ -1,4 +1,4 @@
-"""The rule that judges a typed answer: to a lesson's question, or in the answer file of an exercise.
+"""The rule that judges a typed answer to a question.
 
 web/page/shared/typed_answer.js has the same rule for the pages. tests/js/typed_answer.json has the cases of both.
 """
@@ -25,10 +25,12 @@ UNITS = {"s": "s(ec(ond)?s?)?", "m": "m(in(ute)?s?)?", "h": "h(rs?|ours?)?", "%"
 TOKEN = re.compile(r"(?:(?<![\w.-])[-.](?=[0-9]))?\w+(?:-\w+|\.[0-9]\w*)*")
 DIGITS = re.compile(r"(-?(?:[0-9]+(?:\.[0-9]+)?|\.[0-9]+))(?:-([0-9]+(?:\.[0-9]+)?))?(?!(?:st|nd|rd|th|k|xx)$)([a-z]*)")
 UNIT = re.compile(r" ?(%|[a-z]+)")
-NEGATIONS = "not|cannot|never|neither|nor|without|except|anything but|instead of|rather than|dont|isnt"
+NEGATIONS = "not|cannot|never|neither|nor|except|anything but|instead of|rather than|dont|isnt"
 FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|with|by|on|in|to|for|kubectl"
-NEGATED = re.compile(rf"(?:(?:\b(?:{NEGATIONS})|n't) (?:(?:{FILLERS}) )*|\bno |\bnon-|(?:!=|≠) ?)[\"'`-]*$")
-BOUND_BEFORE = re.compile(r"(?:\b(?:than|least|most|up to|over|under|above|below|minus) |(?<![-=])[<>≤≥]=? ?)$")
+NEGATED = re.compile(rf"(?:(?:\b(?:{NEGATIONS})|n't) (?:(?:{FILLERS}) )*|\bnon-|(?:!=|≠) ?)[\"'`-]*$")
+BOUND_BEFORE = re.compile(
+    r"(?:\b(?:than|least|most|up to|over|under|above|below|minus|no|each|every) |(?<![-=])[<>≤≥]=? ?)$"
+)
 BOUND_AFTER = re.compile(r"\+| at (?:least|most)\b")
 OR_BEFORE = re.compile(r"\bor (?:[\w-]+ ){0,2}$")
 OR_AFTER = re.compile(r"(?: [\w-]+){0,2}[,?]? or \S")
@@ -46,29 +48,16 @@ class Mention(NamedTuple):
 
 def judge_answer(given: str, accepted: Sequence[str]) -> Verdict:
     """Whether an answer states one of the accepted words or numbers. An unclear answer is asked again."""
-    if _normalized(given) in map(_normalized, accepted):
-        return "right"
-    if is_unclear(given, accepted):
-        return "unclear"
-    return "right" if any(states(given, each) for each in accepted) else "wrong"
-
-
-def states(given: str, expected: str) -> bool:
-    """Whether an answer has this whole word or number, without a negation before it."""
-    return bool(_statements(_normalized(given), _normalized(expected)))
-
-
-def is_unclear(given: str, accepted: Sequence[str]) -> bool:
-    """Whether an answer gives a bound in place of a number, or several candidates that are not all accepted."""
     text = _normalized(given)
     entries = [_normalized(each) for each in accepted]
-    return _has_unclear_number(text, entries) or _has_other_name(text, entries) or _has_alternative(text, entries)
-
-
-def is_number(expected: str) -> bool:
-    """Whether a text is only a number, without a unit."""
-    number = _expected_number(_normalized(expected))
-    return number is not None and not number.after
+    if text in entries:
+        return "right"
+    if _has_unclear_number(text, entries) or _has_other_name(text, entries) or _has_alternative(text, entries):
+        return "unclear"
+    if any(_statements(text, entry) for entry in entries):
+        return "right"
+    # A negated word can be wrong ("not logs") or correct ("it does not fit").
+    return "unclear" if any(_mentions(text, entry) for entry in entries) else "wrong"
 
 
 def _normalized(text: str) -> str:
@@ -78,9 +67,13 @@ def _normalized(text: str) -> str:
 
 
 def _statements(text: str, entry: str) -> list[Mention]:
-    expected = _expected_number(entry)
-    found = _words(text, entry) if expected is None else (each for each in _numbers(text) if _equals(each, expected))
-    return [each for each in found if not NEGATED.search(each.before)]
+    return [each for each in _mentions(text, entry) if not NEGATED.search(each.before)]
+
+
+def _mentions(text: str, entry: str) -> list[Mention]:
+    if expected := _expected_number(entry):
+        return [each for each in _numbers(text) if _equals(each, expected)]
+    return list(_words(text, entry))
 
 
 def _words(text: str, word: str) -> Iterator[Mention]:

@@ -17,7 +17,6 @@ from kubesim.lessons.exercise.schema import File
 from kubesim.lessons.exercise.trial import play_start, trial
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.nodes import cluster_of
-from kubesim.lessons.scenario.typed_answer import ASK_AGAIN
 
 TEXT = """\
 apiVersion: kubesim.dev/v1alpha1
@@ -203,19 +202,13 @@ def test_an_error_in_an_exercise_file_has_a_line_and_a_message(write: Write, old
         ({"contains": "web-1", "lacks": ["web", "web-1", ""]}, "web-1\n", "web-1 web"),
         ({"contains": "web", "lacks": ["web", "web-1"]}, "web", "web-1"),
         ({"contains": "nginx", "lacks": ":latest"}, "nginx:1.28", "nginx:latest"),
-        ({"contains": "1"}, "one Pod", "0, they stay on node-1"),
+        ({"contains": "1"}, "1 Pod on node-2", "0, they stay on node-1"),
         ({"contains": "5"}, "5.0", "4.5"),
-        ({"contains": "5"}, "5 replicas", "4\n5\n6\n"),
-        ({"contains": "5"}, "It is 5.", "not 5"),
-        ({"contains": ["80", "443"]}, "80\n443", "80 443 8080"),
-        ({"contains": ["404", "GET"]}, "12:00 GET /a 404", "12:00 GET /a 4040"),
-        ({"contains": "node-1"}, "node-1", "node-10"),
-        ({"contains": "node-1"}, "node-1\nnode-2", "node-1 or node-2"),
-        ({"contains": "Ready"}, "Ready", "NotReady"),
-        ({"contains": "Ready"}, "It is Ready.", "ready"),
-        ({"contains": "greeter"}, "lobby/greeter", "not greeter"),
-        ({"contains": "web-"}, "web-5d4f8", "cobweb-1"),
-        ({"contains": "list resource"}, "jane cannot list resource pods", "list resources"),
+        ({"contains": "4"}, "4.", "4.5\n"),
+        ({"contains": "3"}, "It is 3.", "It is 13."),
+        ({"contains": ["80", "443"]}, "80,443", "8080,443"),
+        ({"contains": "404"}, "12:00 GET /a 404", "12:00 GET /a 4040"),
+        ({"contains": "5", "lacks": ["4", "6"]}, "5", "4 or 5"),
         ({"where": {"spec.hostPID": {"not": True}}}, "spec: {}", "spec: {hostPID: true}\n---\n"),
         ({"where": {"kind": "Pod"}}, "{kind: List, items: [{kind: Pod}]}", "{kind: List, items: 3}"),
         ({"where": {"items[0].kind": "Pod"}}, "{kind: List, items: [{kind: Pod}]}", "kind: Pod"),
@@ -226,12 +219,28 @@ def test_a_file_goal_accepts_only_the_right_text(fields: dict[str, object], righ
     assert [judge(goal, {"a": text}.get, {})[0] for text in (right, wrong)] == [True, False]
 
 
-def test_an_answer_with_several_numbers_is_asked_again_unless_the_goals_require_all_of_them() -> None:
-    port, count = (File(path="a", contains=[number]) for number in ("80", "3"))
-    files = {"a": "3 Pods on port 80"}.get
-    assert judge(port, files, {}) == (False, f'a says "3 Pods on port 80". {ASK_AGAIN}')
-    assert judge(port, files, {}, goals=[port, count]) == (True, "")
-    assert judge(port, files, {}, given="3 Pods on port 8080") == (True, "")
+@pytest.mark.parametrize(
+    ("entry", "text"),
+    [
+        ("error", "2 errors found"),
+        ("found", 'pods "web" not found'),
+        ("BackOff", "CrashLoopBackOff"),
+        ("v1", "Server Version: v1.33.1"),
+        ("33", "v1.33.1"),
+        ("nginx:1.2", "image: nginx:1.27"),
+        ("web-0", "web-0 web-1 web-2"),
+        ("10.244", "10.244.1.5"),
+        ("200", '10.0.0.1 - - "GET / HTTP/1.1" 200 615'),
+        ("200", '{"code":200,"ms":12}'),
+        ("30080", "80:30080/TCP"),
+        ("644", "mode: 0644"),
+        ("3", "3 of 5 Pods"),
+        ("3", "副本数是3个"),
+        ("错误", "发生错误了"),
+    ],
+)
+def test_a_file_goal_finds_an_entry_anywhere_in_saved_output(entry: str, text: str) -> None:
+    assert judge(File(path="a", contains=[entry]), {"a": text}.get, {}) == (True, "")
 
 
 def test_the_manifests_of_an_exercise_may_have_any_suffix_and_encoding(write: Write, tmp_path: Path) -> None:

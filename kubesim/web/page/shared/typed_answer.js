@@ -26,10 +26,10 @@ const unicodePattern = (/** @type {RegExp} */ { source, flags }) =>
 const TOKEN = unicodePattern(/(?:(?<![\w.-])[-.](?=\d))?\w+(?:-\w+|\.\d\w*)*/g);
 const DIGITS = /^(-?(?:\d+(?:\.\d+)?|\.\d+))(?:-(\d+(?:\.\d+)?))?(?!(?:st|nd|rd|th|k|xx)$)([a-z]*)$/;
 const UNIT = /^ ?(%|[a-z]+)/;
-const NEGATIONS = "not|cannot|never|neither|nor|without|except|anything but|instead of|rather than|dont|isnt";
+const NEGATIONS = "not|cannot|never|neither|nor|except|anything but|instead of|rather than|dont|isnt";
 const FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|with|by|on|in|to|for|kubectl";
-const NEGATED = new RegExp(`(?:(?:\\b(?:${NEGATIONS})|n't) (?:(?:${FILLERS}) )*|\\bno |\\bnon-|(?:!=|≠) ?)["'\`-]*$`);
-const BOUND_BEFORE = /(?:\b(?:than|least|most|up to|over|under|above|below|minus) |(?<![-=])[<>≤≥]=? ?)$/;
+const NEGATED = new RegExp(`(?:(?:\\b(?:${NEGATIONS})|n't) (?:(?:${FILLERS}) )*|\\bnon-|(?:!=|≠) ?)["'\`-]*$`);
+const BOUND_BEFORE = /(?:\b(?:than|least|most|up to|over|under|above|below|minus|no|each|every) |(?<![-=])[<>≤≥]=? ?)$/;
 const BOUND_AFTER = /^(?:\+| at (?:least|most)\b)/;
 const OR_BEFORE = unicodePattern(/\bor (?:[\w-]+ ){0,2}$/);
 const OR_AFTER = unicodePattern(/^(?: [\w-]+){0,2}[,?]? or \S/);
@@ -45,7 +45,9 @@ export function judgeAnswer(given, accepted) {
   const entries = accepted.map(normalizedAnswer);
   if (entries.includes(text)) return "right";
   if (hasUnclearNumber(text, entries) || hasOtherName(text, entries) || hasAlternative(text, entries)) return "unclear";
-  return statesAny(text, entries) ? "right" : "wrong";
+  if (statesAny(text, entries)) return "right";
+  // A negated word can be wrong ("not logs") or correct ("it does not fit").
+  return entries.some((entry) => mentionsOf(text, entry).length > 0) ? "unclear" : "wrong";
 }
 
 /** @param {string} text */
@@ -67,9 +69,13 @@ function statesAny(text, entries) {
 
 /** @param {string} text @param {string} entry */
 function statementsOf(text, entry) {
+  return mentionsOf(text, entry).filter(({ before }) => !NEGATED.test(before));
+}
+
+/** @param {string} text @param {string} entry */
+function mentionsOf(text, entry) {
   const expected = expectedNumber(entry);
-  const found = expected ? numbersIn(text).filter((each) => isSameNumber(each, expected)) : wordsIn(text, entry);
-  return found.filter(({ before }) => !NEGATED.test(before));
+  return expected ? numbersIn(text).filter((each) => isSameNumber(each, expected)) : wordsIn(text, entry);
 }
 
 /** @param {string} text @param {string} word */
