@@ -48,7 +48,7 @@ spec:
             that a pull has just failed.
           ask:
             question: Which kubectl command shows the registry's full error message?
-            accept: [describe, events]
+            accept: [describe, events, event, ev]
             answer: >-
               kubectl describe pod shows it under Events. There are no logs, because the container has not started.
         - see: pod_waits pod

@@ -44,7 +44,7 @@ spec:
             **ContainerCreating**, which does not look like an error.
           ask:
             question: The Pod stays in ContainerCreating. Which kubectl command shows the reason?
-            accept: [describe, events]
+            accept: [describe, events, event, ev]
             answer: kubectl describe pod lists the Pod's events. The event FailedMount names the missing ConfigMap.
         - see: kubelet.volume.missing-source
           where: {wait: 8}

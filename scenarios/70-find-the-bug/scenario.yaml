@@ -69,7 +69,7 @@ spec:
           ask:
             question: >-
               The Service has four ready endpoints, but the shop has two Pods. Which field of the Service is wrong?
-            accept: [selector, label, labels]
+            accept: [selector, selectors, label, labels]
             answer: Its selector, app=shop. The mailer's Pods also have that label.
         - after: 10s
           show: [deployment/shop, service/shop, pod/customer, deployment/shop-mailer]
