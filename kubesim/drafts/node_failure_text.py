@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import math
+import re
 from string import Template
 from typing import NamedTuple
 
@@ -12,6 +14,7 @@ from kubesim.drafts.tiers import STEP_SECONDS, Tiers
 from kubesim.drafts.trial import REQUESTS_PER_SECOND
 from kubesim.history.scenario_writer import READY
 from kubesim.phrases import join_names, pluralize
+from kubesim.presentation.stops.sentences import escape_markdown
 
 RESTART_SECONDS = 420
 DETECTION_SECONDS = 40  # The earliest time at which a failure is detected.
@@ -38,7 +41,7 @@ BEGINNING = """\
           show: [$cards, requests]
           mark: requests
           title: Before the failure
-          say: $path
+          say: $path$problem
     - at: $at
       fault: {crash: node of $reference}
       stops:
@@ -183,6 +186,7 @@ def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
         "restart": format_time(outage.at_seconds + RESTART_SECONDS),
         "until": format_time(math.ceil((outage.at_seconds + end_seconds + STEP_SECONDS) / 60) * 60),
         "path": _path(tiers),
+        "problem": _note_on_problems(tiers),
         "cause": _cause(outage),
         "choices": "\n".join(f"              - {{{choice}}}" for choice in _choices(outage)),
         "obstacle": Template(OBSTACLES[subject.kind]).substitute(subject=subject.name),
@@ -205,6 +209,16 @@ def _path(tiers: Tiers) -> str:
     entry, *behind = (each.name for each in tiers.workloads)
     sentence = f"Users send requests to **{entry}**."
     return f"{sentence} In this simulation, each request needs {join_names(behind)}." if behind else sentence
+
+
+def _note_on_problems(tiers: Tiers) -> str:
+    """The figure also draws the Pods that never become ready. Their names differ from those in the trial."""
+    if not tiers.problems:
+        return ""
+    names = join_names([f"**{each.name}**" for each in tiers.problems])
+    reason = escape_markdown(re.sub(r" of Pod [\w-]+", "", next(iter(tiers.problems.values()))))
+    text = f"Even without the failure, Pods of {names} do not become ready. A trial run reported: {reason}"
+    return f"\n          note: {json.dumps(text.replace('{', '{{').replace('}', '}}'), ensure_ascii=False)}"
 
 
 def _cause(outage: Outage) -> str:

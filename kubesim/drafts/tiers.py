@@ -53,6 +53,7 @@ class Tiers(NamedTuple):
     databases: list[Workload]  # Those of them that store data.
     services: dict[Workload, str]  # The name of the Service through which each is reached.
     ready_seconds: float  # By this time, the application has started.
+    problems: dict[Workload, str]  # Why a workload of the application never has all its Pods ready.
     notes: list[str]
 
 
@@ -65,13 +66,13 @@ async def find_tiers(setup: Setup) -> Tiers:
         if not workloads:
             raise DraftError("the application has no Deployment, StatefulSet or DaemonSet")
         ready_seconds = await _wait_for_start(scenario_run, workloads)
-        problems = [_problem_of(cluster, each) for each in workloads if not is_complete(current(cluster, each))]
+        problems = {each: _problem_of(cluster, each) for each in workloads if not is_complete(current(cluster, each))}
         databases = [each for each in workloads if _is_database(_template(cluster, each))]
         servers = [each for each in workloads if each not in databases]
         candidates = [entry for each in servers for entry in _entries_of(cluster, each, setup.objects)]
         entries = await _answering(scenario_run, candidates)
         if not entries:
-            raise DraftError("\n".join([await _why_no_entry(scenario_run, candidates), *problems]))
+            raise DraftError("\n".join([await _why_no_entry(scenario_run, candidates), *problems.values()]))
         needs = await _needs_of(scenario_run, entries, workloads)
         services = {each: found[0].name for each in workloads if (found := _services_of(cluster, each))}
     chosen = max(entries, key=lambda entry: (len(needs[entry]), entry.exposure, entry.is_only_port))
@@ -79,10 +80,11 @@ async def find_tiers(setup: Setup) -> Tiers:
     depth = {each: max((len(needs[one]) for one in entries if one.workload == each), default=0) for each in workloads}
     behind = sorted(needs[chosen], key=lambda each: (-depth[each], each in databases))
     path = [chosen.workload, *behind]
-    notes = list(problems)
+    notes = list(problems.values())
     if others := [each.name for each in workloads if each not in path]:
         notes.append(f"In kubesim, these requests do not reach {join_names(others)}.")
-    return Tiers(chosen.url, path, [each for each in path if each in databases], services, ready_seconds, notes)
+    needed_databases = [each for each in path if each in databases]
+    return Tiers(chosen.url, path, needed_databases, services, ready_seconds, problems, notes)
 
 
 def _in_written_order(workloads: Sequence[Workload], objects: Sequence[Object]) -> list[Workload]:

@@ -167,6 +167,22 @@ def test_further_ports_do_not_hide_the_web_server(tmp_path, services, url, shown
     assert (tmp_path / "shop" / "scenario.yaml").read_text("utf-8").count(f"show: [{shown}]") == 2
 
 
+@pytest.mark.parametrize(
+    ("db", "cause"),
+    [
+        ("{image: postgres}", "superuser password is not specified"),
+        ("""{image: busybox, command: [sh, -c, 'echo "error: {a} b_c"; exit 1']}""", "error: {a} b_c"),
+    ],
+)
+def test_the_lesson_explains_a_tier_that_never_starts(tmp_path, db, cause):
+    (tmp_path / "compose.yaml").write_text(f"services: {{web: {{build: ., expose: [80]}}, db: {db}}}", "utf-8")
+    assert create("scenario", tmp_path / "shop", tmp_path).exit_code == 0
+    said = sentences_of(tmp_path / "shop")
+    assert "Pods of db do not become ready" in said
+    assert cause in said
+    assert "Pod db-" not in said
+
+
 def test_a_called_service_without_a_port_is_named(tmp_path):
     (tmp_path / "compose.yaml").write_text(re.sub(r"expose: \S+ |  admin.*\n", "", BEHIND_NGINX), "utf-8")
     (tmp_path / "default.conf").write_text("server { location / { proxy_pass http://api:3000; } }", "utf-8")
