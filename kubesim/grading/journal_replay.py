@@ -17,7 +17,7 @@ from kubesim.lessons.exercise.saved_text import decode_text
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
-from kubesim.serve.browser.journal import Journal, OpeningError
+from kubesim.serve.browser.journal import Journal, OpeningError, Segment
 from kubesim.serve.browser.links import MAIN_FILES, files_id, pack_directory, pack_step
 from kubesim.serve.browser.replay import not_a_download, parse_journal, replay_segments
 from kubesim.serve.browser.tab_cluster import TabCluster
@@ -111,7 +111,8 @@ def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:
         if not literal.differing:
             ended = literal
             replaced_names = {}
-    has_other_files = _has_other_files(journal, exercise_file)
+    segment = ended.differing or journal.segments[-1]
+    has_other_files = _has_other_files(journal, segment, exercise_file)
     return ReplayResult(
         step=journal.start.step,
         terminal=ended.last.terminal,
@@ -119,15 +120,14 @@ def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:
         seconds=sum(segment.end_ns for segment in journal.segments) / NANOSECONDS_PER_SECOND,
         digest=ended.digest,
         is_same=not ended.differing,
-        # A segment that differs also changes the snapshot of all later ones.
-        is_other_build=bool(ended.differing) and (has_other_files or ended.differing[0].build != build_id()),
+        is_other_build=bool(ended.differing) and (has_other_files or segment.build != build_id()),
         replaced_names=replaced_names,
         has_other_files=has_other_files,
     )
 
 
-def _has_other_files(journal: Journal, exercise_file: Path | None) -> bool:
-    """Whether a course's step is replayed with other files than the student had."""
+def _has_other_files(journal: Journal, segment: Segment, exercise_file: Path | None) -> bool:
+    """Whether a course's step is replayed with other files than the student had in this segment."""
     if not journal.start.course:
         return False
     packed = journal.start.shared
@@ -136,7 +136,7 @@ def _has_other_files(journal: Journal, exercise_file: Path | None) -> bool:
             packed = "" if LIBRARY.step_in(exercise_file) else pack_step(exercise_file)
         except OpeningError:  # These files cannot have been published.
             return True
-    return journal.segments[-1].files != files_id(packed)
+    return segment.files != files_id(packed)
 
 
 def judge(running: TabCluster) -> Object:

@@ -63,8 +63,7 @@ def open_download(text: str, name: str, page: Start) -> Opened:
 
 def _replay(journal: Journal, name: str) -> Opened:
     ended = replay_segments(journal, None, None)
-    # A segment that differs also changes the snapshot of all later ones.
-    segment = ended.differing[0] if ended.differing else journal.segments[-1]
+    segment = ended.differing or journal.segments[-1]
     notes = []
     if segment.build != build_id():
         notes.append(OTHER_BUILD)

@@ -27,7 +27,8 @@ class Replay(NamedTuple):
     first: Snapshot | None  # The start of the last segment.
     last: Snapshot
     digest: str
-    differing: list[Segment]  # Those that did not reach their recorded state.
+    # The first segment that did not reach its recorded state. It also changes the snapshot of all later ones.
+    differing: Segment | None
     sheet: Object  # The result of the judge.
 
 
@@ -63,7 +64,7 @@ def replay_segments(
     shown: list[Object] = []
     last: Snapshot | None = None
     sheet: Object = {}
-    differing = []
+    differing = None
     for segment in journal.segments:
         first = last
         with TemporaryDirectory() as folder, collecting_rarely():
@@ -71,8 +72,8 @@ def replay_segments(
             terminal = "".join(each.get("out", "") for each in shown)
             last = msgspec.structs.replace(running.snapshot(), terminal=terminal)
             digest = running.digest()
-            if digest != segment.digest:
-                differing.append(segment)
+            if differing is None and digest != segment.digest:
+                differing = segment
             if judge is not None and segment is journal.segments[-1]:
                 sheet = judge(running)
             running.close()

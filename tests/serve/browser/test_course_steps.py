@@ -9,7 +9,9 @@ import click
 import pytest
 
 from kubesim.grading.journal_replay import EDITED, OTHER_FILES, decode_journal, replay
+from kubesim.serve.browser.journal import Start
 from kubesim.serve.browser.links import pack_step
+from kubesim.serve.browser.opening import open_download
 from kubesim.serve.browser.tab import UPDATED
 from tests.serve.browser.own_course import edit, write_course
 from tests.serve.browser.page import Page
@@ -45,6 +47,16 @@ def test_a_download_is_replayed_on_the_teachers_files_and_an_edit_is_not_tamperi
     edit(file, *OTHER_CLUSTER)
     code, printed = call("run", download, "--course", file.parents[1])
     assert (code, OTHER_FILES in printed) == (0, True)
+
+
+def test_work_that_continues_from_a_download_of_an_earlier_version_is_not_tampering(visit: Visit, file: Path) -> None:
+    download = open_step(visit, file).ask("journal")
+    edit(file, *OTHER_CLUSTER)
+    kept, _ = open_download(download, "ana.tab.json", Start(STEP, pack_step(file), course="class"))
+    page = open_step(visit, file, kept)
+    page.type(SOLUTION)
+    replayed = replay(decode_journal(page.ask("journal").encode(), ""), file)
+    assert (replayed.sheet["solved"], replayed.notes()) == (True, [OTHER_FILES])
 
 
 def test_a_stored_cluster_gets_an_edit_only_if_it_leads_to_the_same_state(visit: Visit, file: Path) -> None:
