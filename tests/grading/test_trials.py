@@ -88,6 +88,13 @@ def test_a_copy_of_the_teachers_manifest_counts_only_for_what_its_edits_solve(gr
         ({"answer.txt": b"3", "answer (1).txt": b"4"}, []),
         ({"1/answer.txt": b"3", "2/answer.txt": b"4"}, []),
         ({"three.sh": b"echo 3 > answer.txt", "four.sh": b"echo 4 > answer.txt"}, []),
+        ({"four.sh": b"echo 4 > answer.txt"}, [["four.sh"]]),
+        ({"answer.txt": b"4", "other.sh": b"kubectl delete pod web"}, [["answer.txt"]]),
+        ({"answer.txt": b"3", "four.sh": b"echo 4 > answer.txt"}, [["answer.txt"]]),
+        (
+            {"a/answer.txt": b"4", "b/answer.txt": b"4\r\n"},
+            [["a/answer.txt"], ["b/answer.txt"], ["a/answer.txt", "b/answer.txt"]],
+        ),
     ],
 )
 def test_a_student_gets_no_second_guess_at_an_answer(tmp_path, answers, tried):

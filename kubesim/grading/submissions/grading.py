@@ -121,10 +121,9 @@ def prepare_trials(empty: Submission, assigned: Assigned, given: Sequence[bytes]
     """Prepares those sets of the student's unnamed files that can be graded in an exercise."""
     originals = [*given_contents(empty.exercise), *given]  # Of equally similar files, the first one counts.
     guesses = rival_answers(empty.exercise, assigned.unnamed)
+    candidates = assigned._replace(unnamed=[file for file in assigned.unnamed if file not in guesses])
     trials = []
-    for number, files in enumerate(unnamed_solutions(assigned)):
-        if any(file in guesses for file in files):
-            continue
+    for number, files in enumerate(unnamed_solutions(candidates)):
         submission = prepare(empty.student, empty.exercise, files, scratch / f"trial-{number}")
         if not (submission.solutions or submission.downloads):
             continue

@@ -124,15 +124,17 @@ def is_applied(name: str, exercise: Exercise | Task) -> bool:
 
 
 def rival_answers(exercise: Exercise | Task, files: Sequence[SubmittedFile]) -> list[SubmittedFile]:
-    """The files that give or may write an answer which the exercise asks for, if they differ from each other."""
+    """The files that would be a second guess: different answers, and scripts that may write another one."""
     rivals = []
     for name in files_to_read(exercise):
         if is_applied(name, exercise):
             continue
         answers = [file for file in files if find_for(exercise, name, [str(file.path)])]
-        answers += [file for file in files if plan_solutions(exercise, [file]).script_origins]
-        if len({file.content for file in answers}) > 1:
+        scripts = [file for file in files if plan_solutions(exercise, [file]).script_origins]
+        if len({file.content.strip() for file in with_unix_text(answers)[0]}) > 1:
             rivals += answers
+        if answers or len({file.content for file in scripts}) > 1:
+            rivals += scripts
     return rivals
 
 
