@@ -245,9 +245,9 @@ def next_(profile_name: str, home: Path, seconds: float, *, skip: bool) -> int:
 
 def print_end(profile: Profile, learned: CourseProgress, steps: Sequence[str]) -> None:
     """Says what remains after the last step: unfinished steps, and questions to review."""
-    from kubesim.cli.shared.quiz import MISSED, SKIPPED
+    from kubesim.cli.shared.quiz import MISSED
     from kubesim.serve.courses.progress import load_progress
-    from kubesim.serve.profiles.results import results_in
+    from kubesim.serve.profiles.results import SKIPPED, results_in
 
     argument = learned.catalog.argument_for(learned.course)
     left = len(set(steps) - set(load_progress(profile.home, learned.catalog).done))

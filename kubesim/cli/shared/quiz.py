@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kubesim.cli.shared.timeline import ACTOR_COLUMN, STYLES, Timeline
+from kubesim.serve.profiles.results import SKIPPED
 
 if TYPE_CHECKING:
     from kubesim.lessons.scenario.questions import Question
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
 REPLIES = {True: ("✔", "Correct. ", "green"), False: ("✘", "Not quite. ", "yellow"), None: ("→", "", "")}
 CORRECT = "correct"
 MISSED = "missed"
-SKIPPED = "skipped"
 SHOW_ANSWER = ("\r", "\n")
 SKIP_ALL = "skip all questions"
 

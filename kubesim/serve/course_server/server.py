@@ -189,15 +189,14 @@ class Handler(BaseHTTPRequestHandler):
             self._send(HTTPStatus.NOT_FOUND, b"There is no such command.")
 
     def _save_results(self, sent: Results) -> None:
-        """The page sends them again until it gets 200. It may have some of a step that the teacher has removed."""
+        """The page sends them again until it gets 200. Those of a removed step are kept, in case it is added again."""
         catalog = self.server.files.catalog
         if sent.course != catalog.name:
             self._send(HTTPStatus.CONFLICT, b"the server now has another course. Open this course again.")
             return
         folder = progress_folder(self.server.cluster.profile.home, catalog.name)
-        steps = catalog.files()
         with self.server.results_lock:
-            reasons = [save_result(folder, result) for result in sent.results if result.step in steps]
+            reasons = [save_result(folder, result) for result in sent.results]
         if reason := next(filter(None, reasons), ""):
             advice = f"{folder} cannot be written ({reason}). Check its permissions and the free space."
             self._send(HTTPStatus.INSUFFICIENT_STORAGE, advice.encode())

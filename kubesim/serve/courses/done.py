@@ -10,23 +10,28 @@ import msgspec
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.course.headers import level_titles
 from kubesim.serve.profiles.home import finished_steps
-from kubesim.serve.profiles.results import Result, results_in
+from kubesim.serve.profiles.results import Result, results_in, save_result
 
 WHOLE = "[whole]"  # The part whose result says that a page has seen a step finished as a whole.
 PARTS = "[parts]"  # The part whose result lists the other parts, in JSON: a drill's levels, or a lesson's stops.
 
 
 def steps_done(folder: Path, catalog: Catalog) -> tuple[str, ...]:
-    """The steps that are done, given what is stored in a course's `progress_folder`."""
+    """The steps that are done, given what is stored in a course's `progress_folder`.
+
+    A drill is also done if each level of its file has a result: a terminal and earlier releases store no list of
+    levels, and a teacher may have removed one. That list is then stored, so that a later edit keeps the tick.
+    """
     results = results_in(folder)
     done = [*finished_steps(folder), *steps_done_in(results)]
-    # A terminal and earlier releases store no list of a drill's levels, and a teacher may have removed one.
-    open_drills = sorted({each.step for each in results if each.step.startswith("drill/")}.difference(done))
+    open_drills = {each.step for each in results if each.step.startswith("drill/")}.difference(done)
     files = catalog.files() if open_drills else {}
-    for step in open_drills:
-        if step in files:
-            results.append(Result(step, PARTS, msgspec.json.encode(level_titles(files[step])).decode()))
-    return tuple(dict.fromkeys([*done, *steps_done_in(results)]))
+    for step in sorted(files.keys() & open_drills):
+        levels = Result(step, PARTS, msgspec.json.encode(level_titles(files[step])).decode())
+        if step in steps_done_in([*results, levels]):
+            save_result(folder, levels)
+            done.append(step)
+    return tuple(dict.fromkeys(done))
 
 
 def steps_done_in(results: Iterable[Result]) -> list[str]:

@@ -1,9 +1,10 @@
 """Which steps are done, given the stored results."""
 
 import json
+import shutil
 from pathlib import Path
 
-from kubesim.lessons.course import LIBRARY
+from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.serve.courses.done import steps_done, steps_done_in
 from kubesim.serve.profiles.results import Result, save_result
 from tests.stored import STORED
@@ -28,3 +29,15 @@ def test_a_drill_stays_done_when_it_gets_another_level(tmp_path: Path) -> None:
     save_result(tmp_path, Result("drill/kubelet", "[parts]", '["Probes"]'))
     save_result(tmp_path, Result("drill/kubelet", "Probes", "passed"))
     assert steps_done(tmp_path, LIBRARY) == ("drill/kubelet",)
+
+
+def test_a_drill_that_an_edit_has_completed_stays_done_after_the_next_edit(tmp_path: Path) -> None:
+    course = shutil.copytree(STORED / "0.5.0/class-9", tmp_path / "class-9")
+    file = course / "free-cpu/scenario.yaml"
+    text = file.read_text("utf-8")
+    save_result(tmp_path, Result("drill/free-cpu", "[parts]", '["Small Pods", "Large Pods"]'))
+    save_result(tmp_path, Result("drill/free-cpu", "Small Pods", "passed"))
+    assert steps_done(tmp_path, Catalog(course)) == ()
+    for edited in (text.partition("    - title: Large Pods")[0], "invalid: [", text):
+        file.write_text(edited, "utf-8")
+        assert steps_done(tmp_path, Catalog(course)) == ("drill/free-cpu",)
