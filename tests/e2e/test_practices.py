@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 
 from kubesim.lessons.course import files
 from kubesim.serve.browser.links import pack_directory
@@ -270,3 +271,23 @@ def test_a_student_who_types_and_has_skipped_a_part_is_led_back_to_it(
     browser.push("Continue")
     practice.run_block(0)
     practice.run_until("document.querySelector('.solved')")
+
+
+def test_ctrl_c_leaves_the_parts_that_were_waiting_to_be_caught_up_again(
+    browser: Browser, address: str, visit: Callable[..., Page], tmp_path: Path
+) -> None:
+    directory = tmp_path / "mine"
+    directory.mkdir()
+    exercise = yaml.safe_load(files()["practice/image"].read_text("utf-8"))
+    commands = ("sleep 99999", "echo second$?", "ls")
+    exercise["spec"]["question"] = "".join(f"## {command[:2]}\n\n```sh\n{command}\n```\n\n" for command in commands)
+    (directory / "exercise.yaml").write_text(yaml.safe_dump(exercise), "utf-8")
+    practice = OpenPractice(browser, address, visit(shared=pack_directory(directory)))
+    browser.push("Continue")
+    browser.push("Continue")
+    browser.run(f"{BLOCKS}[0].click()")
+    practice.run_until(f"{SCREEN}.includes('sleep')")
+    browser.strike("\x03")
+    practice.run_until(f"{SCREEN}.endsWith('$')")
+    practice.run_block(0)
+    assert "second130" in practice.page.screen

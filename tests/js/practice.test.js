@@ -115,6 +115,17 @@ test("skipped blocks are caught up in their order, unless they wait for the stud
   );
 });
 
+test("an editor or a command that ends with Ctrl-C is not caught up", () => {
+  const waiting = [
+    "ls\nvi pod.yaml",
+    "kubectl port-forward svc/web 8080:80",
+    "kubectl logs web --follow",
+    "k edit pod a",
+  ];
+  const blocks = [...waiting, "kubectl get pods -l k8s-app=kube-proxy"].map((text) => new CommandBlock(text));
+  assert.deepEqual(blocksToCatchUp(blocks), blocks.slice(-1));
+});
+
 test("a part is skipped unless the student has typed its command, in any wording", () => {
   const parts = ["kubectl run hello --image=nginx", "ls"].map((text, index) => {
     return { title: `Part ${index + 1}`, before: [["pre", { isCommand: true }, text]], prediction: null, after: [] };

@@ -4,7 +4,8 @@
 /** @import { ProseNode } from "../shared/prose.js" */
 
 const OPTIONAL_LINE = /^(sleep [\d.]+|#.*|)$/; // A student who types the commands needs none of these.
-const WAITS_FOR_STUDENT = /\bkubectl edit\b| (-w|--watch|-it)\b|\blogs\b.* -f\b/;
+const WAITS_FOR_STUDENT =
+  /^\s*(vim?|nano|watch|while true)\b| (edit|port-forward|proxy|-w|--watch\S*|--follow|-it|-ti)(\s|$)|\b(logs|tail)\b.* -f\b/m;
 
 const normalized = (/** @type {string} */ line) => line.trim().replace(/\s+/g, " ");
 const verbOf = (/** @type {string} */ line) => normalized(line).replace(/^k /, "kubectl ").split(" ", 2).join(" ");
@@ -40,6 +41,12 @@ export class CommandBlock {
   start() {
     this.isRunning = true;
     this.isBegun = true;
+  }
+
+  /** A block that was still waiting for the shell has not begun. */
+  interrupt() {
+    if (this.isRunning) this.isBegun = this.#finishedCount > 0;
+    this.isRunning = false;
   }
 
   get isSkipped() {

@@ -106,7 +106,7 @@ export class Practice {
 
   /** Ctrl-C discards all commands that were waiting. */
   interrupted() {
-    for (const block of this.#blocks.flat()) block.isRunning = false;
+    for (const block of this.#blocks.flat()) block.interrupt();
     this.#drawBlocks();
   }
 
