@@ -17,13 +17,13 @@ from kubesim.serve.browser.site.drills import drill_data
 from kubesim.serve.courses.progress import load_progress
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
-from tests.e2e.experiment_pages import DONE, choose, open_experiment
+from tests.e2e.experiment_pages import DONE, choose
 from tests.e2e.live_pages import local_course
 from tests.e2e.visitor import FRAME, Student, patiently
 from tests.seeding import SEED, seeds
 from tests.stored import STORED
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
 COURSE = STORED / "0.5.0/class-9"
 DRILL = "drill/free-cpu"
@@ -31,6 +31,7 @@ LESSON = "lesson/rollout-steps"
 EXPERIMENT = "experiment/pod-counts"
 PAGES = ("1", "2", LESSON, EXPERIMENT)  # The numbers are the levels of the drill.
 NOTICE = "document.querySelector('#unsaved').textContent"
+IS_AT_STOP = f"!onward.hidden && 'seconds' in {FRAME}.documentElement.dataset"
 STREAK = "document.querySelectorAll('.streak .is-reached').length"
 
 
@@ -58,13 +59,16 @@ class Course:
         self._server.close()
         self.is_running = False
 
+    def open(self, address: str) -> None:
+        """Waits until the page of a step has loaded all its files, so that the server can be stopped."""
+        self.browser.open(address)
+        Student(self.browser).until(f"!!document.querySelector('.option, .settings :checked') || {IS_AT_STOP}")
+
     def open_level(self, level: int) -> None:
-        self.browser.open(f"{self.root}?drill=free-cpu&course=class-9&level={level}")
-        self.browser.until("document.querySelector('.option')")
+        self.open(f"{self.root}?drill=free-cpu&course=class-9&level={level}")
 
     def reload(self) -> None:
-        self.browser.open(self.browser.run("location.href"))
-        self.browser.until("document.querySelector('.option, .settings :checked, iframe')")
+        self.open(self.browser.run("location.href"))
 
     def answer(self, *, is_right: bool = True) -> None:
         """Answers the open round, or else the next one."""
@@ -119,22 +123,35 @@ def test_a_level_is_saved_after_a_restart_and_the_page_says_so_until_then(course
     assert course.done == set()
 
     with browser.second_tab():
+        browser.before_every_page("for (const end = Date.now() + 3000; Date.now() < end; );")  # Longer than a retry.
         browser.open(address)
+        assert browser.run(DONE) == [DRILL]
     browser.until(f"!{NOTICE}")
     assert course.done == {DRILL}
     assert f"✔ {DRILL}" in course.served.kubesim("course", "show", str(course.directory))
 
 
 def test_a_lesson_that_was_seen_without_a_server_is_saved_by_a_later_page(course: Course, browser: Browser) -> None:
-    student = Student(browser)
-    browser.open(f"{course.root}?lesson=rollout-steps&course=class-9")
-    student.sees("1 of", FRAME)
+    course.open(f"{course.root}?lesson=rollout-steps&course=class-9")
     course.stop()
-    student.see_all_stops()
+    Student(browser).see_all_stops()
     browser.reads("#unsaved", "Your progress is not saved yet")
     browser.open("about:blank")
     browser.open(course.start())
     assert patiently(lambda: course.done == {LESSON})
+
+
+def test_stored_unsent_results_complete_a_drill_whose_level_was_renamed_since(course: Course, browser: Browser) -> None:
+    shutil.copytree(
+        STORED / "0.7.0/course-progress", course.served.home / "profiles/course_progress/class-9", dirs_exist_ok=True
+    )
+    file = course.directory / "free-cpu/scenario.yaml"
+    file.write_text(file.read_text("utf-8").replace("Large Pods", "Big Pods"), "utf-8")
+    browser.open(f"{course.root}files/home.json")
+    browser.run(f"void Object.assign(localStorage, {(STORED / '0.7.0/local-storage-unsent.json').read_text('utf-8')})")
+    course.open_level(2)
+    assert patiently(lambda: course.done == {DRILL, EXPERIMENT, LESSON})
+    assert browser.run(DONE) == [DRILL, EXPERIMENT, LESSON]
 
 
 def test_levels_in_two_tabs_complete_their_drill(course: Course, browser: Browser) -> None:
@@ -204,15 +221,18 @@ class Walk:
         return page not in ("", *self.solved) and (page != EXPERIMENT or self.is_connected)
 
     def act(self) -> None:
-        actions = [self.switch_tab, self.stop if self.course.is_running else self.start]
+        """A restart takes most of the time, so the server stops only before a page that can still be solved."""
+        actions = [self.switch_tab]
+        if not self.course.is_running:
+            actions.append(self.start)
         if self.address:
             actions += [self.log_in] * 2
         if self.is_connected:
-            actions += [self.open_step] * (1 if self.can_solve else 4)
+            actions += [self.stop] * 2 if self.can_solve else [self.open_step] * 4
         if self.pages[0]:
             actions.append(self.reload)
         if self.can_solve:
-            actions += [self.solve, self.stop] if self.is_connected else [self.solve] * 6
+            actions += [self.solve] * (2 if self.is_connected else 6)
         action = self.random.choice(actions)
         self.log.append(f"{action.__name__} {self.pages[0]}")
         action()
@@ -242,11 +262,8 @@ class Walk:
 
     def open_step(self) -> None:
         page = self.pages[0] = self.random.choice([each for each in PAGES if each not in self.solved])
-        if page == LESSON:
-            self.browser.open(f"{self.course.root}?lesson=rollout-steps&course=class-9")
-            Student(self.browser).sees("1 of", FRAME)
-        elif page == EXPERIMENT:
-            open_experiment(self.browser, f"{self.course.root}?experiment=pod-counts&course=class-9")
+        if page in (LESSON, EXPERIMENT):
+            self.course.open(f"{self.course.root}?{page.replace('/', '=')}&course=class-9")
         else:
             self.course.open_level(int(page))
 
@@ -257,7 +274,7 @@ class Walk:
         elif page == EXPERIMENT:
             choose(self.browser, "replicas", "5")
             self.browser.run("document.querySelector('.prediction-answers :last-child')?.click()")
-            self.browser.reads(".goal-status", "All goals are met")
+            Student(self.browser).sees("All goals are met")
         else:
             self.course.finish_level()
         self.solved.add(page)
@@ -278,6 +295,7 @@ def test_after_random_reloads_tabs_and_restarts_done_is_what_was_solved(course: 
             walk.act()
             assert course.done <= walk.done, walk.log
     course.stop()
+    course.browser.open("about:blank")
     course.browser.open(course.start())
     course.browser.until("document.querySelector('.outline')")
     assert course.browser.run(DONE) == sorted(walk.done), walk.log

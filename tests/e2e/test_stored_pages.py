@@ -1,4 +1,4 @@
-"""What a student's browser has stored on a site of release 0.5.0, and a link to a drill. Never regenerate them."""
+"""What a student's browser has stored on a site of release 0.5.0 or 0.7.0, and a link to a drill. Never regenerate them."""
 
 from __future__ import annotations
 
@@ -87,6 +87,18 @@ def test_stored_levels_complete_a_drill_that_was_never_marked(browser: Browser, 
     browser.open(site)
     browser.until("document.querySelector('.outline')")
     assert browser.run(DONE) == ["drill/free-cpu", "practice/scaling"]
+
+
+def test_results_under_separate_keys_and_a_streak_are_read(browser: Browser, site: str) -> None:
+    browser.open(f"{site}files/home.json")
+    for storage in ("local", "session"):
+        stored = (STORED / f"0.7.0/{storage}-storage.json").read_text("utf-8")
+        browser.run(f"void Object.assign({storage}Storage, {stored})")
+    browser.open(f"{site}?drill=free-cpu")
+    browser.push("Continue")
+    browser.reads(".streak", "1 of 3 in a row")
+    assert browser.run("location.search") == "?drill=free-cpu&level=2&round=1"
+    assert browser.run(DONE) == ["experiment/pod-counts", "lesson/rollout-steps"]
 
 
 def test_the_stored_missed_and_skipped_questions_are_asked_again(browser: Browser, site: str, student: Student) -> None:

@@ -25,6 +25,11 @@ def test_stored_levels_complete_their_drill_without_its_line_in_done_txt(tmp_pat
     assert set(steps_done(tmp_path, LIBRARY)) == expected
 
 
+def test_stored_lists_of_parts_and_finished_steps_are_read(tmp_path: Path) -> None:
+    folder = shutil.copytree(STORED / "0.7.0/course-progress", tmp_path / "class-9")
+    assert steps_done(folder, Catalog(STORED / "0.5.0/class-9")) == ("experiment/pod-counts", "lesson/rollout-steps")
+
+
 def test_a_drill_stays_done_when_it_gets_another_level(tmp_path: Path) -> None:
     save_result(tmp_path, Result("drill/kubelet", "[parts]", '["Probes"]'))
     save_result(tmp_path, Result("drill/kubelet", "Probes", "passed"))

@@ -46,7 +46,7 @@ export const loadStyle = (name) => new Promise((onload, reject) => {
 });
 export const fetched = (name) => fetch(fileOf(name)).then((response) => (response.ok ? response.json() : Promise.reject(new Error(`${name} cannot be loaded`))));
 
-// A list in the browser's storage: "done" steps, "kept" and "reset" clusters, the last "position". A browser may refuse storage, in an iframe above all.
+// A list in the browser's storage: "kept" and "reset" clusters, the last "position". A browser may refuse storage, in an iframe above all.
 export function listed(list) {
   try { return [...JSON.parse(localStorage.getItem(`${SITE} ${list}`))]; } catch { return []; }
 }

@@ -45,7 +45,7 @@ export function saveResult(...result) {
   const [step, part, value] = result;
   if (resultsOf(step)[part] === value) return;
   store.put(result);
-  saveIn(0);
+  saveSoon();
 }
 
 /** For a step without parts, whose goals are met. @param {string} step */
@@ -78,13 +78,13 @@ export function savePosition(stop) {
 /** Saves what earlier pages and other tabs have left. @param {typeof report} onReport Called after each attempt. */
 export function keepSaving(onReport) {
   report = onReport;
-  if (saver.hasUnsaved) saveIn(0);
+  if (saver.hasUnsaved) saveSoon();
   if (!(saver instanceof ServerSaver)) return;
   addEventListener("storage", ({ key, oldValue, newValue }) => {
     const [result] = store.decode(key ?? "", newValue ?? oldValue ?? "");
     if (!result) return;
     if (newValue === null) saver.confirm(result);
-    else timer ??= setTimeout(save, RETRY_SECONDS * 1000); // That tab may be closed before it succeeds.
+    else timer ??= setTimeout(retry, RETRY_SECONDS * 1000); // That tab may be closed before it succeeds.
   });
 }
 
@@ -95,10 +95,15 @@ export async function canLeave() {
   return !problem?.isDisconnected;
 }
 
-/** @param {number} seconds */
-function saveIn(seconds) {
+function saveSoon() {
   clearTimeout(timer);
-  timer = setTimeout(save, seconds * 1000);
+  timer = setTimeout(save);
+}
+
+/** A hidden tab waits: a page that is loading in front of it would find the result neither saved nor unsent. */
+function retry() {
+  if (document.hidden) timer = setTimeout(retry, RETRY_SECONDS * 1000);
+  else save();
 }
 
 async function save() {
@@ -106,6 +111,6 @@ async function save() {
   timer = undefined;
   const problem = await saver.save();
   report(problem, saver.hasUnsaved);
-  if (problem) saveIn(RETRY_SECONDS);
+  if (problem) timer ??= setTimeout(retry, RETRY_SECONDS * 1000);
   return problem;
 }
