@@ -144,6 +144,48 @@ async def test_a_job_whose_pods_fail_is_failing(cluster, kind, mistake):
     assert viewer.state["grid"]["verdicts"] == {"failing": 1}
 
 
+async def verdicts_during(viewer, seconds):
+    seen = set()
+    for _ in range(seconds):
+        await viewer.labels(1)
+        seen.update(viewer.state["grid"]["verdicts"])
+    return seen
+
+
+@pytest.mark.parametrize(("cpu", "quota"), [(1100, 9), (5, 2)])
+async def test_a_job_whose_pods_wait_for_their_turn_is_not_failing(cluster, cpu, quota):
+    job = workload("render", "Job", cpu=cpu)
+    job["spec"] |= {"parallelism": 5, "completions": 5}
+    await cluster.kubectl.run(f"create quota few --hard=pods={quota}")
+    viewer = await view(cluster, *idle(3), job, seconds=2)
+    assert await verdicts_during(viewer, 3) == set()
+
+
+@pytest.mark.parametrize(
+    ("mistake", "kept"), [({"image": "nginx:1.277"}, 3), ({"command": ["false"]}, 0)], ids=["hanging", "no history"]
+)
+async def test_a_cron_job_is_not_failing_after_a_successful_run(cluster, mistake, kept):
+    good, bad = workload("report", "CronJob"), workload("report", "CronJob")
+    good["spec"]["successfulJobsHistoryLimit"] = kept
+    bad["spec"]["jobTemplate"]["spec"]["backoffLimit"] = 0
+    bad["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][0] |= mistake
+    viewer = await view(cluster, *idle(3))
+    for manifest, verdicts in ((bad, {"failing": 1}), (good, {}), (bad, {"failing": 1})):
+        await cluster.apply(manifest)
+        await viewer.labels(150)
+        assert viewer.state["grid"]["verdicts"] == verdicts
+
+
+async def test_a_rollout_that_waits_for_an_old_pod_to_terminate_is_not_stuck(cluster):
+    web = workload("web", "Deployment", 3, cpu=1100)
+    web["spec"]["strategy"] = {"rollingUpdate": {"maxUnavailable": 1, "maxSurge": 0}}
+    web["spec"]["template"]["spec"]["containers"][0]["command"] = ["sleep", "infinity"]
+    viewer = await view(cluster, *idle(3), web)
+    await cluster.kubectl.run("rollout restart deployment/web")
+    assert await verdicts_during(viewer, 120) == {"degraded"}
+    assert viewer.state["grid"]["verdicts"] == {}
+
+
 async def test_a_quota_makes_a_rollout_stuck_and_a_job_fail_until_it_is_deleted(cluster):
     viewer = await view(cluster, *idle(3), workload("web", "Deployment"))
     await cluster.kubectl.run("create quota few --hard=pods=1")

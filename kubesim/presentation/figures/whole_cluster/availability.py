@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from kubesim.api.conditions import condition, is_active
@@ -45,17 +45,17 @@ def availability_of(cluster: ClusterState, key: str, pods: Mapping[str, Object],
     if verdict == "down" and not _has_condition(obj or {}, "ReplicaFailure", "True"):
         is_starting = (_is_starting(cluster, each, pod, off) for each, pod in pods.items())
         verdict = "waiting" if all(is_starting) else "down"
-    if obj and running and running == counted and _is_stuck(cluster, key, obj, pods):
+    if obj and running and running == counted and _is_stuck(cluster, key, obj, pods, off):
         verdict = "stuck"
     return Availability(f"{counted}/{desired}", verdict, running < counted)
 
 
 def _of_cron_job(cluster: ClusterState, key: str, pods: Mapping[str, Object]) -> Availability:
-    """A failed run counts until a later one completes."""
-    jobs = [each for each, job in cluster.all("Job").items() if owner_of(job) == key]
-    verdicts = [_job_verdict(cluster, job, pods) for job in jobs]
-    ended = [each for each in verdicts if each in ("done", "failed")]
-    if "failing" in verdicts or ended[-1:] == ["failed"] or _is_refused(cluster, key):
+    """Only the Jobs that were created after the last success count."""
+    succeeded = ((cluster.get(key) or {}).get("status") or {}).get("lastSuccessfulTime") or ""
+    own = {each: job for each, job in cluster.all("Job").items() if owner_of(job) == key}
+    recent = [each for each, job in own.items() if job["metadata"].get("creationTimestamp", "") >= succeeded]
+    if any(_job_verdict(cluster, each, pods) in ("failing", "failed") for each in recent) or _is_refused(cluster, key):
         return Availability(verdict="failing")
     return Availability()
 
@@ -70,13 +70,18 @@ def _job_verdict(cluster: ClusterState, key: str, pods: Mapping[str, Object]) ->
         return ""
     own = [each for each, pod in pods.items() if owner_of(pod) == key]
     active = [each for each in own if is_active(pods[each])]
+    if any(cluster.pod_state(each) == "stopped" for each in active):
+        return "failing"
+    # Pods that get no node or no quota only wait for their turn, as long as others run.
+    is_blocked = _is_refused(cluster, key) or any(_is_unschedulable(pods[each]) for each in active)
+    if is_blocked and not any(node_of(pods[each]) for each in active):
+        return "failing"
     # A retry has not recovered from the failure before it until it is ready.
     started = [state for state in map(cluster.pod_state, own) if state in ("ready", "completed", "stopped")]
-    is_failing = started[-1:] == ["stopped"] or _has_blocked_pod(cluster, active) or _is_refused(cluster, key)
-    return "failing" if is_failing else ""
+    return "failing" if started[-1:] == ["stopped"] else ""
 
 
-def _is_stuck(cluster: ClusterState, key: str, obj: Object, pods: Mapping[str, Object]) -> bool:
+def _is_stuck(cluster: ClusterState, key: str, obj: Object, pods: Mapping[str, Object], off: Collection[str]) -> bool:
     """Whether a rollout is unfinished, and its new Pods cannot be created, scheduled or started."""
     if not _is_rolling(kind_of(key), obj):
         return False
@@ -88,7 +93,11 @@ def _is_stuck(cluster: ClusterState, key: str, obj: Object, pods: Mapping[str, O
     if len(numbers) < 2:
         return False
     newest = max(reversed(revisions.values()), key=numbers.__getitem__)
-    return _has_blocked_pod(cluster, [each for each, revision in revisions.items() if revision == newest])
+    new = [each for each, revision in revisions.items() if revision == newest]
+    if any(cluster.pod_state(each) == "stopped" for each in new):
+        return True
+    frees_room = any(cluster.pod_state(each) == "terminating" and node_of(pod) not in off for each, pod in pods.items())
+    return not frees_room and any(_is_unschedulable(pods[each]) for each in new)
 
 
 def _is_rolling(kind: str, obj: Object) -> bool:
@@ -98,11 +107,8 @@ def _is_rolling(kind: str, obj: Object) -> bool:
     return kind in ("Deployment", "StatefulSet") and status.get("updatedReplicas", 0) < status.get("replicas", 0)
 
 
-def _has_blocked_pod(cluster: ClusterState, keys: Sequence[str]) -> bool:
-    return any(
-        cluster.pod_state(key) == "stopped" or _has_condition(cluster.get(key) or {}, "PodScheduled", "False")
-        for key in keys
-    )
+def _is_unschedulable(pod: Object) -> bool:
+    return _has_condition(pod, "PodScheduled", "False")
 
 
 def _is_refused(cluster: ClusterState, key: str) -> bool:
@@ -120,7 +126,7 @@ def _desired(kind: str, obj: Object | None) -> int | None:
 
 
 def _is_starting(cluster: ClusterState, key: str, pod: Object, off: Collection[str]) -> bool:
-    is_blocked = node_of(pod) in off or _has_condition(pod, "PodScheduled", "False")
+    is_blocked = node_of(pod) in off or _is_unschedulable(pod)
     return cluster.pod_view(key).caption in ("Pending", "starting") and not is_blocked
 
 
