@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Mapping
 
-from kubesim.api.conditions import condition, is_ready
+from kubesim.api.conditions import condition, is_active, is_ready
 from kubesim.api.selectors import equality_selector, label_selector
 from kubesim.api.services import balancer_addresses, is_endpoint_ready
 from kubesim.api.stored import Object, Stored
@@ -64,7 +64,7 @@ def _pod_statuses(past: History, workload: Object, prefix: str = "") -> str:
 def _ready_count(past: History, workload: Object, ready: int, desired: int) -> str:
     """The count is out of date if it includes a Pod whose kubelet is down or cut off."""
     count = f"{ready} of {pluralize(desired, 'Pod')}"
-    nodes = dict.fromkeys(pod["spec"].get("nodeName") for pod in _pods_of(past, workload) if is_ready(pod))
+    nodes = [pod["spec"].get("nodeName") for pod in _pods_of(past, workload) if is_active(pod) and is_ready(pod)]
     is_stale = ready > 0 and any(node and outage(past, f"kubelet/{node}") for node in nodes)
     return f"still shows {count} as ready" if is_stale else f"has {count} ready"
 

@@ -26,6 +26,13 @@ def data_notes(cluster, wanted):
     return [each for each in ask(cluster, wanted)["notes"] if "without the data" in each]
 
 
+async def test_a_count_is_not_stale_after_the_pod_of_a_stopped_node_was_replaced(cluster):
+    await run_steps(cluster, {"Deployment/web": {"replicas": 2}}, 30, {"stop": "node-2"}, "cordon node-2")
+    (pod,) = [pod.name for pod in cluster.pods(owner="web") if pod.object["spec"]["nodeName"] == "node-2"]
+    await run_steps(cluster, f"delete pod {pod} --wait=false", 10)
+    assert ask(cluster, "deploy/web")["summary"]["headline"].startswith("Deployment web has 2 of 2 Pods ready")
+
+
 @pytest.mark.parametrize("replicas", [1, 2])
 async def test_a_service_and_its_ingress_name_a_stopped_node_before_the_control_plane_notices_it(cluster, replicas):
     await run_steps(cluster, "cordon node-2")
