@@ -14,6 +14,7 @@ from kubesim.serve.browser.site.pages import index_page, page_files
 from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
 from kubesim.web.report import live_page
 from tests.e2e.browser import Browser
+from tests.e2e.experiment_pages import DONE
 from tests.e2e.visitor import EDITOR, SCREEN, Student, serving
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
@@ -172,7 +173,7 @@ def test_a_lesson_with_one_stop_is_completed_and_the_back_button_shows_that(root
     student.browser.open(f"{root}?course")
     student.sees("By topic")
     student.browser.open(f"{root}?lesson=drain")
-    student.until(f"{STORED}.includes('lesson/drain')")
+    student.until(f"{DONE}.then((steps) => steps.includes('lesson/drain'))")
     student.browser.run("history.back()")
     student.sees("· 1 of")
 

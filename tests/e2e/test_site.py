@@ -48,6 +48,7 @@ def test_an_exercise_is_solved_and_its_state_is_restored_offline(site: Path, tmp
             student.type("kubectl get events | grep -o 'Insuff.*ory' | tee why.txt", "Insufficient memory")
             student.type(f"kubesim speed 10; {REPAIR}", "requirements updated")
             student.sees("Solved.")
+            student.until("Object.keys(localStorage).some((key) => key.includes('[whole]'))")
             student.leave()
         student.open(link)
         student.sees("Solved.")

@@ -1,4 +1,4 @@
-"""What a student's browser has stored on a site of release 0.5.0 or 0.7.0, and a link to a drill. Never regenerate them."""
+"""What a student's browser has stored on a site, and a link to a drill. Never regenerate them."""
 
 from __future__ import annotations
 
