@@ -50,7 +50,7 @@ def open_download(text: str, name: str, page: Start) -> Opened:
     try:
         saved = parse_journal(text, name)
     except OpeningError as error:
-        raise OpeningError(f"{error}; choose a complete file whose name ends in .tab.json") from None
+        raise OpeningError(f"{error}; choose another file, or download it again") from None
     try:
         _check_origin(saved, name, page)
         start = replace(page, seconds=saved.start.seconds, ends_lesson=saved.start.ends_lesson)

@@ -46,7 +46,7 @@ def parse_journal(text: str, name: str) -> Journal:
 
 def not_a_download(name: str, error: Exception) -> OpeningError:
     """The error for a file that cannot be decoded."""
-    return OpeningError(f'{name} is not a file saved by "Download" in the browser version ({error})')
+    return OpeningError(f'{name} is incomplete, or is not a file saved by "Download" in the browser version ({error})')
 
 
 def last_time_ns(segment: Segment) -> int:

@@ -123,7 +123,7 @@ def test_the_files_of_a_shared_link_never_come_from_the_download(visit: Visit) -
     [
         ("", "not a file saved by"),
         ("kind: Pod", "not a file saved by"),
-        ('{"format":1,"start":{},"legs":[{"inputs":[[1,"ke', "choose a complete file"),
+        ('{"format":1,"start":{},"legs":[{"inputs":[[1,"ke', "is incomplete.*download it again"),
         ('{"format":2,"start":{},"legs":[{}]}', "not a file saved by"),
         ('{"format":1,"start":{},"legs":[]}', "contains no run"),
         (json.dumps({**EMPTY_RUN, "start": {"step": EXERCISE}}), 'exercise "pending-.*", and this is the sandbox'),
