@@ -82,6 +82,26 @@ def test_a_download_opens_in_a_new_profile_with_the_same_pods_and_files(
         assert other.complaints == []
 
 
+def test_an_embed_does_not_mention_the_button_open(
+    address: str, student: Student, browser: Browser, tmp_path: Path
+) -> None:
+    browser.open(f"{address}?embed")
+    student.click("Start the cluster")
+    browser.save_to(tmp_path)
+    student.click("Download")
+    student.sees("Saved as cluster.tab.json")
+    assert '"Open"' not in browser.text()
+
+
+def test_all_buttons_of_a_lessons_cluster_fit_on_a_phone(address: str, student: Student, browser: Browser) -> None:
+    browser.resize(390, 760)
+    browser.open(f"{address}?lesson=node-failure&course=first-class")
+    student.sees("Chapter")
+    student.click("Try it yourself")
+    student.until("!document.querySelector('#download').hidden")
+    assert browser.run("bar.scrollWidth") == 390
+
+
 def test_a_wrong_or_cancelled_file_loses_nothing(address: str, student: Student) -> None:
     student.open(f"{address}?sandbox")
     student.type("kubectl create configmap teachers", "teachers created")

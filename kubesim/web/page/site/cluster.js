@@ -13,7 +13,7 @@ const LOCK_SECONDS = 5; // The page before a reload lets go within a moment.
 const TAKE_OVER_SECONDS = 0.5;
 const REMOVE_SECONDS = 3; // An unfinished transaction of the worker blocks the removal until the page is unloaded.
 const IN_OTHER_TAB = "This cluster is also open in another tab. Changes in this tab are not saved until you close that one.";
-const CONFLICT = 'Another tab has saved different work, so changes in this tab are not saved. Reload to get that work; "Download" keeps this one as a file.';
+const CONFLICT = 'Another tab has saved different work, so changes in this tab are not saved. To get that work, reload the page. To keep a copy of this tab\'s work, press "Download" first.';
 const asked = new Map();
 const inputs = new UnsavedInputs();
 const opened = Promise.withResolvers();
@@ -128,7 +128,7 @@ async function takeOver() {
 
 const obstacle = () => (hasLock ? "" : "This cluster is also open in another tab. Close that tab, and try again.");
 
-// Continues with the state of a download. Nothing is given up until that is stored.
+// Continues with the state of a download. The running cluster is stopped only once that is stored.
 async function replace(kept) {
   await storage(SITE).put(`${KEY} opened`, { kept, serial: Date.now() }).catch((error) => {
     throw new Error(`This browser cannot store its cluster (${error?.name}). Allow this site to store data, or free some space.`);
@@ -140,7 +140,7 @@ async function replace(kept) {
   location.reload();
 }
 
-// The user has agreed to give up this cluster, so the browser need not ask again.
+// The user has agreed to discard this cluster, so the browser need not ask again.
 function stopCluster() {
   worker.onmessage = null;
   worker.terminate();

@@ -1,6 +1,6 @@
 // @ts-check
 // "Open" continues with a file that "Download" has saved. A second worker replays it, so a wrong file, or one that
-// takes for ever, cannot harm the cluster of this page. Everything from the file is shown as text.
+// never ends, cannot harm the cluster of this page. Everything from the file is shown as text.
 
 import { make } from "../shared/dom.js";
 import { fileOf, SITE } from "./link.js";

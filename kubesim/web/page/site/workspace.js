@@ -49,7 +49,8 @@ async function download() {
   URL.revokeObjectURL(address);
   const isExercise = "needs" in about;
   const handIn = isExercise ? " To be graded, hand in this file." : "";
-  tell(`Saved as ${file}, which has everything that you did. "Open" on this page restores it, also on another computer.${handIn}`);
+  const restore = $("open-download").hidden ? "" : ' "Open" on this page restores it, also on another computer.';
+  tell(`Saved as ${file}, which has everything that you did.${restore}${handIn}`);
 }
 
 // Gives the service worker this build's small files, then the page, and only then takes an older build's away.
