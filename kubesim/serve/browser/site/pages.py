@@ -35,16 +35,15 @@ def index_page(folder: str, progress: Object | None = None, catalog: Catalog = L
 
 def page_files(catalog: Catalog = LIBRARY) -> Files:
     """The scripts, the styles and the lists of the catalog."""
-    scripts = {path: compact_text_of(path) for path in page_paths(".js")}
-    texts = scripts | {
+    own = [f"site/{path.name}" for path in sorted(SITE.iterdir()) if path.suffix != ".html"]
+    texts = {path: compact_text_of(path) for path in (*own, *page_paths(".js"))} | {
         "film.js": bundle_modules("lesson/main.js", is_served=True),
         "shared.html": live_page("Shared lesson", module="film.js"),
         "style.css": bundle_styles(),
         "workspace.css": workspace_styles(),
         "rules.json": json.dumps(all_rule_sources()),
     }
-    own = {f"site/{path.name}": path.read_bytes() for path in sorted(SITE.iterdir()) if path.suffix != ".html"}
-    return own | {name: text.encode() for name, text in texts.items()} | list_files(catalog)
+    return {name: text.encode() for name, text in texts.items()} | list_files(catalog)
 
 
 def list_files(catalog: Catalog) -> Files:
