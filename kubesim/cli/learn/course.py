@@ -379,7 +379,9 @@ def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **cl
 
 
 def explain_page(profile: Profile, learned: CourseProgress) -> None:
-    """Says how to continue from an experiment or a drill."""
+    """Says how to continue from an experiment or a drill, which the last run may have completed."""
+    from kubesim.serve.courses.progress import load_progress
+
     shown, condition = ON_A_PAGE[learned.at.partition("/")[0]]
     click.echo()
     if profile.home != home_of_environment():
@@ -388,7 +390,10 @@ def explain_page(profile: Profile, learned: CourseProgress) -> None:
     if learned.catalog.directory:
         command += f" {learned.catalog.argument_for(learned.course)}"
     exercise.print_for_profile(profile, f"`{command}` shows {shown}.")
-    exercise.print_for_profile(profile, f"When {condition}, `kubesim course next` continues; `--skip` does so now.")
+    if learned.at in load_progress(profile.home, learned.catalog).done:
+        exercise.print_for_profile(profile, "This step is done. `kubesim course next` continues.")
+    else:
+        exercise.print_for_profile(profile, f"When {condition}, `kubesim course next` continues; `--skip` does so now.")
 
 
 def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) -> None:

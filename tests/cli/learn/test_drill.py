@@ -49,6 +49,11 @@ def test_only_three_correct_first_tries_in_a_row_complete_a_drill(call, course, 
     assert "You have completed all steps." in call("course", "next").out
 
 
+def test_a_drill_that_is_completed_at_its_start_sets_no_condition(call, course, press):
+    press(" abc")
+    assert call("course", "start", ".").out.endswith("This step is done. `kubesim course next` continues.\n")
+
+
 def test_a_shuffled_level_shows_how_much_is_left_until_it_is_complete(call, course, press):
     rounds = ("{used1: 3, used2: 2, request: 2}", "{used1: 3, used2: 2.5, request: 2}")
     write_drill(course, *[(each, ROUND_1) for each in rounds], ("      rounds:", "      shuffle: true\n      rounds:"))

@@ -128,6 +128,14 @@ def test_an_own_experiment_is_done_when_a_run_meets_its_goals(call):
     assert "You have completed all steps" in call("course").out
 
 
+def test_an_experiment_that_is_already_done_sets_no_condition(call):
+    write_course("experiment/count")
+    assert "When all goals are met" in call("course", "start", "Class 8").out
+    call("run", "./Class 8/count", "--set", "replicas=3")
+    again = call("course", "start", "Class 8", "count")
+    assert again.out.endswith("This step is done. `kubesim course next` continues.\n")
+
+
 def test_a_built_in_name_gets_a_note_if_a_directory_has_that_name(call):
     shutil.copytree("Class 8/first", "drain")
     shutil.copytree("Class 8", "cka")
