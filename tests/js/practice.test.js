@@ -121,9 +121,21 @@ test("an editor or a command that ends with Ctrl-C is not caught up", () => {
     "kubectl port-forward svc/web 8080:80",
     "kubectl logs web --follow",
     "k edit pod a",
+    "kubectl -n shop edit pod a",
+    "kubectl get pods -w | grep web",
   ];
   const blocks = [...waiting, "kubectl get pods -l k8s-app=kube-proxy"].map((text) => new CommandBlock(text));
   assert.deepEqual(blocksToCatchUp(blocks), blocks.slice(-1));
+});
+
+test("a command that only mentions a proxy, or passes -w to another program, is caught up", () => {
+  const blocks = [
+    "kubectl create deployment proxy --image=nginx",
+    "kubectl create rolebinding dev --clusterrole edit --user jane",
+    "kubectl apply -f - <<EOF\nmetadata:\n  name: proxy\nEOF",
+    "kubectl get pods | grep -w web > found.txt",
+  ].map((text) => new CommandBlock(text));
+  assert.deepEqual(blocksToCatchUp(blocks), blocks);
 });
 
 test("a part is skipped unless the student has typed its command, in any wording", () => {

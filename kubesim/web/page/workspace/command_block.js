@@ -4,8 +4,12 @@
 /** @import { ProseNode } from "../shared/prose.js" */
 
 const OPTIONAL_LINE = /^(sleep [\d.]+|#.*|)$/; // A student who types the commands needs none of these.
-const WAITS_FOR_STUDENT =
-  /^\s*(vim?|nano|watch|while true)\b| (edit|port-forward|proxy|-w|--watch\S*|--follow|-it|-ti)(\s|$)|\b(logs|tail)\b.* -f\b/m;
+const WAITS_FOR_STUDENT = [
+  /^\s*(vim?|nano|watch|while true)\b/m,
+  /\b(kubectl|k) (-\S+ (\w\S* )?)*(edit|port-forward|proxy)(\s|$)/,
+  /\b(kubectl|k) [^|\n]* (-w|--watch\S*|--follow|-it|-ti)(\s|$)/,
+  /\b(logs|tail)\b.* -f\b/,
+];
 
 const normalized = (/** @type {string} */ line) => line.trim().replace(/\s+/g, " ");
 const verbOf = (/** @type {string} */ line) => normalized(line).replace(/^k /, "kubectl ").split(" ", 2).join(" ");
@@ -71,7 +75,7 @@ export class CommandBlock {
  */
 export function blocksToCatchUp(earlier) {
   const skipped = earlier.slice(earlier.findLastIndex((block) => !block.isSkipped) + 1);
-  return skipped.filter((block) => !WAITS_FOR_STUDENT.test(block.text));
+  return skipped.filter((block) => !WAITS_FOR_STUDENT.some((pattern) => pattern.test(block.text)));
 }
 
 /** The blocks of a text, in the order of their Run buttons. @param {ProseNode[]} prose @returns {CommandBlock[]} */
