@@ -3,7 +3,8 @@
 GET  /?token=…         the URL that the command opens: sets a cookie and redirects
 GET  /, /files/…       the page, and the files of a site
 GET  /problems?step=…  applies the edits of a teacher's course; returns its errors, and those of the step
-POST /results, /position  the student's progress
+POST /results          stores the student's results
+POST /position         stores the current step
 POST /cluster          starts the cluster of a step, or the sandbox
 GET  /cluster          redirects to the page of the running cluster
 *    /cluster/ID/…     the dashboard of that cluster, whose buttons for other steps lead to their pages

@@ -13,7 +13,7 @@ const ROWS_MAX = 4000; // After so many changes or details, the page loads what 
 const REBUILD_SHARE = 0.2; // Of the browser's time, however much happens.
 
 /** Why the page has no cluster, and what to do. It cannot tell a stopped cluster from a deleted one. @param {Error} error @param {string} path The page's. */
-export function connectionProblem({ name, message }, path) {
+function connectionProblem({ name, message }, path) {
   if (name !== "TypeError") return `This page has expired. ${message}`;
   if (path.startsWith("/cluster/")) return `${message} Reload this page, while kubesim course open is running.`;
   return `${message} If it was only stopped, this page reconnects when it starts. If it was deleted, run kubesim dashboard again.`;
