@@ -28,10 +28,9 @@ UNIT = re.compile(r" ?(%|[a-z]+)")
 NEGATIONS = "not|cannot|never|neither|nor|except|anything but|instead of|rather than|dont|isnt"
 FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|with|by|on|in|to|for|kubectl"
 NEGATED = re.compile(rf"(?:(?:\b(?:{NEGATIONS})|n't) (?:(?:{FILLERS}) )*|\bnon-|(?:!=|≠) ?)[\"'`-]*$")
-BOUND_BEFORE = re.compile(
-    r"(?:\b(?:than|least|most|up to|over|under|above|below|minus|no|each|every) |(?<![-=])[<>≤≥]=? ?)$"
-)
+BOUND_BEFORE = re.compile(r"(?:\b(?:than|least|most|up to|over|under|above|below|minus) |(?<![-=])[<>≤≥]=? ?)$")
 BOUND_AFTER = re.compile(r"\+| at (?:least|most)\b")
+QUANTIFIER = re.compile(r"\b(?:no|each|every) $")  # "Each one" is no count, but "every 10 seconds" is a time.
 OR_BEFORE = re.compile(r"\bor (?:[\w-]+ ){0,2}$")
 OR_AFTER = re.compile(r"(?: [\w-]+){0,2}[,?]? or \S")
 BARE_LIST = re.compile(r"[\w-]+(?:(?:,? or |, ?)[\w-]+){2,}[.?]?")
@@ -135,6 +134,8 @@ def _has_unclear_number(text: str, entries: list[str]) -> bool:
 
 
 def _is_bound(number: Mention) -> bool:
+    if number.text == "1" and QUANTIFIER.search(number.before):
+        return True
     return bool(BOUND_BEFORE.search(number.before) or BOUND_AFTER.match(number.after))
 
 

@@ -29,8 +29,9 @@ const UNIT = /^ ?(%|[a-z]+)/;
 const NEGATIONS = "not|cannot|never|neither|nor|except|anything but|instead of|rather than|dont|isnt";
 const FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|with|by|on|in|to|for|kubectl";
 const NEGATED = new RegExp(`(?:(?:\\b(?:${NEGATIONS})|n't) (?:(?:${FILLERS}) )*|\\bnon-|(?:!=|≠) ?)["'\`-]*$`);
-const BOUND_BEFORE = /(?:\b(?:than|least|most|up to|over|under|above|below|minus|no|each|every) |(?<![-=])[<>≤≥]=? ?)$/;
+const BOUND_BEFORE = /(?:\b(?:than|least|most|up to|over|under|above|below|minus) |(?<![-=])[<>≤≥]=? ?)$/;
 const BOUND_AFTER = /^(?:\+| at (?:least|most)\b)/;
+const QUANTIFIER = /\b(?:no|each|every) $/; // "Each one" is no count, but "every 10 seconds" is a time.
 const OR_BEFORE = unicodePattern(/\bor (?:[\w-]+ ){0,2}$/);
 const OR_AFTER = unicodePattern(/^(?: [\w-]+){0,2}[,?]? or \S/);
 const BARE_LIST = unicodePattern(/^[\w-]+(?:(?:,? or |, ?)[\w-]+){2,}[.?]?$/);
@@ -131,10 +132,15 @@ function hasUnclearNumber(text, entries) {
   if (!expected.length) return false;
   const words = entries.filter((entry) => !expectedNumber(entry) && statesAny(text, [entry]));
   const numbers = numbersIn(words.reduce((rest, word) => rest.replaceAll(word, "_"), text));
-  if (numbers.some(({ before, after }) => NEGATED.test(before) || BOUND_BEFORE.test(before) || BOUND_AFTER.test(after)))
-    return true;
+  if (numbers.some((each) => NEGATED.test(each.before) || isBound(each))) return true;
   const isSeveral = words.length > 0 || new Set(numbers.map((each) => Number(each.text))).size > 1;
   return isSeveral && !numbers.every((number) => expected.some((each) => isSameNumber(number, each)));
+}
+
+/** @param {Mention} number */
+function isBound({ text, before, after }) {
+  if (text === "1" && QUANTIFIER.test(before)) return true;
+  return BOUND_BEFORE.test(before) || BOUND_AFTER.test(after);
 }
 
 /**
