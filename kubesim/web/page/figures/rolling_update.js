@@ -97,8 +97,8 @@ export function drawRollingUpdate(state, scene) {
   const sent = scene.messages.filter(({ progress }) => progress < 1 || !state.isComplete);
   const shapes = [
     state.sets.map((set, index) => replicaSet(set, index, layout)),
-    controller(layout),
-    state.name && deploymentName(state.name, layout),
+    controller(state, layout),
+    scene.isNarrow && nameBelow(state, layout),
     trafficRows(state, layout),
     progressDeadline(state, scene.now, layout),
     box("now", now.x - now.width / 2, nowTop, now.width, height - nowTop, { part: "now" }),
@@ -171,21 +171,21 @@ function routeTo(route, { controller, set, width, isNarrow }) {
   return { points, rest: [mirrored(isNarrow ? 74 : (controller.x + set.width) / 2 + 6), y] };
 }
 
-/** @param {Layout} layout */
-function controller({ controller: { x, y, width, height }, font, heading }) {
+/** On a phone, the card has no room for the Deployment's name. @param {State} state @param {Layout} layout */
+function controller({ name }, { controller: { x, y, width, height }, font, heading, isNarrow }) {
+  const hasName = name && !isNarrow;
+  const lineY = (/** @type {number} */ line) => y + height / 2 + (line - (hasName ? 1 : 0.5)) * font * 1.4;
   return [
     card("controller", x, y, width, height, { part: "controller" }),
-    title(x + width / 2, y + height / 2 - font * 0.7, "Deployment", { size: heading - 1, ...MIDDLE }),
-    label(x + width / 2, y + height / 2 + font * 0.7, "controller", { size: font, ...MIDDLE }),
+    title(x + width / 2, lineY(0), "Deployment", { size: heading - 1, ...MIDDLE }),
+    label(x + width / 2, lineY(1), "controller", { size: font, ...MIDDLE }),
+    hasName && label(x + width / 2, lineY(2), `for ${name}`, { size: font, fit: width - 12, ...MIDDLE }),
   ];
 }
 
-/** Left of the controller. On a phone, messages need that place, so it is below the figure. @param {string} name @param {Layout} layout */
-function deploymentName(name, { controller, set, width, height, font, isNarrow }) {
-  if (isNarrow) return title(4, height + NAME_HEIGHT / 2, `Deployment ${name}`, { size: font, fit: width - 8 });
-  const x = set.width + 12;
-  const options = { size: font, fit: controller.x - x - 6 };
-  return [label(x, 6, "Deployment", options), title(x, 8 + font, name, options)];
+/** @param {State} state @param {Layout} layout */
+function nameBelow({ name }, { width, height, font }) {
+  return name && title(4, height + NAME_HEIGHT / 2, `Deployment ${name}`, { size: font, fit: width - 8 });
 }
 
 /** @param {ReplicaSet} view @param {number} index @param {Pick<Layout, "set" | "width" | "font" | "heading" | "isNarrow">} layout */
