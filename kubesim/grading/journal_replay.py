@@ -15,12 +15,12 @@ from kubesim.grading.attempts import LOOKS_MAX, WAIT_SECONDS
 from kubesim.lessons.course.catalog import LIBRARY, course_directory, find_course
 from kubesim.lessons.exercise.saved_text import decode_text
 from kubesim.lessons.scenario import ScenarioError
-from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment
 from kubesim.serve.browser.links import MAIN_FILES, files_id, pack_directory, pack_step
 from kubesim.serve.browser.replay import not_a_download, parse_journal, replay_segments
 from kubesim.serve.browser.tab_cluster import TabCluster
+from kubesim.serve.build import build_id
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 OTHER_BUILD = "recorded by another build of kubesim, so the result comes from replaying its commands"

@@ -5,7 +5,6 @@ A wheel with compiled code matches one Pyodide ABI, so PYODIDE, PLATFORMS and th
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 import sys
@@ -18,6 +17,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from zipfile import ZipFile
+
+from kubesim.serve.disk_cache import cache_home
 
 PYODIDE = "314.0.8"
 PYTHON = "3.14"
@@ -54,9 +55,8 @@ class SiteError(Exception):
 
 
 def cache_folder() -> Path:
-    """The cache directory for downloaded packages and slow build artifacts."""
-    base = os.environ.get("XDG_CACHE_HOME", "")
-    folder = (Path(base) if Path(base).is_absolute() else Path.home() / ".cache") / "kubesim" / "site"
+    """The cache directory for downloaded packages, and for a site that is only served."""
+    folder = cache_home() / "site"
     folder.mkdir(parents=True, exist_ok=True)
     return folder
 

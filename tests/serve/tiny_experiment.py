@@ -6,6 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.lessons.scenario import load_scenario
+from kubesim.lessons.scenario.experiment.outcomes import Outcome
+from kubesim.serve.browser.site.experiments import combinations_of
+
 SCENARIO = """\
 apiVersion: kubesim.dev/v1alpha1
 kind: Scenario
@@ -33,3 +37,7 @@ def tiny(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     path.parent.mkdir()
     path.write_text(SCENARIO)
     return path
+
+
+def store_outcome(scenario: Path, key: str, outcome: Outcome) -> None:
+    combinations_of(load_scenario(scenario))[key].cache_entry().store(outcome)

@@ -13,12 +13,12 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Journal, OpeningError, Snapshot, Start, StoredState
 from kubesim.serve.browser.links import files_id
 from kubesim.serve.browser.replay import parse_journal, replay_segments
 from kubesim.serve.browser.tab import SHOWN_LETTERS_MAX, Tab, enable_garbage_collection
+from kubesim.serve.build import build_id
 from kubesim.serve.checkpoint.state import encode
 
 OTHER_BUILD = "It was saved by another build of kubesim."

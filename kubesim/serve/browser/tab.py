@@ -23,11 +23,11 @@ from kubesim.api.stored import Object
 from kubesim.history.recording import Change
 from kubesim.kubectl.shell.bash import describe_error
 from kubesim.lessons.scenario import ScenarioError
-from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment, Snapshot, Start, StoredState
 from kubesim.serve.browser.links import files_id
 from kubesim.serve.browser.tab_cluster import TabCluster, file_for
 from kubesim.serve.browser.terminal import CommandLine, Post
+from kubesim.serve.build import build_id
 from kubesim.serve.checkpoint.state import encode
 from kubesim.serve.control.actions import list_actions
 from kubesim.serve.control.dashboard_actions import encode_yaml

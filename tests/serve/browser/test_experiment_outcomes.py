@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import json
-import os
 import shutil
 from base64 import urlsafe_b64decode
 from pathlib import Path
@@ -16,17 +15,16 @@ from click.testing import CliRunner
 from kubesim.cli.main import kubesim
 from kubesim.lessons.scenario import load_scenario
 from kubesim.lessons.scenario.experiment.outcomes import Outcome
-from kubesim.serve.browser.site import outcome_cache
 from kubesim.serve.browser.site.experiments import (
     all_outcomes,
     cached_outcomes,
     combinations_of,
     compute_outcome,
     page_data,
+    version_of,
     warning_about,
 )
-from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
-from tests.serve.tiny_experiment import SCENARIO
+from tests.serve.tiny_experiment import SCENARIO, store_outcome
 from tests.serve.tiny_experiment import tiny as tiny
 
 REJECTED = Outcome(rejection="invalid")
@@ -47,7 +45,7 @@ def test_a_link_has_all_outcomes_and_the_cache_gives_the_same_bytes(
 
 def test_share_prints_the_error_if_every_combination_is_rejected(tiny: Path) -> None:
     for key in "012":
-        store_outcome(version_of(tiny), key, REJECTED)
+        store_outcome(tiny, key, REJECTED)
     shared = CliRunner().invoke(kubesim, ["share", str(tiny)])
     assert (shared.exit_code, shared.stdout) == (2, "")
     assert "Kubernetes rejects every combination of the settings: invalid" in shared.stderr
@@ -56,7 +54,7 @@ def test_share_prints_the_error_if_every_combination_is_rejected(tiny: Path) -> 
 def test_a_preview_has_no_token_and_prints_each_warning_of_the_runs_once(tiny: Path) -> None:
     doubtful = Outcome(warnings=["no requests"])
     for key, outcome in {"0": REJECTED, "1": doubtful, "2": doubtful}.items():
-        store_outcome(version_of(tiny), key, outcome)
+        store_outcome(tiny, key, outcome)
     shared = CliRunner().invoke(kubesim, ["share", str(tiny), "--site", "http://127.0.0.1:8036/?token=abc&start"])
     assert (shared.stdout.partition("#")[0], shared.stderr) == ("http://127.0.0.1:8036/", "Warning: no requests\n")
 
@@ -69,7 +67,7 @@ def test_share_names_the_combination_that_cannot_run(tiny: Path) -> None:
 
 
 def test_only_missing_outcomes_are_computed(tiny: Path) -> None:
-    store_outcome(version_of(tiny), "1", REJECTED)
+    store_outcome(tiny, "1", REJECTED)
     assert [each.rejection for each in all_outcomes(tiny).values()] == ["", "invalid", ""]
 
 
@@ -79,14 +77,10 @@ def test_an_experiment_with_nothing_to_find_gets_a_warning(tiny: Path, solved: s
     assert warning.startswith(words) if words else not warning
 
 
-def test_the_version_depends_on_the_files_and_the_simulator_but_not_on_their_place(
-    tiny: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(outcome_cache, "PACKAGE", tmp_path / "code")
-    monkeypatch.setattr(outcome_cache, "simulator_hash", outcome_cache.simulator_hash.__wrapped__)
+def test_the_version_depends_on_the_files_but_not_on_their_place(tiny: Path, tmp_path: Path) -> None:
     assert version_of(shutil.copytree(tiny.parent, tmp_path / "copy") / tiny.name) == version_of(tiny)
-    relevant = ["tiny/scenario.yaml", "tiny/web/pod.yaml", "code/kubelet/probes.py", "code/api/types/batch.v1.txt"]
-    for name in [*relevant, "code/web/page/a.js", "code/sim/__pycache__/a.pyc"]:
+    relevant = ["tiny/scenario.yaml", "tiny/web/pod.yaml"]
+    for name in [*relevant, "tiny/.scenario.yaml.swp", "tiny/#scenario.yaml#", "tiny/__pycache__/a.pyc"]:
         before = version_of(tiny)
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("changed")
@@ -107,29 +101,3 @@ def test_the_version_covers_a_shared_file(tiny: Path, tmp_path: Path) -> None:
     assert not compute_outcome(combination).rejection
     (tmp_path / "team.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: other}\n")
     assert combinations_of(load_scenario(tiny))["0"].version != combination.version
-
-
-@pytest.mark.usefixtures("tiny")
-def test_a_damaged_or_unwritable_cache_has_no_outcome(tmp_path: Path) -> None:
-    store_outcome("version", "key", REJECTED)
-    assert load_outcome("version", "key") == REJECTED
-    file = next(tmp_path.rglob("key"))
-    intact = file.read_bytes()
-    for damaged in (b"", b"{}", intact[:-1], intact[:20] + bytes([intact[20] ^ 1]) + intact[21:]):
-        file.write_bytes(damaged)
-        assert load_outcome("version", "key") is None
-    shutil.rmtree(tmp_path / "cache")
-    (tmp_path / "cache").write_text("not a directory")
-    store_outcome("version", "key", REJECTED)
-    assert load_outcome("version", "key") is None
-
-
-@pytest.mark.usefixtures("tiny")
-def test_the_cache_drops_the_least_recently_used_version(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(outcome_cache, "VERSIONS_KEPT", 2)
-    for seconds, version in enumerate("ab"):
-        store_outcome(version, "0", REJECTED)
-        os.utime(next(tmp_path.rglob(version)), (seconds, seconds))
-    load_outcome("a", "0")
-    store_outcome("c", "0", REJECTED)
-    assert [version for version in "abc" if load_outcome(version, "0")] == ["a", "c"]

@@ -16,10 +16,10 @@ from kubesim.serve.browser.experiment_runs import record_run
 from kubesim.serve.browser.site import published_runs
 from kubesim.serve.browser.site.experiments import Combination, combinations_of, compute_outcome
 from kubesim.serve.browser.site.files import experiment_files
-from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
 from kubesim.serve.browser.site.published_runs import record_combination
 from kubesim.serve.browser.site.steps import PublishedStep
 from tests.serve.browser.page import EXPERIMENT
+from tests.serve.tiny_experiment import store_outcome
 from tests.serve.tiny_experiment import tiny as tiny
 
 FILE = EXPERIMENT / "scenario.yaml"
@@ -31,7 +31,7 @@ def test_one_run_gives_the_recording_and_the_outcome(tiny: Path, monkeypatch: py
         patch.setattr(outcomes, "run_scenario", pytest.fail)
         recordings = record_combination(combination)
     assert gzip.decompress(recordings[""]) == record_run(tiny, combination.settings)
-    assert load_outcome(combination.version, "0") == compute_outcome(combination)
+    assert combination.cache_entry().load() == compute_outcome(combination)
 
 
 @pytest.mark.usefixtures("tiny")
@@ -53,7 +53,7 @@ def test_a_large_experiment_publishes_only_its_initial_and_solving_runs_and_reco
 
     monkeypatch.setattr(published_runs, "replies_to", replies_to)
     for key, rejection in {"0": "invalid", "1": "invalid", "2": ""}.items():
-        store_outcome(version_of(FILE), key, outcomes.Outcome(rejection=rejection))
+        store_outcome(FILE, key, outcomes.Outcome(rejection=rejection))
     step = PublishedStep("experiment/small", FILE, FILE)
     files = experiment_files(step, lambda _: None, pytest.fail, runs_max)
     paths = json.loads(files.offline["experiment-small.json"])["runs"]

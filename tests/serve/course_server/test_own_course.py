@@ -22,7 +22,7 @@ from kubesim.cli.shared import trust
 from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.lessons.scenario import ScenarioError
-from kubesim.serve.browser.site.outcome_cache import directory_hash
+from kubesim.serve.browser.site.experiments import version_of
 from kubesim.serve.course_server import experiment_recordings
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles
@@ -142,9 +142,9 @@ def test_an_error_names_the_file_and_line_to_edit(course: Path, pages: PageFiles
 
 @pytest.mark.parametrize("name", [".scenario.yaml.swp", ".scenario.yaml.kate-swp", "#scenario.yaml#"])
 def test_a_swap_file_keeps_the_outcomes_of_an_experiment(course: Path, name: str) -> None:
-    before = directory_hash(course / "tiny")
+    before = version_of(course / "tiny/scenario.yaml")
     (course / "tiny" / name).touch()
-    assert directory_hash(course / "tiny") == before
+    assert version_of(course / "tiny/scenario.yaml") == before
 
 
 def test_an_answer_in_the_directory_of_its_exercise_is_not_an_edit(course: Path) -> None:

@@ -1,21 +1,13 @@
-"""The parts of a site that are slow to build: the Python bundle, recordings and previews. Each is cached separately.
-
-made-BUILD          the compressed bundle and Pyodide, which contain nothing of a teacher's course
-drill-HASH          the rounds of one drill
-recorded-HASH       one lesson; HASH covers the build of kubesim and the published files of a teacher's lesson
-preview-HASH        the preview of one live page, likewise
-watched-HASH        the runs of one combination of an experiment (published_runs.py)
-"""
+"""The parts of a site that are slow to build: the Python bundle, recordings and previews. Each is cached separately."""
 
 from __future__ import annotations
 
 import json
 import lzma
 import os
-import zlib
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from functools import partial
 from hashlib import sha256
 from pathlib import Path
 from typing import TypeVar
@@ -28,21 +20,19 @@ from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.live_stops import describe_omission
 from kubesim.presentation.stops.selection import Omission
 from kubesim.presentation.stops.storyboard import storyboard_of
-from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.site.bundle import bundle
 from kubesim.serve.browser.site.drills import drill_data, drill_file
 from kubesim.serve.browser.site.pages import STOP_FIELDS, pack_for_link, run_lesson
 from kubesim.serve.browser.site.previews import make_preview, preview_file
 from kubesim.serve.browser.site.steps import PublishedStep, Warn
-from kubesim.serve.pinned_packages import Files, Progress, cache_folder, npm_package
-from kubesim.serve.profiles.profile import write_atomically
+from kubesim.serve.disk_cache import CacheEntry
+from kubesim.serve.pinned_packages import Files, Progress, npm_package
 from kubesim.sim import SimulationError
 from kubesim.sim.blocking_work import process_pool
 from kubesim.web import data_of
 
 Cached = TypeVar("Cached")
 LargeFiles = dict[str, tuple[bytes, int]]  # By name: the compressed content, and its unpacked size.
-ENTRIES_KEPT = {"made": 3, "recorded": 300, "drill": 30, "preview": 300, "watched": 400}
 WORKERS_MAX = 8
 
 
@@ -62,19 +52,20 @@ class Recording(msgspec.Struct, frozen=True):
 
 def large_files(visit: Path, progress: Progress = lambda _: None) -> LargeFiles:
     """The bundle and Pyodide. `visit` is the program that selects the modules to compile."""
-    if cached := load_cached("made", build_id(), LargeFiles):
-        return cached
+    entry = CacheEntry("bundle", LargeFiles, visit.read_bytes())
+    return entry.load_or_compute(partial(_build_large_files, visit, progress))
+
+
+def _build_large_files(visit: Path, progress: Progress) -> LargeFiles:
     wasm = npm_package("pyodide", progress)["pyodide.asm.wasm"]
     with ThreadPoolExecutor(1) as pool:
         packing = pool.submit(compressed, wasm)
         python = bundle(visit, progress)
         progress("compressing")
-        files = {
+        return {
             "kubesim.xz": (compressed(python), len(python)),
             "others/pyodide.wasm.xz": (packing.result(), len(wasm)),
         }
-    store_cached("made", build_id(), files)
-    return files
 
 
 def compressed(content: bytes) -> bytes:
@@ -123,13 +114,13 @@ def _build_each(
     progress: Progress,
 ) -> dict[PublishedStep, Cached]:
     """Loads the entry of each step from the cache, and builds the missing ones in parallel."""
-    found = {step: cached for step in steps if (cached := load_cached(kind, _key_of(step), schema))}
+    found = {step: cached for step in steps if (cached := _entry_of(kind, schema, step).load())}
     if missing := [step for step in steps if step not in found]:
         progress(f"{activity}: {len(found)} of {len(steps)}")
         with process_pool(min(os.cpu_count() or 1, WORKERS_MAX, len(missing))) as pool:
             for step, entry in zip(missing, pool.map(build, missing), strict=True):
                 found[step] = entry
-                store_cached(kind, _key_of(step), entry)
+                _entry_of(kind, schema, step).store(entry)
                 progress(f"{activity}: {len(found)} of {len(steps)}")
     return found
 
@@ -165,24 +156,6 @@ def shared_stops(path: Path, warn: Warn) -> str:
     return pack_for_link({field: data[field] for field in STOP_FIELDS})
 
 
-def _key_of(step: PublishedStep) -> str:
-    return sha256(f"{build_id()} {step.id} {step.packed}".encode()).hexdigest()[:32]
-
-
-def load_cached(kind: str, key: str, schema: type[Cached]) -> Cached | None:
-    """None if the entry is missing, or if zlib's checksum shows that it is damaged."""
-    path = cache_folder() / f"{kind}-{key}"
-    with suppress(OSError):
-        os.utime(path)
-    try:
-        return msgspec.msgpack.decode(zlib.decompress(path.read_bytes()), type=schema)
-    except (OSError, zlib.error, msgspec.MsgspecError):
-        return None
-
-
-def store_cached(kind: str, key: str, entry: object) -> None:
-    """Stores an entry, and deletes those of its kind that were least recently used."""
-    with suppress(OSError):  # The next build is only slower.
-        write_atomically(cache_folder() / f"{kind}-{key}", zlib.compress(msgspec.msgpack.encode(entry), 1))
-        for old in sorted(cache_folder().glob(f"{kind}-*"), key=os.path.getmtime)[: -ENTRIES_KEPT[kind]]:
-            old.unlink(missing_ok=True)
+def _entry_of(kind: str, schema: type[Cached], step: PublishedStep) -> CacheEntry[Cached]:
+    """A teacher's step runs as a copy of its published files, so it depends on no others."""
+    return CacheEntry(kind, schema, step.id, step.packed)

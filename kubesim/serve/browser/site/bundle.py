@@ -15,7 +15,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
-from kubesim.serve.browser.build import STAMP, build_id, own_files
+from kubesim.serve.build import STAMP, build_id, own_files
 from kubesim.serve.pinned_packages import PYTHON, WHEELS, Files, Progress, call, npm_package, wheel
 from kubesim.web.assets import SITE
 

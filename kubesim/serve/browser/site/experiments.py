@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from hashlib import sha256
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -12,6 +13,8 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
+from kubesim.lessons.course.shared_files import shared_files
+from kubesim.lessons.course.versions import TEMPORARY_FILE
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.experiment.description import describe_experiment
 from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
@@ -19,7 +22,7 @@ from kubesim.lessons.scenario.experiment.readings import Readings
 from kubesim.lessons.scenario.experiment.settings import combinations, initial_settings, is_offered
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import published_consent
-from kubesim.serve.browser.site.outcome_cache import load_outcome, store_outcome, version_of
+from kubesim.serve.disk_cache import CacheEntry, installation
 from kubesim.serve.pinned_packages import Progress
 from kubesim.sim.errors import SimulationError
 from kubesim.system.processes import usable_cpus
@@ -34,9 +37,13 @@ class Combination(NamedTuple):
     """The task of a worker. `settings` are values of `--set`."""
 
     path: Path
-    version: str  # Of the experiment's files and the simulator.
+    version: str  # Of the experiment's files.
     key: str
     settings: tuple[str, ...]
+
+    def cache_entry(self) -> CacheEntry[Outcome]:
+        """The place of its outcome."""
+        return CacheEntry("outcome", Outcome, self.version, self.key)
 
     def error(self, reason: object) -> ScenarioError:
         """Says that it cannot run, and why."""
@@ -73,9 +80,21 @@ def combinations_of(loaded: Loaded) -> dict[str, Combination]:
     return {key: Combination(loaded.path, version, key, each) for key, each in settings.items()}
 
 
+def version_of(scenario: Path) -> str:
+    """A hash of the files of an experiment. It does not depend on where they are."""
+    directory = scenario.parent
+    own = {
+        path.relative_to(directory).as_posix(): path.read_bytes()
+        for path in sorted(directory.rglob("*"))
+        if path.is_file() and not TEMPORARY_FILE.fullmatch(path.name)
+    }
+    shared = {name: path.read_bytes() for name, path in shared_files(scenario).items()}
+    return sha256(msgspec.msgpack.encode((scenario.name, own, shared))).hexdigest()[:32]
+
+
 def cached_outcomes(wanted: Iterable[Combination]) -> dict[str, Outcome]:
     """The outcomes that the cache has, by their keys."""
-    return {each.key: outcome for each in wanted if (outcome := load_outcome(each.version, each.key))}
+    return {each.key: outcome for each in wanted if (outcome := each.cache_entry().load())}
 
 
 def outcome_pool() -> WorkerPool:
@@ -105,6 +124,7 @@ def loaded_for_run(combination: Combination) -> Iterator[Loaded]:
 
     As in a link, the experiment may use only the files of its course.
     """
+    installation()  # Before the run, so that an edit of kubesim during it is noticed.
     try:
         yield load_scenario(combination.path, consent=published_consent(combination.path))
     except (OpeningError, NotReachedError, SimulationError) as error:
@@ -115,9 +135,10 @@ def compute_outcome(combination: Combination, known: Mapping[str, Readings] | No
     """Runs the cases of a combination whose readings are not `known`, and stores its outcome."""
     with loaded_for_run(combination) as loaded:
         outcome = run_experiment(loaded, combination.settings, known=known)
+    outcome = msgspec.json.decode(msgspec.json.encode(outcome), type=Outcome)  # As from the cache, in which 3 is 3.0.
     if version_of(combination.path) == combination.version:  # A file may have changed since the request.
-        store_outcome(combination.version, combination.key, outcome)
-    return msgspec.json.decode(msgspec.json.encode(outcome), type=Outcome)  # As from the cache, in which 3 is 3.0.
+        combination.cache_entry().store(outcome)
+    return outcome
 
 
 def result_in(reply: Reply) -> Any:

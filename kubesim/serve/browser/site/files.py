@@ -41,7 +41,6 @@ import msgspec
 
 from kubesim.api.consent import is_inside
 from kubesim.lessons.course import LIBRARY, Catalog
-from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.site import serve_site
 from kubesim.serve.browser.site.artifacts import LargeFiles, drill_files, large_files, preview_files, record_lessons
 from kubesim.serve.browser.site.bundle import empty_zip, write
@@ -57,6 +56,7 @@ from kubesim.serve.browser.site.pages import (
 from kubesim.serve.browser.site.previews import PREVIEWED, SANDBOX
 from kubesim.serve.browser.site.published_runs import RUNS_MAX, publish_runs
 from kubesim.serve.browser.site.steps import PublishedStep, Warn, published_steps
+from kubesim.serve.build import build_id
 from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
 from kubesim.serve.pinned_packages import (
     NPM,

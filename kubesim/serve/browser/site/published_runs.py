@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import gzip
 from collections.abc import Collection
-from hashlib import sha256
 from typing import NamedTuple
 
 from kubesim.lessons.scenario import Loaded
@@ -16,9 +15,7 @@ from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of,
 from kubesim.lessons.scenario.experiment.settings import initial_settings
 from kubesim.lessons.scenario.load import RejectedError
 from kubesim.lessons.scenario.parameters import CASE
-from kubesim.serve.browser.build import build_id
 from kubesim.serve.browser.experiment_runs import record_case
-from kubesim.serve.browser.site.artifacts import load_cached, store_cached
 from kubesim.serve.browser.site.experiments import (
     Combination,
     all_outcomes,
@@ -28,6 +25,7 @@ from kubesim.serve.browser.site.experiments import (
     replies_to,
     result_in,
 )
+from kubesim.serve.disk_cache import CacheEntry
 from kubesim.serve.pinned_packages import Files, Progress
 from kubesim.system.worker_pool import WorkerPool, pickled
 
@@ -69,7 +67,7 @@ def publish_runs(name: str, loaded: Loaded, progress: Progress, runs_max: int = 
 
 def _record_all(name: str, wanted: Collection[Combination], progress: Progress) -> dict[Combination, Recordings]:
     """Those that are not in the cache are recorded in parallel."""
-    cached = {each: load_cached("watched", _key_of(each), Recordings) for each in wanted}
+    cached = {each: _entry_of(each).load() for each in wanted}
     found = {each: recordings for each, recordings in cached.items() if recordings is not None}
     missing = [each for each in wanted if each not in found]
 
@@ -81,7 +79,7 @@ def _record_all(name: str, wanted: Collection[Combination], progress: Progress) 
     with WorkerPool(pickled(record_combination)) as pool:
         for reply in replies_to(pool, missing):
             found[reply.task] = result_in(reply)
-            store_cached("watched", _key_of(reply.task), found[reply.task])
+            _entry_of(reply.task).store(found[reply.task])
             report()
     return {each: found[each] for each in wanted}
 
@@ -106,5 +104,5 @@ def _cases_of(loaded: Loaded) -> list[str]:
     return list(experiment_of(loaded).cases or [""])
 
 
-def _key_of(combination: Combination) -> str:
-    return sha256(f"{build_id()} {combination.version} {combination.key}".encode()).hexdigest()[:32]
+def _entry_of(combination: Combination) -> CacheEntry[Recordings]:
+    return CacheEntry("runs", Recordings, combination.version, combination.key)
