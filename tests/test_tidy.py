@@ -207,7 +207,7 @@ def test_there_are_no_import_cycles() -> None:
 def test_a_virtual_run_imports_nothing_heavy() -> None:
     """This keeps startup fast. Only served clusters need HTTP, metrics and certificates."""
     code = (
-        "import sys; from kubesim.cli.learn import run; from kubesim.cluster import SimCluster; "
+        "import sys; from kubesim.cli.learn import running; from kubesim.cluster import SimCluster; "
         f"print(sorted(set(sys.modules) & set({NOT_IN_A_VIRTUAL_RUN!r})))"
     )
     printed = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout

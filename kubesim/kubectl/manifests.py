@@ -13,14 +13,16 @@ import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import yaml
 
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.files import encoding_of, read_file, read_stream
 from kubesim.api.go_yaml import NULL_TAG, Loader, StrictLoader
-from kubesim.api.stored import Object
+
+if TYPE_CHECKING:
+    from kubesim.api.stored import Object
 
 PATH_PART = re.compile(r"[^.\[\]]+")
 WORD = re.compile(r"\S")

@@ -18,13 +18,16 @@ import traceback
 from dataclasses import dataclass
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from kubesim.api.consent import RUNS_PYTHON, TRUSTED, Consent
-from kubesim.labs.definition import Lab, Stage
 from kubesim.labs.errors import LabError
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.library import NUMBER, files_in, find_file
 from kubesim.lessons.scenario.location import library_folder
+
+if TYPE_CHECKING:
+    from kubesim.labs.definition import Lab, Stage
 
 FILE = "lab.py"
 COMMON_HINTS = Path(__file__).with_name("hints")
@@ -87,6 +90,8 @@ def load_lab(name_or_directory: str, consent: Consent = TRUSTED) -> LoadedLab:
 
 def import_definition(path: Path) -> Lab:
     """Imports lab.py as a package, under a name that is unique to its directory."""
+    from kubesim.labs.definition import Lab, Stage  # They import the simulator, which a list of labs does not need.
+
     name = f"kubesim_lab_{hashlib.sha256(bytes(path)).hexdigest()[:12]}"
     if name not in sys.modules:
         spec = spec_from_file_location(name, path, submodule_search_locations=[str(path.parent)])

@@ -11,12 +11,13 @@ import re
 from collections.abc import Iterable
 from functools import lru_cache
 from itertools import pairwise
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from markdown_it import MarkdownIt
 from markdown_it.tree import SyntaxTreeNode
 
-from kubesim.api.stored import Object
+if TYPE_CHECKING:
+    from kubesim.api.stored import Object
 
 Node = str | list[Any]
 

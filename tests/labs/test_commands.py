@@ -11,6 +11,7 @@ from kubesim.cli.learn import lab_check
 from kubesim.cli.shared import trust
 from kubesim.extras import install_advice
 from kubesim.labs import checker
+from kubesim.labs.library import library, load_lab
 from tests.cli.conftest import Call, call
 
 __all__ = ["call"]
@@ -217,3 +218,8 @@ def test_a_script_of_the_starter_stays_executable(call: Call, lab_directory: Pat
 
 def test_start_beside_the_lab_itself_asks_for_a_directory(lab_directory: Path, call: Call) -> None:
     assert "is the lab itself" in call("lab", "start", str(lab_directory), str(lab_directory)).err
+
+
+def test_the_list_counts_the_stages_that_each_lab_defines(call: Call) -> None:
+    listed = {row["name"]: row["stages"] for row in json.loads(call("lab", "list", "-o", "json").out)}
+    assert listed == {name: len(load_lab(name).definition.stages) for name in library()}

@@ -341,8 +341,8 @@ def scenario_argument(learned: CourseProgress) -> str:
 
 def start_step(profile: Profile, learned: CourseProgress, *, replace: bool, **classroom: Any) -> None:
     """Runs a scenario, or starts the cluster of an exercise."""
-    from kubesim.cli.learn.exercise_texts import print_prose
     from kubesim.cli.learn.run import run
+    from kubesim.cli.shared.prose import print_prose
     from kubesim.serve.courses.progress import course_step, mark_done, save_position
 
     catalog = learned.catalog
@@ -411,7 +411,7 @@ def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) ->
 
 def finish(profile: Profile, path: Path, seconds: float) -> bool:
     """Checks a profile's exercise. If it is solved, prints the explanation and asks the questions in `path`."""
-    from kubesim.cli.learn.exercise_texts import print_prose
+    from kubesim.cli.shared.prose import print_prose
     from kubesim.cli.shared.quiz import Quiz
     from kubesim.cli.shared.timeline import Timeline
     from kubesim.cli.shared.trust import consent_for

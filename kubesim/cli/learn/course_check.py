@@ -61,10 +61,10 @@ def check(directory: Path, output: str, *, untrusted: bool) -> int:
 def check_course(directory: Path, *, untrusted: bool) -> Iterator[Report]:
     """Yields the report of course.yaml, and then those of the steps. If it is invalid, each subdirectory is a step."""
     from kubesim.lessons.course import Catalog
+    from kubesim.lessons.course.catalog import FILE
     from kubesim.lessons.course.load import own_files, step_of
-    from kubesim.lessons.course.schema import FILE
     from kubesim.lessons.scenario import ScenarioError
-    from kubesim.lessons.scenario.load import read_document
+    from kubesim.lessons.scenario.documents import read_document
 
     own = own_files(directory)
     try:

@@ -7,8 +7,8 @@ from typing import Any
 
 import click
 
-from kubesim.cli.learn.exercise_texts import print_prose
 from kubesim.cli.learn.library_list import step_line
+from kubesim.cli.shared.prose import print_prose
 from kubesim.cli.shared.service_options import print_json, print_table
 from kubesim.cli.visible import visible
 from kubesim.lessons.course import Catalog, CourseProgress, overview

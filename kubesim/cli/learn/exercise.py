@@ -279,7 +279,7 @@ def hint(profile_name: str, home: Path) -> None:
       kubesim exercise hint
     """
     profile = Profile(home, profile_name)
-    texts = current_texts(profile)
+    texts = current_hints(profile)
     given = give_hint(profile, len(texts.hints))
     texts.print_hints(given)
     if not given:
@@ -454,6 +454,17 @@ def current_texts(profile: Profile) -> Texts:
     from kubesim.cli.learn.exercise_texts import texts_of
 
     return texts_of(current_exercise(profile), step_of(profile), profile.name)
+
+
+def current_hints(profile: Profile) -> Texts:
+    """Like `current_texts`, but faster for a built-in exercise, of which it returns only the hints."""
+    from kubesim.cli.learn.exercise_texts import built_in_hints
+    from kubesim.lessons.exercise.library import exercises, practices
+
+    path = Path(exercise_settings(profile).exercise)
+    if path in (*exercises().values(), *practices().values()):
+        return built_in_hints(path, profile.name)
+    return current_texts(profile)
 
 
 def print_question(profile: Profile, step: int) -> None:

@@ -5,30 +5,26 @@ from __future__ import annotations
 import re
 import shlex
 import shutil
-import textwrap
+import sys
 from collections.abc import Iterator
 from functools import partial
 from itertools import zip_longest
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
+from kubesim.cli.shared.prose import FENCE, print_prose, prose_width, render_code
 from kubesim.cli.visible import visible
-from kubesim.lessons.exercise import Exercise, Task
-from kubesim.lessons.exercise.schema import ExerciseSpec, Value
-from kubesim.lessons.exercise.script import ScriptEnvironment
-from kubesim.lessons.exercise.task import CONTEXT
 from kubesim.serve.courses.profile_flag import with_profile_flag
 from kubesim.system.processes import quote_path
 
-FENCED_BLOCK = r"^ *```[^`\n]*\n(?s:.*?)^ *``` *$"
-# A fenced block, an indented block, or a table.
-VERBATIM = re.compile(rf"({FENCED_BLOCK}|(?<=\n\n)(?: {{4}}.*\n*)+|(?:^\|.*\|$\n?)+)", re.MULTILINE)
+if TYPE_CHECKING:
+    from kubesim.lessons.exercise import Exercise, Task
+    from kubesim.lessons.exercise.schema import ExerciseSpec, Value
+
 PLACEHOLDER = re.compile(r"<(?![bh]r>)([\w-]+)>")
 CODE_MARKER = "\ufdd0"  # Unicode reserves it for internal use.
-FENCE = re.compile(r"^ *```.*$", re.MULTILINE)
-BEFORE_LIST_ITEM = re.compile(r"\n(?= *(?:[-*]|\d\d?\.) )")
 READS_FILES = re.compile(r" (-[fk]|--(filename|kustomize|[\w-]+-file|cert))[ =]")
 SUBSCRIPT = re.compile(r"(\w+)\[(?!\d+\])([^\]]+)\]")
 LIST_KEYS = {"conditions": "type", "addresses": "type", "taints": "key", "tolerations": "key"}  # Otherwise the name.
@@ -81,6 +77,8 @@ class Texts(NamedTuple):
 
 def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
     """The texts for the student's current step."""
+    from kubesim.lessons.exercise import Exercise
+
     if isinstance(found, Exercise):
         spec = found.spec
         commands = solution_commands(spec, found.start.folder)
@@ -92,8 +90,20 @@ def texts_of(found: Exercise | Task, step: int, profile: str) -> Texts:
     return Texts(found.question(step), hints, (), "\n\n".join(solutions), is_markdown=True)
 
 
+def built_in_hints(path: Path, profile: str) -> Texts:
+    """Only the hints of a built-in exercise. Its file needs no validation, which would import the simulator."""
+    from kubesim.api import go_yaml
+
+    hints = go_yaml.load(path.read_bytes(), go_yaml.StrictLoader)["spec"]["hints"]
+    return Texts("", tuple(with_profile_flag(hint, profile) for hint in hints), (), "")
+
+
 def location_notes(found: Exercise | Task, files: Path, folder: Path) -> Iterator[str]:
     """Notes on where the student's files, home and kubeconfig are. `folder` is the scripts' directory."""
+    from kubesim.lessons.exercise import Exercise
+    from kubesim.lessons.exercise.script import ScriptEnvironment
+    from kubesim.lessons.exercise.task import CONTEXT
+
     if isinstance(found, Exercise):
         asks_for_files = any(goal.file for goal in found.spec.expect)
         contexts = []
@@ -153,30 +163,6 @@ def as_jsonpath(field: str) -> str:
     return SUBSCRIPT.sub(convert, field)
 
 
-def print_prose(text: str, first: str = "") -> None:
-    """Prints paragraphs and lists wrapped to the terminal's width. `first` is the prefix of the first line.
-
-    Code begins in the first column and is never wrapped, so that it can be pasted.
-    """
-    from kubesim.cli.shared.terminal import Terminal, prose_width, wrapped
-
-    width = prose_width(Terminal())
-    indent = " " * len(first)
-    lines: list[str] = []
-    for number, part in enumerate(VERBATIM.split(text)):
-        if number % 2:
-            if first and not lines:
-                lines.append(first.rstrip())
-            lines += [render_code(part), ""]
-            continue
-        for paragraph in filter(str.strip, part.split("\n\n")):
-            for item in BEFORE_LIST_ITEM.split(textwrap.dedent(paragraph).strip()):
-                nested = indent + " " * (len(item) - len(item.lstrip()))
-                lines += wrapped(" ".join(item.split()), width, nested if lines else first, nested)
-            lines.append("")
-    click.echo("\n".join(lines[:-1]))
-
-
 def print_markdown(text: str, first: str = "") -> None:
     """Prints Markdown. Code blocks bypass Rich, which would indent and wrap them, so that they could not be pasted."""
     prefix = "" if FENCE.match(text) else first  # A fence must begin its line.
@@ -187,12 +173,6 @@ def print_markdown(text: str, first: str = "") -> None:
     click.echo("\n\n".join(filter(None, blocks)))
 
 
-def render_code(block: str) -> str:
-    """A code block without its fences and indentation."""
-    code = textwrap.dedent(FENCE.sub("", block)).strip("\n")
-    return click.style(visible(code), fg="cyan")
-
-
 def render_markdown(text: str) -> tuple[str, list[str]]:
     """The rendered Markdown with CODE_MARKER in place of each code block, and those blocks.
 
@@ -200,7 +180,7 @@ def render_markdown(text: str) -> tuple[str, list[str]]:
     """
     from rich.markdown import Markdown
 
-    from kubesim.cli.shared.terminal import Terminal, prose_width
+    from kubesim.cli.shared.terminal import Terminal
 
     markdown = Markdown(visible(text), hyperlinks=False)
     for token in (child for block in markdown.parsed for child in block.children or ()):
@@ -210,7 +190,7 @@ def render_markdown(text: str) -> tuple[str, list[str]]:
     code_blocks = [render_code(block.content) for block in markdown.parsed if block.tag == "code"]
     marker = Markdown(CODE_MARKER).parsed
     markdown.parsed = [each for block in markdown.parsed for each in (marker if block.tag == "code" else [block])]
-    console = Terminal(width=prose_width(Terminal()))
+    console = Terminal(width=prose_width(sys.stdout))
     with console.capture() as printed:
         console.print(markdown)
     return "\n".join(line.rstrip() for line in printed.get().splitlines()), code_blocks

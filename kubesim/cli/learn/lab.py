@@ -48,17 +48,18 @@ def list_labs(output: str) -> int:
     Example:
       kubesim lab list
     """
-    from kubesim.labs.library import library, load_lab, title_of
+    from kubesim.labs.library import library, read_text, title_of
 
-    labs = [load_lab(name) for name in library()]
-    rows = [
-        {"name": each.name, "stages": len(each.definition.stages), "title": title_of(each.introduction)}
-        for each in labs
-    ]
+    labs = library()
+    rows = []
+    for name, path in labs.items():
+        stage_texts = list(path.with_name("stages").glob("*.md"))  # Running lab.py would import the simulator.
+        title = title_of(read_text(path.with_name("README.md")))
+        rows.append({"name": name, "stages": len(stage_texts), "title": title})
     if output == "json":
         print_json(rows)
         return 0
-    width = max(len(each.name) for each in labs)
+    width = max(map(len, labs))
     click.echo(f"{'NAME':<{width}}   STAGES   TITLE")
     for row in rows:
         click.echo(f"{row['name']:<{width}}   {row['stages']:<6}   {row['title']}")

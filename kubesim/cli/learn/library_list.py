@@ -27,26 +27,30 @@ def print_library(
     search: str,
     home: Path,
     output: str,
-    more: Callable[[str], Mapping[str, Any]] = lambda _: {},
+    more: Callable[[Path], Mapping[str, Any]] = lambda _: {},
     told: str = "",
 ) -> None:
     """Lists the steps of these kinds. In JSON they keep their numeric order, and have the fields from `more`.
 
     `told` names the field that is shown instead of the title.
     """
-    from kubesim.kubectl.command import unknown
-    from kubesim.lessons.course import LIBRARY, CourseProgress, matches_search, overview
+    from kubesim.lessons.course import LIBRARY, matches_search, outline
     from kubesim.serve.courses.done import steps_done
 
-    topics = {each["name"]: each for each in overview(CourseProgress(steps_done(home, LIBRARY)))["topics"]}
+    files = LIBRARY.files()
+    all_topics = outline.topics()
+    all_items = outline.list_items(files, all_topics, steps_done(home, LIBRARY))
+    topics = {each["name"]: each for each in outline.group_by_topic(all_items, all_topics)}
     if topic and topic not in topics:
+        from kubesim.kubectl.command import unknown
+
         problem = unknown(f'topic "{topic}"', topic, list(topics))
         raise click.UsageError(problem if problem.endswith("?") else f"{problem}; the topics are: {', '.join(topics)}")
     chosen = [topic] if topic else list(topics)
     items = {item["id"]: item for name in chosen for item in topics[name]["items"] if item["kind"] in kinds}
     items = {step: item for step, item in items.items() if matches_search(item, search)}
     if output == "json":
-        print_json([{**items[step], **more(items[step]["name"])} for step in LIBRARY.files() if step in items])
+        print_json([{**items[step], **more(files[step])} for step in files if step in items])
         return
     if search and not items:
         click.echo(f'No {kinds[0]} matches "{search}". Try a Kubernetes term, such as RBAC, PDB or CrashLoopBackOff.')
@@ -59,7 +63,7 @@ def print_library(
             step: {**item, "title": f"{item['title']} [{', '.join(item['tags'])}]"} for step, item in items.items()
         }
     if told:
-        items = {step: {**item, "title": more(item["name"])[told]} for step, item in items.items()}
+        items = {step: {**item, "title": more(files[step])[told]} for step, item in items.items()}
     width = max((len(item["name"]) for item in items.values()), default=0)
     for name in chosen:
         if lines := [step_line(item, f"{item['name']:<{width}}") for item in items.values() if item["topic"] == name]:

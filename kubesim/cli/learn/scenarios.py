@@ -11,11 +11,9 @@ from kubesim.cli.learn.library_list import list_options, print_library
 from kubesim.cli.shared.built_in_names import directory_argument, note_ignored_directory
 from kubesim.cli.shared.completion_items import scenario_names
 from kubesim.cli.shared.service_options import profile_options
-from kubesim.cli.shared.trust import consent_for
 from kubesim.cli.visible import visible
-from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
-from kubesim.lessons.scenario.library import LIBRARIES, all_scenarios
-from kubesim.lessons.scenario.parameters import as_text
+from kubesim.lessons.scenario import ScenarioError, find_scenario
+from kubesim.lessons.scenario.library import LIBRARIES
 from kubesim.system.processes import quote_path
 
 
@@ -49,16 +47,19 @@ def list_(topic: str, search: str, home: Path, output: str, *, real: bool) -> No
     print_library(tuple(LIBRARIES), topic, search, home, output, as_declared)
 
 
-def as_declared(name: str) -> dict[str, object]:
+def as_declared(path: Path) -> dict[str, object]:
     """Whether the file of a built-in scenario says that it is replayable."""
-    return {"replayable": load_scenario(all_scenarios()[name]).scenario.spec.replayable}
+    from kubesim.lessons.course.headers import read_short_fields
+
+    return {"replayable": False} | read_short_fields(path, "replayable")
 
 
-def on_a_real_cluster(name: str) -> dict[str, object]:
+def on_a_real_cluster(path: Path) -> dict[str, object]:
     """Whether `kubesim replay` can run a lesson."""
     from kubesim.interop.realcluster.plan import why_not_replayable
+    from kubesim.lessons.scenario import load_scenario
 
-    why = why_not_replayable(load_scenario(find_scenario(name), runs_code=False))
+    why = why_not_replayable(load_scenario(path, runs_code=False))
     return {"replayable": not why, "onRealCluster": f"no: {why}" if why else "yes"}
 
 
@@ -73,6 +74,10 @@ def show(name: str, *, answers: bool) -> None:
       kubesim scenarios show node-failure
       kubesim scenarios show node-failure --answers
     """
+    from kubesim.cli.shared.trust import consent_for
+    from kubesim.lessons.scenario import load_scenario
+    from kubesim.lessons.scenario.parameters import as_text
+
     try:
         path = find_scenario(name)
         note_ignored_directory(name, path)

@@ -1,12 +1,15 @@
-"""Keeps the reports and recordings that commands write from overwriting the user's source files."""
+"""Writes recordings, and keeps them and reports from overwriting the user's source files."""
 
 from __future__ import annotations
 
+import gzip
 import os
 from collections.abc import Iterable
 from pathlib import Path
 
 import click
+
+from kubesim.system.files import write_private
 
 YAML_SUFFIXES = (".yaml", ".yml")
 MARKDOWN_SUFFIXES = (".md", ".markdown")
@@ -50,6 +53,16 @@ def check_trace_path(path: Path) -> None:
             first_line = file.readline()
         if first_line and b'"meta":' not in first_line:
             raise click.UsageError(f"{path} exists and is not a recording; specify another file")
+
+
+def write_trace(path: Path, content: bytes) -> None:
+    """Writes the recording. A .gz file has no timestamp, so that identical runs produce identical files."""
+    try:
+        if path.suffix == ".gz":
+            content = gzip.compress(content, mtime=0)
+        write_private(path, content)
+    except OSError as error:
+        raise click.UsageError(f"{path}: cannot write the trace ({error.strerror or error})") from None
 
 
 def check_can_write(path: Path, what: str) -> None:

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, TextIO
 from rich.text import Text
 
 from kubesim.cli.shared.markdown_text import styled
-from kubesim.cli.shared.terminal import Terminal, prose_width, wrapped
+from kubesim.cli.shared.prose import prose_width, wrapped
+from kubesim.cli.shared.terminal import Terminal
 from kubesim.cli.visible import visible
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.formats import clock
@@ -41,7 +42,7 @@ class Timeline:
         self._has_stops = False
         self._is_in_action = False  # Whether a step's `say` or a command was printed last.
         self._console = Terminal(file=out, highlight=False, markup=False, emoji=False, soft_wrap=True)
-        self._width = prose_width(self._console)
+        self._width = prose_width(out)
         self._quiet = quiet
         self._time_of = time_of
         self._last_clock = ""

@@ -116,8 +116,8 @@ def course(folder: Path, source: str | None) -> None:
       kubesim new course class-9 --from first-class
     """
     from kubesim.cli.teach.new_copies import copy_of_course
-    from kubesim.lessons.course.catalog import short_path
-    from kubesim.lessons.course.schema import FILE, name_from
+    from kubesim.lessons.course.catalog import FILE, short_path
+    from kubesim.lessons.course.schema import name_from
 
     check_is_empty(folder)
     name = name_from(folder.resolve().name) or "my-course"
@@ -202,8 +202,7 @@ def create_step(
 def print_course_line(folder: Path, kind: str) -> None:
     """If the new step is in the directory of a course, says how to add it to the course."""
     from kubesim.lessons.course import Catalog
-    from kubesim.lessons.course.catalog import short_path
-    from kubesim.lessons.course.schema import FILE
+    from kubesim.lessons.course.catalog import FILE, short_path
     from kubesim.lessons.scenario import ScenarioError
     from kubesim.lessons.scenario.library import NUMBER
 
@@ -286,7 +285,7 @@ def needed_parts(course: Path) -> list[Path]:
     """Its course.yaml, the directories of its steps, and its other files that the exercises read or may import."""
     from kubesim.cli.shared.trust import consent_for
     from kubesim.lessons.course import Catalog, is_scenario
-    from kubesim.lessons.course.schema import FILE
+    from kubesim.lessons.course.catalog import FILE
     from kubesim.lessons.course.versions import step_inputs
 
     paths = [course / FILE]

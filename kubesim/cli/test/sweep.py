@@ -182,8 +182,9 @@ def load_variants(
     from kubesim.cli.shared.built_in_names import note_ignored_directory
     from kubesim.cli.shared.trust import consent_for
     from kubesim.lessons.scenario import find_scenario, load_scenario
+    from kubesim.lessons.scenario.documents import kind_of_file
     from kubesim.lessons.scenario.experiment.settings import settings_in
-    from kubesim.lessons.scenario.load import RejectedError, kind_of_file
+    from kubesim.lessons.scenario.load import RejectedError
     from kubesim.lessons.scenario.parameters import CASE
     from kubesim.testing.sweep import overrides_of
     from kubesim.testing.sweep_runs import plan

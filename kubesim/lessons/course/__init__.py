@@ -7,11 +7,23 @@ so a student can join at any step. This package is stateless: the command line s
 the browser version in local storage.
 """
 
+from typing import TYPE_CHECKING
+
+from kubesim.by_need import by_need
 from kubesim.lessons.course.catalog import LIBRARY, Catalog, find_course, is_scenario
-from kubesim.lessons.course.headers import matches_search, read_header, title_in
-from kubesim.lessons.course.outline import LEVELS, Topic, overview, topics
-from kubesim.lessons.course.progress import CourseProgress
-from kubesim.lessons.course.schema import Chapter, Course
+
+if TYPE_CHECKING:
+    from kubesim.lessons.course.headers import matches_search, read_header, title_in
+    from kubesim.lessons.course.outline import LEVELS, Topic, overview, topics
+    from kubesim.lessons.course.progress import CourseProgress
+    from kubesim.lessons.course.schema import Chapter, Course
+else:
+    __getattr__ = by_need(__name__, {
+        "headers": "matches_search read_header title_in",
+        "outline": "LEVELS Topic overview topics",
+        "progress": "CourseProgress",
+        "schema": "Chapter Course",
+    })  # fmt: skip
 
 # Shorthands for the built-in library.
 courses = LIBRARY.courses

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from kubesim.kubectl.command import unknown
-from kubesim.lessons.course.load import load_course
-from kubesim.lessons.course.schema import FILE, Course
 from kubesim.lessons.exercise.library import exercises, practices
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.lessons.scenario.library import LIBRARIES, files_in
-from kubesim.lessons.scenario.load import read_document, validated
 from kubesim.lessons.scenario.location import library_folder
 from kubesim.system.processes import quote_path
+
+# Lists and shell completion need only names, so the modules that read a course are imported where they are used.
+if TYPE_CHECKING:
+    from kubesim.lessons.course.schema import Course
+
+FILE = "course.yaml"
 
 
 class Catalog:
@@ -29,6 +32,8 @@ class Catalog:
         self._course: Course | None = None
         self._steps: dict[str, Path] = {}
         if self.directory:
+            from kubesim.lessons.course.load import load_course
+
             self._course, self._steps = load_course(self.directory / FILE, _built_in_files())
 
     @property
@@ -50,13 +55,12 @@ class Catalog:
 
     def read_course(self, name: str) -> Course:
         """The course with that name. Raises ScenarioError with the available names if it does not exist."""
+        from kubesim.lessons.course.load import read_built_in_course
+
         known = self.courses()
         if name not in known:
-            raise ScenarioError(unknown(f'course "{name}"', name, list(known)))
-        if self._course:
-            return self._course
-        document = read_document(known[name], "course")
-        return validated(Course, document.object, document)
+            raise _unknown_course(name, list(known))
+        return self._course or read_built_in_course(known[name])
 
     def files(self) -> dict[str, Path]:
         """Step → its file, for the whole library and the teacher's steps."""
@@ -98,7 +102,7 @@ def find_course(name_or_directory: str) -> tuple[Catalog, str]:
         raise ScenarioError(f"{name_or_directory} has no {FILE}; `kubesim new course DIRECTORY` creates a course")
     if os.path.dirname(name_or_directory):
         raise ScenarioError(f"{name_or_directory}: there is no such directory")
-    raise ScenarioError(unknown(f'course "{name_or_directory}"', name_or_directory, built_in))
+    raise _unknown_course(name_or_directory, built_in)
 
 
 def course_directory(path: Path) -> Path | None:
@@ -119,6 +123,12 @@ def short_path(path: Path) -> str:
 def is_scenario(step: str) -> bool:
     """Whether a step is a lesson, an experiment or a drill. These need no served cluster, and are not graded."""
     return step.partition("/")[0] in LIBRARIES
+
+
+def _unknown_course(name: str, known: list[str]) -> ScenarioError:
+    from kubesim.kubectl.command import unknown
+
+    return ScenarioError(unknown(f'course "{name}"', name, known))
 
 
 def _built_in_files() -> dict[str, Path]:

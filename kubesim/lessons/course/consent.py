@@ -11,7 +11,7 @@ from collections.abc import Collection
 from pathlib import Path
 
 from kubesim.api.consent import TRUSTED, Consent
-from kubesim.lessons.course.schema import FILE
+from kubesim.lessons.course.catalog import FILE
 from kubesim.lessons.exercise import Exercise, load_exercise
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.library import FILE as SCENARIO_FILE

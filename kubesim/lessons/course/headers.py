@@ -8,19 +8,29 @@ from pathlib import Path
 from typing import Any
 
 from kubesim.api import go_yaml
-from kubesim.lessons.scenario.load import ScenarioError, read_document
+from kubesim.lessons.scenario.documents import read_document
+from kubesim.lessons.scenario.errors import ScenarioError
 from kubesim.lessons.scenario.location import library_folder
 
 PLURAL = re.compile(r"(?<=\w{3})(ies|(?<=ss|sh|ch)es|s)$")
-HEADER_LINE = re.compile(r"^  (?:title|tags): .*$", re.MULTILINE)
 
 
 def read_header(path: Path) -> dict[str, Any]:
-    """The title and tags of a step. Of a built-in one only these lines are parsed, as a list has over a hundred."""
-    if not any(path.is_relative_to(library_folder(name)) for name in ("scenarios", "exercises", "courses")):
+    """The title and tags of a step."""
+    if not is_built_in(path):
         return _own_header(path)
-    lines = HEADER_LINE.findall(path.read_text(encoding="utf-8"))
-    return {"title": "", "tags": []} | (go_yaml.load("\n".join(lines), go_yaml.StrictLoader) or {})
+    return {"title": "", "tags": []} | read_short_fields(path, "title", "tags")
+
+
+def is_built_in(path: Path) -> bool:
+    """Whether a step's file is part of the library. The tests have validated such a file."""
+    return any(path.is_relative_to(library_folder(name)) for name in ("scenarios", "exercises", "courses"))
+
+
+def read_short_fields(path: Path, *names: str) -> dict[str, Any]:
+    """Fields of a built-in step's `spec` that fit on a line. Only these are parsed, as a list has over 100 steps."""
+    lines = re.findall(rf"^  (?:{'|'.join(names)}): .*$", path.read_text(encoding="utf-8"), re.MULTILINE)
+    return go_yaml.load("\n".join(lines), go_yaml.StrictLoader) or {}
 
 
 def _own_header(path: Path) -> dict[str, Any]:

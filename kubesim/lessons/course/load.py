@@ -9,9 +9,11 @@ from pathlib import Path
 
 from kubesim.lessons.course.schema import Course, name_from
 from kubesim.lessons.exercise.library import FILE as EXERCISE_FILE
+from kubesim.lessons.scenario.documents import KIND_FIELDS, kind_of_file, read_document
+from kubesim.lessons.scenario.errors import ScenarioError
 from kubesim.lessons.scenario.library import FILE as SCENARIO_FILE
 from kubesim.lessons.scenario.library import NUMBER
-from kubesim.lessons.scenario.load import KIND_FIELDS, ScenarioError, kind_of_file, read_document, validated
+from kubesim.lessons.scenario.model import validated
 
 STEP_FILES = {
     "lesson": SCENARIO_FILE,
@@ -46,6 +48,12 @@ def load_course(path: Path, built_in: Mapping[str, Path]) -> tuple[Course, dict[
     if problems:
         raise ScenarioError("\n".join(problems))
     return course.model_copy(update={"name": name}), files
+
+
+def read_built_in_course(path: Path) -> Course:
+    """Reads a course whose steps are all built in."""
+    document = read_document(path, "course")
+    return validated(Course, document.object, document)
 
 
 def own_files(directory: Path) -> list[Path]:

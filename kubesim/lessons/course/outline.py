@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 from kubesim.lessons.course.headers import read_header
 from kubesim.lessons.course.progress import CourseProgress
-from kubesim.lessons.course.schema import Course
 from kubesim.lessons.glossary import read_glossary
 from kubesim.lessons.scenario.location import library_folder
+
+if TYPE_CHECKING:
+    from kubesim.lessons.course.schema import Course
 
 LEVELS = {1: "easy", 2: "medium", 3: "hard"}
 NO_LEVEL = 0
@@ -44,23 +48,11 @@ def topics() -> list[Topic]:
 def overview(learned: CourseProgress) -> dict[str, Any]:
     """All courses and topics with their completion, the current step, and the next step."""
     catalog = learned.catalog
-    all_topics = [*topics(), OTHERS]
-    items = dict[str, dict[str, Any]]()
-    for step, path in catalog.listed().items():
-        topic = next((each for each in all_topics if step in each.levels), OTHERS)
-        kind, _, name = step.partition("/")
-        items[step] = {
-            "id": step, "kind": kind, "name": name, **read_header(path), "topic": topic.name,
-            "level": topic.levels.get(step, NO_LEVEL), "done": step in learned.done,
-        }  # fmt: skip
-    by_level = sorted(items.values(), key=lambda item: item["level"])
-    grouped = [
-        {"name": topic.name, "title": topic.title, "items": [item for item in by_level if item["topic"] == topic.name]}
-        for topic in all_topics
-    ]
+    all_topics = topics()
+    items = list_items(catalog.listed(), all_topics, learned.done)
     return {
         "courses": [outline(name, catalog.read_course(name), items) for name in catalog.courses()],
-        "topics": [topic for topic in grouped if topic["items"]],
+        "topics": group_by_topic(items, all_topics),
         "drills": [
             {"id": step, "component": component, "decision": decision}
             for step, (component, decision) in DRILLS.items()
@@ -71,6 +63,29 @@ def overview(learned: CourseProgress) -> dict[str, Any]:
         "at": items.get(learned.at),
         "next": items.get(learned.next_step()),
     }
+
+
+def list_items(steps: Mapping[str, Path], all_topics: list[Topic], done: Collection[str]) -> dict[str, dict[str, Any]]:
+    """The title, tags, topic, level and completion of each step."""
+    items = {}
+    for step, path in steps.items():
+        topic = next((each for each in all_topics if step in each.levels), OTHERS)
+        kind, _, name = step.partition("/")
+        items[step] = {
+            "id": step, "kind": kind, "name": name, **read_header(path), "topic": topic.name,
+            "level": topic.levels.get(step, NO_LEVEL), "done": step in done,
+        }  # fmt: skip
+    return items
+
+
+def group_by_topic(items: dict[str, dict[str, Any]], all_topics: list[Topic]) -> list[dict[str, Any]]:
+    """The topics that have any of the items, each with its items by level."""
+    by_level = sorted(items.values(), key=lambda item: item["level"])
+    grouped = [
+        {"name": topic.name, "title": topic.title, "items": [item for item in by_level if item["topic"] == topic.name]}
+        for topic in (*all_topics, OTHERS)
+    ]
+    return [topic for topic in grouped if topic["items"]]
 
 
 def outline(name: str, course: Course, items: dict[str, dict[str, Any]]) -> dict[str, Any]:

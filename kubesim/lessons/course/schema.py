@@ -8,7 +8,6 @@ from pydantic import Field, field_validator
 
 from kubesim.lessons.scenario.model import Model
 
-FILE = "course.yaml"
 NAME_LENGTH_MAX = 63
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from kubesim.lessons.exercise.formats import READERS
 from kubesim.lessons.scenario.library import files_in, find_file, split_step
 from kubesim.lessons.scenario.location import library_folder
 
@@ -23,6 +22,8 @@ def practices() -> dict[str, Path]:
 
 def find_exercise(file_or_name: str) -> Path:
     """Resolves a name, a file or a directory to an exercise file. Raises ScenarioError if there is none."""
+    from kubesim.lessons.exercise.formats import READERS  # A list of names needs no reader.
+
     kind, file_or_name = split_step(file_or_name, "exercise", "practice")
     if kind == "practice":
         return find_file(file_or_name, practices(), FILE, kind)

@@ -21,15 +21,9 @@ from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
 from kubesim.lessons.exercise.schema import Access, ExerciseFile, ExerciseSpec, Unchanged, Value
 from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
 from kubesim.lessons.scenario.check import parse_check
-from kubesim.lessons.scenario.load import (
-    check_check,
-    check_command,
-    check_contents,
-    check_paths,
-    read_document,
-    validated,
-    written_out,
-)
+from kubesim.lessons.scenario.documents import read_document
+from kubesim.lessons.scenario.load import check_check, check_command, check_contents, check_paths, written_out
+from kubesim.lessons.scenario.model import validated
 from kubesim.lessons.scenario.paths import problem_with
 from kubesim.lessons.scenario.schema import Check, Spec, Step
 

@@ -1,27 +1,38 @@
 """Scenarios: reads a scenario file, runs it on a simulated cluster, narrates the run and checks the expectations."""
 
-from kubesim.history.narration.events import Line
-from kubesim.history.narration.narrator import Narrator
-from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
-from kubesim.lessons.scenario.library import find_scenario, library, load_library
-from kubesim.lessons.scenario.load import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.runner import run_scenario
-from kubesim.lessons.scenario.schema import Scenario
-from kubesim.lessons.scenario.staged_run import RunResult
+from typing import TYPE_CHECKING
+
+from kubesim.by_need import by_need
+from kubesim.lessons.scenario.errors import ScenarioError
+from kubesim.lessons.scenario.library import find_scenario, library
+
+if TYPE_CHECKING:
+    from kubesim.history.narration.events import Line
+    from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
+    from kubesim.lessons.scenario.load import Loaded, load_scenario
+    from kubesim.lessons.scenario.runner import run_scenario
+    from kubesim.lessons.scenario.schema import Scenario
+    from kubesim.lessons.scenario.staged_run import RunResult
+else:
+    __getattr__ = by_need(__name__, {
+        "expectations": "TrackedExpectation TrafficExpectation Verdict",
+        "load": "Loaded load_scenario",
+        "runner": "run_scenario",
+        "schema": "Scenario",
+        "staged_run": "Line RunResult",
+    })  # fmt: skip
 
 __all__ = [
     "TrafficExpectation",
     "TrackedExpectation",
     "Line",
     "Loaded",
-    "Narrator",
     "RunResult",
     "Scenario",
     "ScenarioError",
     "Verdict",
     "find_scenario",
     "library",
-    "load_library",
     "load_scenario",
     "run_scenario",
 ]

@@ -10,9 +10,8 @@ import os
 import re
 from pathlib import Path
 
-from kubesim.lessons.scenario.load import ScenarioError, load_scenario
+from kubesim.lessons.scenario.errors import ScenarioError
 from kubesim.lessons.scenario.location import library_folder
-from kubesim.lessons.scenario.schema import Scenario
 
 NUMBER = re.compile(r"^\d+-")
 FILE = "scenario.yaml"
@@ -97,8 +96,3 @@ def find_file(file_or_name: str, known: dict[str, Path], file: str, what: str, o
     near = difflib.get_close_matches(file_or_name, known, n=1) or [name for name in known if file_or_name in name]
     hint = f'did you mean "{near[0]}"?' if near else others or f"available: {', '.join(known) or 'none installed'}"
     raise ScenarioError(f'there is no {what} named "{file_or_name}"; {hint}')
-
-
-def load_library() -> list[tuple[str, Scenario]]:
-    """Every scenario of the library, read and checked."""
-    return [(name, load_scenario(path).scenario) for name, path in library().items()]

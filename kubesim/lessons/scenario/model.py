@@ -1,10 +1,16 @@
-"""The base class of all scenario file models: camelCase field names, and no unknown fields."""
+"""The base class of all scenario file models, and their validation: camelCase field names, and no unknown fields."""
 
 from __future__ import annotations
 
-from pydantic import BaseModel, ConfigDict
+from typing import Any, TypeVar
+
+from pydantic import BaseModel, ConfigDict, ValidationError
 from pydantic.alias_generators import to_camel
 from pydantic.config import JsonDict
+
+from kubesim.kubectl.manifests import Manifest
+from kubesim.lessons.scenario.errors import ScenarioError
+from kubesim.lessons.scenario.problems import problems_of
 
 DEPRECATED: JsonDict = {"deprecated": True}  # Such a field still works, but the reference does not list it.
 
@@ -17,3 +23,14 @@ class Model(BaseModel):
     model_config = ConfigDict(
         extra="forbid", frozen=True, alias_generator=to_camel, populate_by_name=True, defer_build=True
     )
+
+
+AnyModel = TypeVar("AnyModel", bound=Model)
+
+
+def validated(model: type[AnyModel], data: Any, document: Manifest) -> AnyModel:
+    """Validates data against a model. Raises ScenarioError with one line for each error."""
+    try:
+        return model.model_validate(data)
+    except ValidationError as error:
+        raise ScenarioError("\n".join(problems_of(error, document, model))) from None

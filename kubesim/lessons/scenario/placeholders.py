@@ -18,7 +18,8 @@ from kubesim.kubectl import KubectlError, ManifestError, parse_command
 from kubesim.kubectl.command import unknown
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
-from kubesim.lessons.scenario.load import Loaded, read_document
+from kubesim.lessons.scenario.documents import read_document
+from kubesim.lessons.scenario.load import Loaded
 
 TEXT_FIELD = re.compile(
     r"spec\.(?!(cluster|gives|files)\.|.*\.(where|values|default)\.)"

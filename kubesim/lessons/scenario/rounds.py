@@ -10,9 +10,10 @@ from kubesim.api import json_codec
 from kubesim.cluster import NotReachedError
 from kubesim.history.decision_text import describe_decision
 from kubesim.lessons.drills.functions import run_function
+from kubesim.lessons.scenario.errors import ScenarioError
 from kubesim.lessons.scenario.levels import SEED, FieldPath, Level
 from kubesim.lessons.scenario.live_stops import LiveStops
-from kubesim.lessons.scenario.load import Loaded, ScenarioError, load_scenario
+from kubesim.lessons.scenario.load import Loaded, load_scenario
 from kubesim.lessons.scenario.runner import run_scenario
 from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.turns.turn import Turn, UnfairError

@@ -34,8 +34,9 @@ from kubesim.lessons.scenario.by_name import with_names
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.commands import is_rejection, refusal_advice, timeout_of, with_reason, without_folder
 from kubesim.lessons.scenario.earlier_steps import earlier_rules_of
+from kubesim.lessons.scenario.errors import ScenarioError
 from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
-from kubesim.lessons.scenario.load import Loaded, RejectedError, ScenarioError
+from kubesim.lessons.scenario.load import Loaded, RejectedError
 from kubesim.lessons.scenario.packets import PacketStep
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.registries import RegistryAction

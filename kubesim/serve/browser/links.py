@@ -16,7 +16,7 @@ from pathlib import Path
 import msgspec
 
 from kubesim.api.consent import CALLS_URL, READS_OUTSIDE, RUNS_PYTHON, Consent, is_inside
-from kubesim.lessons.course.schema import FILE as COURSE_FILE
+from kubesim.lessons.course.catalog import FILE as COURSE_FILE
 from kubesim.lessons.course.shared_files import shared_files
 from kubesim.lessons.course.versions import TEMPORARY_FILE
 from kubesim.lessons.exercise import load_exercise

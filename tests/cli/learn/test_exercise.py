@@ -12,9 +12,10 @@ import pytest
 from kubesim.cli.learn import exercise_cluster
 from kubesim.cli.learn.course import finish
 from kubesim.cli.learn.exercise import exercise_named
-from kubesim.cli.learn.exercise_texts import Texts, texts_of, write_command
+from kubesim.cli.learn.exercise_texts import Texts, built_in_hints, texts_of, write_command
 from kubesim.lessons.course import files
-from kubesim.lessons.exercise import Result, exercises, find_exercise
+from kubesim.lessons.exercise import Result, exercises, find_exercise, load_exercise
+from kubesim.lessons.exercise.library import practices
 from kubesim.lessons.exercise.schema import Value
 from kubesim.lessons.scenario import find_scenario
 from kubesim.serve.profiles.profile import Profile, Settings
@@ -179,3 +180,8 @@ def test_a_markdown_list_or_comment_continues_after_a_code_block(capsys: pytest.
 def test_indented_code_in_a_markdown_hint_keeps_its_lines(capsys: pytest.CaptureFixture[str]) -> None:
     Texts("", ("Run:\n\n    ls\n    pwd",), (), "", is_markdown=True).print_hints(1)
     assert capsys.readouterr().out == " 1 Run:\n\nls\npwd\n"
+
+
+def test_the_hints_of_a_built_in_exercise_are_the_same_without_its_validation() -> None:
+    for path in (*exercises().values(), *practices().values()):
+        assert built_in_hints(path, "other").hints == texts_of(load_exercise(path), 0, "other").hints, path

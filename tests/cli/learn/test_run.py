@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kubesim.cli.learn import run as run_module
+from kubesim.cli.learn import running
 from kubesim.cli.shared import many_nodes
 from kubesim.sim import Mode
 
@@ -91,7 +91,7 @@ def test_speed_paces_the_run_once_the_cluster_has_booted(
     call: Any, files: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     modes: list[tuple[Mode, float]] = []
-    original = run_module.run_scenario
+    original = running.run_scenario
 
     async def watched(*arguments: Any, on_cluster: Any, **options: Any) -> Any:
         def hook(cluster: Any) -> None:
@@ -101,7 +101,7 @@ def test_speed_paces_the_run_once_the_cluster_has_booted(
 
         return await original(*arguments, on_cluster=hook, **options)
 
-    monkeypatch.setattr(run_module, "run_scenario", watched)
+    monkeypatch.setattr(running, "run_scenario", watched)
     call("run", files.scenario, "--speed", "20", "--quiet", "--set", "until=8s", "--set", "steps=[{say: x}]")
     assert modes == [(Mode.VIRTUAL, 0.0), (Mode.PACED, 20.0)]
 

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from kubesim.cli.inspect import trace_packet
-from kubesim.cli.shared.terminal import wrapped
+from kubesim.cli.shared.prose import wrapped
 from kubesim.cli.shared.timeline import ACTOR_COLUMN, ACTOR_WIDTH, Timeline, lay_out_line
 from kubesim.cli.test.what_if_table import print_not_running
 from kubesim.cli.visible import visible

@@ -7,9 +7,10 @@ import pytest
 from kubesim.addons.catalogue import ADDONS
 from kubesim.api.consent import TRUSTED
 from kubesim.cluster import SimCluster
+from kubesim.lessons.scenario.errors import ScenarioError
 from kubesim.lessons.scenario.fault_checks import targets
 from kubesim.lessons.scenario.faults import inject, inject_in_step
-from kubesim.lessons.scenario.load import ScenarioError, load_scenario
+from kubesim.lessons.scenario.load import load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import FAULT_VERBS, Fault
 from kubesim.sim import UnknownTargetError

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from kubesim.history.recording import ordered_outcome
-from kubesim.lessons.scenario import library, load_library, load_scenario
+from kubesim.lessons.scenario import library, load_scenario
 from kubesim.lessons.scenario.questions import Question
 from tests.lessons.scenario.playing import check_lesson
 
@@ -22,7 +22,7 @@ NAMES = list(library())
 def test_the_library_is_read_in_the_order_of_its_numbers() -> None:
     assert NAMES[0] == "node-failure"
     assert len(NAMES) >= 5
-    assert [name for name, _ in load_library()] == NAMES
+    assert list(library().values()) == sorted(library().values())
 
 
 def test_every_scenario_has_a_lesson() -> None:

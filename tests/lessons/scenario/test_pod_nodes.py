@@ -6,7 +6,8 @@ import pytest
 
 from kubesim.api.resources import PODS
 from kubesim.interop.realcluster.drivers.driver import operations
-from kubesim.lessons.scenario.load import ScenarioError, load_scenario
+from kubesim.lessons.scenario.errors import ScenarioError
+from kubesim.lessons.scenario.load import load_scenario
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import Fault
 

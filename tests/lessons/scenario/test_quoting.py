@@ -6,7 +6,7 @@ from kubesim.api.consent import TRUSTED
 from kubesim.cli.teach.new_templates import EXERCISE, HEAD, START
 from kubesim.lessons.exercise.load import load_exercise
 from kubesim.lessons.scenario import ScenarioError, load_scenario
-from kubesim.lessons.scenario.load import read_document
+from kubesim.lessons.scenario.documents import read_document
 
 SCENARIO = HEAD.format(kind="Scenario", name="x") + '  until: 1s\n  steps:\n    - STEP\n    - say: b\n  title: "x"\n'
 
