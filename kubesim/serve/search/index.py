@@ -5,11 +5,14 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from statistics import fmean
 
 import msgspec
 
+from kubesim.api.files import read_file
+from kubesim.serve.disk_cache import CacheEntry
 from kubesim.serve.manual import Page
 from kubesim.serve.search.documents import GLOSSARY, ROW_LABEL, Document, Result, manual_documents, step_documents
 from kubesim.serve.search.vocabulary import WEAK_WORDS, synonyms_by_stem
@@ -36,11 +39,32 @@ class Index(msgspec.Struct, frozen=True, rename="camel"):
     negation: str = NEGATION
     endings: tuple[str, ...] = ENDINGS
     identifier: str = IDENTIFIER
-    identifier_factor: float = 2  # For the reference, if the query is an identifier.
+    identifier_factor: float = 2.0  # For the reference, if the query is an identifier.
     alternative_factor: float = 0.8  # For a synonym, a completion or a corrected spelling.
     pair_factor: float = 0.5
     repetition_factor: float = 0.85  # For each better result of the same page, or the same kind of step.
     results_max: int = 12
+
+
+def cached_index(pages: Mapping[str, Page], steps: Mapping[str, Path]) -> Index:
+    """Like `build_index`, but it reuses a stored index of the same pages and steps."""
+    contents = contents_of(steps)
+    entry = CacheEntry("search", Index, {name: page.text for name, page in pages.items()}, contents)
+    index = entry.load()
+    if index is None:
+        index = build_index(pages, steps)
+        if contents_of(steps) == contents:  # Otherwise a teacher has saved a file in the meantime.
+            entry.store(index)
+    return index
+
+
+def contents_of(steps: Mapping[str, Path]) -> dict[str, bytes]:
+    """The file of each step that can be read."""
+    contents = {}
+    for step, path in steps.items():
+        with suppress(OSError):
+            contents[step] = read_file(path)
+    return contents
 
 
 def build_index(pages: Mapping[str, Page], steps: Mapping[str, Path]) -> Index:
