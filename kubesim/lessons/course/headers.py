@@ -17,12 +17,12 @@ PLURAL = re.compile(r"(?<=\w{3})(ies|(?<=ss|sh|ch)es|s)$")
 
 def read_header(path: Path) -> dict[str, Any]:
     """The title and tags of a step."""
-    if not is_built_in(path):
+    if not _is_built_in(path):
         return _own_header(path)
     return {"title": "", "tags": []} | read_short_fields(path, "title", "tags")
 
 
-def is_built_in(path: Path) -> bool:
+def _is_built_in(path: Path) -> bool:
     """Whether a step's file is part of the library. The tests have validated such a file."""
     return any(path.is_relative_to(library_folder(name)) for name in ("scenarios", "exercises", "courses"))
 
