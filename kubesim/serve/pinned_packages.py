@@ -5,17 +5,20 @@ A wheel with compiled code matches one Pyodide ABI, so PYODIDE, PLATFORMS and th
 
 from __future__ import annotations
 
+import atexit
+import os
 import shutil
 import subprocess
 import sys
 import sysconfig
 import tarfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import cache
 from hashlib import sha256
 from importlib.util import find_spec
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import TemporaryDirectory, mkdtemp
 from zipfile import ZipFile
 
 from kubesim.serve.disk_cache import cache_home
@@ -55,10 +58,27 @@ class SiteError(Exception):
 
 
 def cache_folder() -> Path:
-    """The cache directory for downloaded packages, and for a site that is only served."""
-    folder = cache_home() / "site"
-    folder.mkdir(parents=True, exist_ok=True)
-    return folder
+    """The directory for downloads, and for a site that is only served. It is temporary if the cache is unwritable."""
+    with suppress(OSError):
+        folder = cache_home() / "site"
+        folder.mkdir(parents=True, exist_ok=True)
+        if os.access(folder, os.W_OK):
+            return folder
+    return _temporary_folder()
+
+
+@cache
+def _temporary_folder() -> Path:
+    folder = mkdtemp(prefix="kubesim-")
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return Path(folder)
+
+
+def _places_of(name: str) -> Iterator[Path]:
+    """Where a download may be. An unwritable cache can still be read."""
+    with suppress(OSError):
+        yield cache_home() / "site" / name
+    yield cache_folder() / name
 
 
 def npm_package(name: str, progress: Progress = lambda _: None, seconds_max: float | None = None) -> Files:
@@ -83,15 +103,16 @@ def installed(what: str, requirements: Path, progress: Progress) -> Path:
     """A directory in the cache with the packages of a requirements file that has hashes, for this Python."""
     version = sysconfig.get_python_version()
     digest = sha256(f"{version} {sysconfig.get_platform()}".encode() + requirements.read_bytes()).hexdigest()
-    kept = cache_folder() / f"packages-{digest[:12]}"
-    if not kept.is_dir():
-        progress(f"fetching {what}")
-        with TemporaryDirectory(dir=kept.parent) as folder:
-            options = ["--no-user", "--no-compile", "--target=packages", f"--python-version={version}"]
-            command = pip("install", *options, "--require-hashes", f"--requirement={requirements}")
-            call(command, Path(folder), f"{what} cannot be fetched")
-            with suppress(OSError):  # Another build has installed them in the meantime.
-                Path(folder, "packages").rename(kept)
+    for kept in _places_of(f"packages-{digest[:12]}"):
+        if os.path.isdir(kept):
+            return kept
+    progress(f"fetching {what}")
+    with TemporaryDirectory(dir=kept.parent) as folder:
+        options = ["--no-user", "--no-compile", "--target=packages", f"--python-version={version}"]
+        command = pip("install", *options, "--require-hashes", f"--requirement={requirements}")
+        call(command, Path(folder), f"{what} cannot be fetched")
+        with suppress(OSError):  # Another build has installed them in the meantime.
+            Path(folder, "packages").rename(kept)
     return kept
 
 
@@ -105,9 +126,10 @@ def fetched(
     what: str, digest: str, command: Sequence[str], progress: Progress, seconds_max: float | None = None
 ) -> Path:
     """The file with this hash: from the cache, or the one that `command` writes."""
-    kept = cache_folder() / digest
-    if kept.is_file() and sha256(kept.read_bytes()).hexdigest() == digest:
-        return kept
+    for kept in _places_of(digest):
+        with suppress(OSError):
+            if sha256(kept.read_bytes()).hexdigest() == digest:
+                return kept
     progress(f"fetching {what}")
     with TemporaryDirectory(dir=kept.parent) as folder:
         call(command, Path(folder), f"{what} cannot be fetched", seconds_max)

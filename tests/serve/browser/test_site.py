@@ -142,6 +142,17 @@ def test_a_package_is_fetched_once_and_verified_by_its_hash(tmp_path: Path, monk
     assert fetched("a 1", digest, ["sh", "-c", "echo right > a"], print) == fetched("a 1", digest, ["false"], print)
 
 
+def test_a_package_is_read_from_an_unwritable_cache_or_fetched_elsewhere(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    old, new = (sha256(content).hexdigest() for content in (b"old\n", b"new\n"))
+    cached = fetched("a 1", old, ["sh", "-c", "echo old > a"], print)
+    monkeypatch.setattr("os.access", lambda path, _: not Path(path).is_relative_to(tmp_path))  # Also for root.
+    assert fetched("a 1", old, ["false"], print) == cached
+    assert not fetched("a 2", new, ["sh", "-c", "echo new > a"], print).is_relative_to(tmp_path)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(cached))
+    assert fetched("a 1", old, ["sh", "-c", "echo old > a"], print).read_text() == "old\n"
+
+
 def test_a_site_is_not_written_over_another_page(tmp_path: Path) -> None:
     (tmp_path / "index.html").write_text("mine")
     assert "is not a kubesim site" in CliRunner().invoke(kubesim, ["site", str(tmp_path)]).stderr
