@@ -20,7 +20,7 @@ from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.live_stops import describe_omission
 from kubesim.presentation.stops.selection import Omission
 from kubesim.presentation.stops.storyboard import storyboard_of
-from kubesim.serve.browser.site.bundle import bundle
+from kubesim.serve.browser.site.bundle import LOADER, bundle
 from kubesim.serve.browser.site.drills import drill_data, drill_file
 from kubesim.serve.browser.site.pages import STOP_FIELDS, pack_for_link, run_lesson
 from kubesim.serve.browser.site.previews import make_preview, preview_file
@@ -52,7 +52,7 @@ class Recording(msgspec.Struct, frozen=True):
 
 def large_files(visit: Path, progress: Progress = lambda _: None) -> LargeFiles:
     """The bundle and Pyodide. `visit` is the program that selects the modules to compile."""
-    entry = CacheEntry("bundle", LargeFiles, visit.read_bytes())
+    entry = CacheEntry("bundle", LargeFiles, visit.read_bytes(), LOADER.read_bytes())
     return entry.load_or_compute(partial(_build_large_files, visit, progress))
 
 

@@ -20,6 +20,7 @@ from kubesim.serve.pinned_packages import PYTHON, WHEELS, Files, Progress, call,
 from kubesim.web.assets import SITE
 
 HERE = Path(__file__).parent
+LOADER = SITE / "python.js"  # It starts Pyodide, in a browser and during the build.
 STANDARD = f"lib/python{PYTHON}"
 # Whole subsystems that the browser version never imports.
 LEFT_OUT = (
@@ -92,7 +93,7 @@ def joined(files: Files) -> bytes:
 
 def in_node(bundled: bytes, program: str) -> Files:
     """Runs a Python program in Pyodide on Node.js, and returns the files that it writes to /out."""
-    scripts = {"python.mjs": SITE / "python.js", "in_node.mjs": HERE / "in_node.mjs"}
+    scripts = {"python.mjs": LOADER, "in_node.mjs": HERE / "in_node.mjs"}
     given = npm_package("pyodide") | {name: path.read_bytes() for name, path in scripts.items()}
     with TemporaryDirectory() as name:
         folder = Path(name)
