@@ -4,12 +4,13 @@ import json
 import re
 from functools import cache
 from pathlib import Path
+from threading import Event
 
 import pytest
 
 from kubesim.lessons.scenario import find_scenario, load_scenario
 from kubesim.lessons.scenario.library import drills
-from kubesim.serve.browser.site.drills import drill_data, drill_file
+from kubesim.serve.browser.site.drills import drill_data, drill_file, drill_outline
 from kubesim.serve.browser.site.pages import page_files
 from tests.e2e import drill_strategies as student
 from tests.e2e.experiment_pages import DONE, served_pages
@@ -23,6 +24,7 @@ SHORTENED = "document.querySelector('#figure').textContent.match(/.{9}…/g) ?? 
 LAYOUT = f"() => figureProblems(innerWidth > 900 ? 14 : 12.5).concat({SHORTENED})"
 IN_ORDER = "-in-order"  # The suffix of a copy of each drill, which asks the rounds in the order of their list.
 DRILLS = {name: drills()[name] for name in ("scheduler", "deployment-controller")}
+NOTICE = "document.querySelector('#notice-text').textContent"
 NUMBER = r"([\d.]+)"
 # The sentence for each filter that a node fails.
 REJECTIONS = {
@@ -213,3 +215,60 @@ def test_by_keyboard_a_miss_ends_the_streak_and_all_levels_complete_the_step(bro
         answer(turn)
     assert browser.run(DONE)
     assert browser.complaints == []
+
+
+class LevelServer:
+    """Sends the scheduler's drill level by level, as `kubesim course open` does."""
+
+    def __init__(self):
+        self.requested = []
+        self.is_running = True
+        self.may_answer = Event()
+        self.may_answer.set()
+
+    def get(self, name):
+        drill = json.loads(files()[drill_file("scheduler")])
+        if name == drill_file("scheduler"):
+            return drill_outline(DRILLS["scheduler"])
+        if found := re.fullmatch(r"drill-scheduler\.(\d)\.json", name):
+            self.requested.append(int(found[1]))
+            self.may_answer.wait(60)
+            return json.dumps(drill["levels"][int(found[1]) - 1]).encode() if self.is_running else None
+        return files().get(name)
+
+
+def select_level(browser, number):
+    browser.run(f"document.querySelectorAll('.levels button')[{number - 1}].click()")
+
+
+def test_the_page_requests_its_level_first_and_the_others_after_the_start(browser):
+    server = LevelServer()
+    with served_pages(server.get) as address:
+        browser.open(f"{address}?drill=scheduler&level=3")
+        browser.until("document.querySelector('.option')")
+        assert server.requested == [3]
+        browser.run("document.querySelector('.buttons .is-main').click()")
+        browser.until("performance.getEntriesByType('resource').some(({name}) => name.endsWith('scheduler.2.json'))")
+        assert server.requested == [3, 4, 1, 2]
+
+
+def test_a_level_opens_when_it_arrives_unless_another_one_was_selected_since(browser):
+    server = LevelServer()
+    with served_pages(server.get) as address:
+        browser.open(f"{address}?drill=scheduler")
+        browser.until("document.querySelector('.option')")
+        server.may_answer.clear()
+        select_level(browser, 2)
+        assert browser.run(NOTICE) == "Recording the level …"
+        select_level(browser, 1)
+        assert browser.run(NOTICE) == ""
+        select_level(browser, 4)
+        server.may_answer.set()
+        browser.until("performance.getEntriesByType('resource').some(({name}) => name.endsWith('scheduler.2.json'))")
+        browser.until(f"location.search.endsWith('level=4') && !{NOTICE}")
+        server.is_running = False
+        select_level(browser, 3)
+        browser.until(f"{NOTICE}.includes('cannot be loaded')")
+        server.is_running = True
+        select_level(browser, 3)
+        browser.until(f"location.search.endsWith('level=3') && !{NOTICE}")

@@ -17,20 +17,22 @@ from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.serve.browser.experiment_runs import load_run
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import published_consent
-from kubesim.serve.browser.site.drills import HOME_FILE, home_round
+from kubesim.serve.browser.site.drills import HOME_FILE, drill_outline, home_round, level_data
 from kubesim.serve.browser.site.experiments import combinations_of, page_data
-from kubesim.serve.browser.site.pages import list_files, page_files
+from kubesim.serve.browser.site.pages import RULES_FILE, list_files, page_files, rules_file
 from kubesim.serve.browser.site.steps import refuse_in
+from kubesim.serve.course_server.built_in_files import BuiltInFiles
 from kubesim.serve.course_server.experiment_recordings import ExperimentRecordings
 from kubesim.serve.course_server.lesson_recordings import LessonRecordings
 from kubesim.serve.course_server.manual import LocalManual
 from kubesim.serve.course_server.outcomes import OutcomeWorkers, neighbours_of
 from kubesim.serve.course_server.problems import problems_in
 from kubesim.serve.courses.step_files import step_consent
+from kubesim.serve.disk_cache import installation
 
 FIRST_STEP = "lesson/desired-and-actual-state"  # Of the home page's course. It is recorded in advance.
 LESSON_FILE = re.compile(r"(?:lesson|film|details|manifests)-([\w-]+)\.(?:json|html)")
-DRILL_FILE = re.compile(r"drill-([\w-]+)\.json")
+DRILL_FILE = re.compile(r"drill-([\w-]+)(?:\.(\d\d?))?\.json")  # With the number of a level.
 EXPERIMENT_FILE = re.compile(r"experiment-([\w-]+)\.json")
 OUTCOME_FILE = re.compile(r"outcome-([\w-]+)\.([\d-]+)\.json")
 
@@ -40,7 +42,8 @@ class PageFiles:
 
     def __init__(self, pool: Executor, catalog: Catalog = LIBRARY) -> None:
         self.catalog = catalog  # The last valid one, so that open pages keep working during an edit.
-        self._pool = pool
+        installation()  # Before kubesim's files can change.
+        self._built_in = BuiltInFiles(pool)
         self._runs = ExperimentRecordings(pool)
         self._lessons = LessonRecordings(pool)
         if catalog.directory is None:
@@ -88,7 +91,9 @@ class PageFiles:
     def get(self, name: str) -> bytes | None:
         """The content of a file; None if there is no such file. Raises ScenarioError if its run fails."""
         if name == HOME_FILE:
-            return self._home_round
+            return self._built_in.get(name, home_round)
+        if name == RULES_FILE:
+            return self._built_in.get(name, rules_file)
         if name.startswith("runs/"):
             return self._runs.get(self.catalog, name)
         if name.startswith("manual/"):
@@ -96,12 +101,21 @@ class PageFiles:
         if (found := LESSON_FILE.fullmatch(name)) and f"lesson/{found[1]}" in self.catalog.files():
             return self._lessons.latest(self.catalog, f"lesson/{found[1]}").result().files.get(name)
         if (found := DRILL_FILE.fullmatch(name)) and f"drill/{found[1]}" in self.catalog.files():
-            return self._lessons.latest(self.catalog, f"drill/{found[1]}").result().files[name]
+            return self._drill(name, f"drill/{found[1]}", found[2])
         if (found := EXPERIMENT_FILE.fullmatch(name)) and f"experiment/{found[1]}" in self.catalog.files():
             return self._experiment(found[1])
         if (found := OUTCOME_FILE.fullmatch(name)) and f"experiment/{found[1]}" in self.catalog.files():
             return self._outcome(found[1], found[2])
         return self._pages.get(name)
+
+    def _drill(self, name: str, step: str, level: str | None) -> bytes | None:
+        """A built-in drill is sent level by level. A teacher's is complete, as `problems` has run all its rounds."""
+        if step in self.catalog.own():
+            return self._lessons.latest(self.catalog, step).result().files.get(name)
+        file = self.catalog.file_of(step)
+        if level is None:
+            return self._built_in.get(name, partial(drill_outline, file))
+        return self._built_in.get(name, partial(level_data, file, int(level) - 1))
 
     def _experiment(self, name: str) -> bytes:
         """The data of its page, with the outcomes that are known so far."""
@@ -116,10 +130,6 @@ class PageFiles:
         pending = None if key in known else self._outcomes.request(every[key])
         self._outcomes.prepare([every[each] for each in neighbours_of(key, every) if each not in known])
         return msgspec.json.encode(pending.result() if pending else known[key])
-
-    @cached_property
-    def _home_round(self) -> bytes:
-        return self._pool.submit(home_round).result()
 
     @cached_property
     def _manual(self) -> LocalManual:

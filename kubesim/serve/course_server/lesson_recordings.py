@@ -1,18 +1,24 @@
-"""The recordings of lessons and drills. Another process creates each when it is first requested, and after an edit."""
+"""The recordings of lessons and of a teacher's drills. Another process creates those that are not in the cache."""
 
 from __future__ import annotations
 
 from concurrent.futures import Executor, Future
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from threading import Lock
 from typing import NamedTuple
 
+from kubesim.api.consent import Consent
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.site.artifacts import inspect_recording
 from kubesim.serve.browser.site.drills import drill_data, drill_file
-from kubesim.serve.browser.site.pages import lesson_files, record_lesson, run_lesson
-from kubesim.serve.courses.step_files import current_version, step_consent
+from kubesim.serve.browser.site.pages import film_page, lesson_files, record_lesson, run_lesson
+from kubesim.serve.course_server.built_in_files import load_or_submit
+from kubesim.serve.course_server.step_inputs import Inputs, WatchedRun, inputs_of
+from kubesim.serve.courses.step_files import step_consent
+from kubesim.serve.disk_cache import CacheEntry
 from kubesim.serve.pinned_packages import Files
 
 
@@ -26,7 +32,7 @@ class Recording(NamedTuple):
 class Entry(NamedTuple):
     """The recording of one version of a lesson."""
 
-    version: str
+    inputs: Inputs  # Empty for a built-in one.
     recording: Future[Recording]
 
 
@@ -41,10 +47,13 @@ class LessonRecordings:
     def current(self, catalog: Catalog, step: str) -> Future[Recording]:
         """The recording of the lesson's files as they are now. Raises ScenarioError if they are invalid."""
         key = (step, catalog.file_of(step))
-        version = current_version(catalog, step)
+        inputs = _current_inputs(catalog, step)  # This checks the consent, so it must precede the cache.
         with self._lock:
-            if key not in self._entries or self._entries[key].version != version:
-                self._entries[key] = Entry(version, self._pool.submit(record, catalog, step))
+            if key not in self._entries or self._entries[key].inputs != inputs:
+                template = film_page("", None)  # It is the only file of web/page that a recording contains.
+                cached = CacheEntry("lesson", Recording, step, inputs, template)
+                compute = partial(record, catalog, step, inputs, cached)
+                self._entries[key] = Entry(inputs, load_or_submit(self._pool, cached, compute))
             return self._entries[key].recording
 
     def latest(self, catalog: Catalog, step: str) -> Future[Recording]:
@@ -59,19 +68,32 @@ class LessonRecordings:
             self._entries = {key: entry for key, entry in self._entries.items() if key in existing}
 
 
-def record(catalog: Catalog, step: str) -> Recording:
-    """Runs a lesson or a drill in a worker. Raises ScenarioError if a run fails."""
+def record(catalog: Catalog, step: str, inputs: Inputs, cached: CacheEntry[Recording]) -> Recording:
+    """Runs a lesson or a drill in a worker, and stores it if `inputs` are complete. Raises ScenarioError."""
+    file = catalog.file_of(step)
+    if step not in catalog.own():
+        recording = Recording(lesson_files(step.removeprefix("lesson/"), record_lesson(file), catalog))
+        cached.store(recording)
+        return recording
+    run = WatchedRun(file, step_consent(catalog, step))
     if step.startswith("drill/"):
-        loaded = load_scenario(catalog.file_of(step), consent=step_consent(catalog, step))
-        return Recording({drill_file(step.removeprefix("drill/")): drill_data(loaded)})
-    if step in catalog.own():
-        return _record_with_warnings(catalog, step)
-    return Recording(lesson_files(step.removeprefix("lesson/"), record_lesson(catalog.file_of(step)), catalog))
+        data = drill_data(load_scenario(file, consent=run.consent))
+        recording = Recording({drill_file(step.removeprefix("drill/")): data})
+    else:
+        recording = _record_with_warnings(catalog, step, run.consent)
+    with suppress(ScenarioError):  # A file may have changed since the request.
+        if run.depends_only_on(inputs) and _current_inputs(catalog, step) == inputs:
+            cached.store(recording)
+    return recording
 
 
-def _record_with_warnings(catalog: Catalog, step: str) -> Recording:
+def _current_inputs(catalog: Catalog, step: str) -> Inputs:
+    return inputs_of(catalog.file_of(step), step_consent(catalog, step)) if step in catalog.own() else {}
+
+
+def _record_with_warnings(catalog: Catalog, step: str, consent: Consent) -> Recording:
     warnings: list[str] = []
-    loaded = load_scenario(catalog.file_of(step), consent=step_consent(catalog, step)._replace(warn=warnings.append))
+    loaded = load_scenario(catalog.file_of(step), consent=consent._replace(warn=warnings.append))
     try:
         recording = run_lesson(loaded)
     except ScenarioError:

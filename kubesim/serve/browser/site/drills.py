@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.lessons.scenario import Loaded, load_scenario
+from kubesim.lessons.course.headers import level_titles, title_in
+from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.goal import goal_of
 from kubesim.lessons.scenario.levels import Level
 from kubesim.lessons.scenario.library import drills
@@ -26,6 +29,21 @@ def drill_data(loaded: Loaded) -> bytes:
     spec = loaded.scenario.spec
     levels = [_level_data(*each) for each in zip(spec.levels, run_all_rounds(loaded), strict=True)]
     return msgspec.json.encode({"title": spec.title, "levels": levels})
+
+
+def drill_outline(path: Path) -> bytes:
+    """Like `drill_data`, with only the title of each level. The page then requests the levels that it needs."""
+    return msgspec.json.encode({"title": title_in(path), "levels": [{"title": each} for each in level_titles(path)]})
+
+
+def level_data(path: Path, index: int) -> bytes:
+    """Runs the rounds of one level of a built-in drill. Raises ScenarioError if it has no such level."""
+    loaded = load_scenario(path)
+    levels = loaded.scenario.spec.levels
+    if index not in range(len(levels)):
+        raise ScenarioError(f"the drill has no level {index + 1}")
+    runs = [run_round(loaded, index, field, values) for field, values in levels[index].runs()]
+    return msgspec.json.encode(_level_data(levels[index], runs))
 
 
 def home_round() -> bytes:

@@ -49,9 +49,11 @@ from kubesim.serve.browser.site.experiments import page_data, review_outcomes
 from kubesim.serve.browser.site.manual import build_manual, check_replaceable
 from kubesim.serve.browser.site.notices import license_notices
 from kubesim.serve.browser.site.pages import (
+    RULES_FILE,
     index_page,
     lesson_files,
     page_files,
+    rules_file,
 )
 from kubesim.serve.browser.site.previews import PREVIEWED, SANDBOX
 from kubesim.serve.browser.site.published_runs import RUNS_MAX, publish_runs
@@ -192,7 +194,7 @@ def experiment_files(step: PublishedStep, progress: Progress, warn: Warn, runs_m
 def site_files(catalog: Catalog, large: LargeFiles, steps: StepFiles, cdn: str) -> Files:
     """Every file by its path. index.html is the last, so that it never names files that are not written yet."""
     packages = {name: npm_package(name) for name in NPM}
-    page = page_files(catalog) | terminal_files() | steps.offline
+    page = page_files(catalog) | {RULES_FILE: rules_file()} | terminal_files() | steps.offline
     page |= {f"others/{name}": packages[package][path] for name, (package, path) in OTHERS.items()}
     offline = page.pop("site/offline.js")
     page |= {

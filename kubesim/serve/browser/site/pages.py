@@ -24,6 +24,7 @@ from kubesim.web.markdown import render_overview
 from kubesim.web.report import pack_data
 from kubesim.web.rule_sources import all_rule_sources
 
+RULES_FILE = "rules.json"
 STOP_FIELDS = ("name", "title", "stops", "failures")
 
 
@@ -38,12 +39,16 @@ def page_files(catalog: Catalog = LIBRARY) -> Files:
     own = [f"site/{path.name}" for path in sorted(SITE.iterdir()) if path.suffix != ".html"]
     texts = {path: compact_text_of(path) for path in (*own, *page_paths(".js"))} | {
         "film.js": bundle_modules("lesson/main.js", is_served=True),
-        "shared.html": live_page("Shared lesson", module="film.js"),
+        "shared.html": film_page("Shared lesson", None),
         "style.css": bundle_styles(),
         "workspace.css": workspace_styles(),
-        "rules.json": json.dumps(all_rule_sources()),
     }
     return {name: text.encode() for name, text in texts.items()} | list_files(catalog)
+
+
+def rules_file() -> bytes:
+    """The source code of all rules. It is slow to create, and a page requests it only when a reader opens a rule."""
+    return json.dumps(all_rule_sources()).encode()
 
 
 def list_files(catalog: Catalog) -> Files:
@@ -92,10 +97,15 @@ def lesson_files(name: str, player_data: bytes, catalog: Catalog = LIBRARY) -> F
     manifests = f"manifests-{name}.json"
     return {
         f"lesson-{name}.json": json.dumps({"title": title, "stops": stops, "questions": questions}).encode(),
-        f"film-{name}.html": live_page(title, module="film.js", data=first).encode(),
+        f"film-{name}.html": film_page(title, first).encode(),
         first["detailsAddress"]: msgspec.json.encode(data | {"stops": [], "manifests": manifests}),
         manifests: msgspec.json.encode(manifests_of(data["changes"])),
     }
+
+
+def film_page(title: str, data: Object | None) -> str:
+    """The HTML page that shows the stops of a lesson."""
+    return live_page(title, module="film.js", data=data)
 
 
 def has_stops(path: Path) -> bool:

@@ -1,7 +1,7 @@
 // @ts-check
 // The page of a drill, in which the student makes a component's decisions, level by level. It needs no Python.
 
-/** @import { Drill, SavedRound } from "./drill_level.js" */
+/** @import { Drill, Level, SavedRound } from "./drill_level.js" */
 
 import { Stage } from "../lesson/lesson_stage.js";
 import { $, make, mark } from "../shared/dom.js";
@@ -22,15 +22,38 @@ const isEmbedded = link.embed !== null; // An embed stores nothing, and does not
 
 export async function showDrillPage() {
   if (LOCAL) tell("Recording the drill …", Number.NaN);
-  const loading = fetched(`drill-${encodeURIComponent(link.name)}.json`).catch(() => {
+  const loading = loadDrill().catch(() => {
     throw new Error(`the drill "${link.name}" is not on this site, or there is no network. See the library.`);
   });
   const styles = ["drill.css", "drill_rows.css"].map(loadStyle);
-  const [drill, library] = await Promise.all([loading, import("./library.js"), ...styles]);
+  const [{ drill, level }, library] = await Promise.all([loading, import("./library.js"), ...styles]);
   tell("");
   const isInCourse = !isEmbedded && library.showPosition();
   if (isInCourse) savePosition("");
-  new DrillPage(drill, isInCourse ? library.leadOn() : library.leadOnInTopic()).openLinkedLevel();
+  new DrillPage(drill, level, isInCourse ? library.leadOn() : library.leadOnInTopic());
+}
+
+const drillFile = (level = "") => `drill-${encodeURIComponent(link.name)}${level}.json`;
+
+/** The drill, and the level of the URL or else the first one that is not complete. */
+async function loadDrill() {
+  /** @type {Drill} */ const drill = await fetched(drillFile());
+  const linked = Number(new URLSearchParams(location.search).get("level")) - 1;
+  const passed = passedLevels();
+  const firstOpen = drill.levels.findIndex(({ title }) => !passed.includes(title));
+  return { drill, level: await loadLevel(drill, drill.levels[linked] ? linked : Math.max(0, firstOpen)) };
+}
+
+/** A local server runs a level only when it is requested. @param {Drill} drill @param {number} index */
+async function loadLevel({ levels }, index) {
+  if (!("rounds" in levels[index])) Object.assign(levels[index], await fetched(drillFile(`.${index + 1}`)));
+  return /** @type {Level} */ (levels[index]);
+}
+
+/** The titles of the levels that are stored as complete. */
+function passedLevels() {
+  const results = isEmbedded ? {} : resultsOf(link.step);
+  return Object.keys(results).filter((each) => results[each] === PASSED);
 }
 
 const streakName = (/** @type {string} */ title) => `streak ${link.step} ${title}`;
@@ -46,6 +69,7 @@ class DrillPage {
   #onward;
   #stage;
   #attempt;
+  /** @type {object | undefined} The selected level, until it is loaded. */ #awaited;
   /** @type {Set<string>} The titles of the completed levels. */ #passed = new Set();
   #parts = {
     levels: make("ol", { class: "levels", "aria-label": "Levels" }),
@@ -56,8 +80,8 @@ class DrillPage {
     buttons: make("p", { class: "buttons" }),
   };
 
-  /** @param {Drill} drill @param {Action} onward Leads to the next step. */
-  constructor(drill, onward) {
+  /** @param {Drill} drill @param {Level} level @param {Action} onward Leads to the next step. */
+  constructor(drill, level, onward) {
     this.#drill = drill;
     this.#onward = onward;
     if (!isEmbedded)
@@ -66,7 +90,7 @@ class DrillPage {
         drill.levels.map(({ title }) => title),
       );
     this.#readPassed();
-    this.#attempt = this.#newAttempt(0);
+    this.#attempt = this.#newAttempt(level);
     const { levels, task, rows, reply, streak, buttons } = this.#parts;
     const brief = make("section", { class: "brief" }, make("h1", {}, drill.title), levels, task);
     const figure = make("svg", { id: "figure", role: "group" });
@@ -86,15 +110,14 @@ class DrillPage {
     $("page").hidden = false;
     this.#stage = new Stage({ figures: TURN_FIGURES, select: (key) => this.#select(key), onTime: () => {} });
     moveWithArrows(figure);
+    this.#openLinkedRound(level);
   }
 
-  /** Opens the level and the round of the URL, or else the first level that is not complete. */
-  openLinkedLevel() {
-    const query = new URLSearchParams(location.search);
-    const linked = Number(query.get("level")) - 1;
-    const round = Math.floor(Number(query.get("round")));
+  /** Opens the level, and the round of the URL if it has one. @param {Level} level */
+  #openLinkedRound(level) {
+    const round = Math.floor(Number(new URLSearchParams(location.search).get("round")));
     const first = round >= 1 && Number.isFinite(round) ? round - 1 : undefined;
-    this.#openLevel(this.#drill.levels[linked] ? linked : Math.max(0, this.#firstOpenLevel), first);
+    this.#openLevel(level, first);
     if (first !== undefined) this.#openRound();
   }
 
@@ -106,9 +129,8 @@ class DrillPage {
     return this.#drill.levels.findIndex(({ title }) => !this.#passed.has(title));
   }
 
-  /** @param {number} index @param {number} [firstRound] */
-  #newAttempt(index, firstRound) {
-    const level = this.#drill.levels[index];
+  /** @param {Level} level @param {number} [firstRound] */
+  #newAttempt(level, firstRound) {
     const attempt = new LevelAttempt(level, () => this.#update(), firstRound);
     attempt.isComplete = this.#passed.has(level.title);
     const saved = isEmbedded || attempt.isComplete ? undefined : loadStreak(level.title);
@@ -116,14 +138,36 @@ class DrillPage {
     return attempt;
   }
 
-  /** @param {number} index @param {number} [firstRound] */
-  #openLevel(index, firstRound) {
-    this.#attempt = this.#newAttempt(index, firstRound);
+  /** @param {Level} level @param {number} [firstRound] */
+  #openLevel(level, firstRound) {
+    this.#attempt = this.#newAttempt(level, firstRound);
     this.#update();
     this.#showTask();
   }
 
+  /** Opens a level as soon as it is loaded, unless the student has selected another one by then. */
+  async #selectLevel(/** @type {number} */ index) {
+    const level = this.#drill.levels[index];
+    if (this.#awaited) tell("");
+    this.#awaited = undefined;
+    if ("rounds" in level) return this.#openLevel(level);
+    this.#awaited = level;
+    tell("Recording the level …", Number.NaN);
+    const isLoaded = await loadLevel(this.#drill, index).catch(() => false);
+    if (this.#awaited !== level) return;
+    if (isLoaded) await this.#selectLevel(index);
+    else tell("This level cannot be loaded. Check that kubesim course open is running, and select it again.");
+  }
+
+  /** Loads the other levels while the student plays, beginning with the next one. A failure matters only later. */
+  async #loadOtherLevels() {
+    const { length } = this.#drill.levels;
+    const first = this.#levelIndex;
+    for (let step = 1; step < length; step++) await loadLevel(this.#drill, (first + step) % length).catch(() => {});
+  }
+
   #openRound() {
+    if (this.#attempt.isIntroduction) this.#loadOtherLevels();
     this.#attempt.openRound();
     this.#showTask();
   }
@@ -206,8 +250,7 @@ class DrillPage {
 
   /** Another tab may have completed a level. */
   #readPassed() {
-    const results = isEmbedded ? {} : resultsOf(link.step);
-    for (const title of Object.keys(results).filter((each) => results[each] === PASSED)) this.#passed.add(title);
+    for (const title of passedLevels()) this.#passed.add(title);
   }
 
   #drawLevels() {
@@ -217,7 +260,7 @@ class DrillPage {
         type: "button",
         "aria-current": index === this.#levelIndex && "step",
         "aria-label": `Level ${index + 1}: ${title}${isPassed ? " (complete)" : ""}`,
-        onclick: () => this.#openLevel(index),
+        onclick: () => this.#selectLevel(index),
       };
       const words = [`${index + 1}.`, make("span", {}, title)];
       return make("li", {}, make("button", attributes, mark(isPassed ? "met" : "open"), ...words));
@@ -260,6 +303,6 @@ class DrillPage {
     const next = isLast ? this.#firstOpenLevel : this.#levelIndex + 1;
     return next < 0
       ? this.#onward
-      : { label: isLast ? `Level ${next + 1}` : "Next level", action: () => this.#openLevel(next) };
+      : { label: isLast ? `Level ${next + 1}` : "Next level", action: () => this.#selectLevel(next) };
   }
 }
