@@ -70,7 +70,7 @@ def needs_pod_details(container: Container) -> bool:
 def log_tail(inside: RunningContainer) -> tuple[str, ...]:
     """The last lines that the program wrote, after kubesim's last notice; nothing if the log is slow to compute."""
     log = inside.log(inside.bare)
-    text = b"".join(entry.data for entry in log.entries[-2 * TAIL_LINES :]).decode(errors="replace")
+    text = b"".join(entry.data for entry in log.entries.tail(2 * TAIL_LINES)).decode(errors="replace")
     for secret in _secret_values(inside.container):  # Recordings contain decisions, but no Secrets.
         text = text.replace(secret, "***")
     lines = [line.rstrip()[:LINE_LENGTH_MAX] for line in text.split("\n") if line.strip()]

@@ -11,10 +11,10 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from typing import NamedTuple
 
 from kubesim.api.session import STDOUT
 from kubesim.containers.behaviour import LogLine
+from kubesim.containers.log_file import Entry, LogFile
 from kubesim.containers.program import PREEMPT, Interrupted, Program, Read, Sleep, Write
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.clock import date_of
@@ -30,19 +30,11 @@ ENTRY_BYTES_MAX = 16 << 10  # containerd also splits a longer line that arrives 
 Source = Iterator[tuple[int, int, bytes]]
 
 
-class Entry(NamedTuple):
-    """A complete or partial line, and when it was written, in Unix nanoseconds."""
-
-    time_ns: int
-    stream: int
-    data: bytes
-
-
 class ContainerLog:
     """The log of one container instance, which started at `started_unix_ns`."""
 
     def __init__(self, source: Source, started_unix_ns: int) -> None:
-        self.entries: list[Entry] = []
+        self.entries = LogFile()
         self.dropped = 0  # The number of lines lost to log rotation.
         self.listeners: dict[Callable[[], None], None] = {}  # Followers, notified of appended output.
         self.requested_ns = started_unix_ns  # The latest time up to which it was read.
@@ -51,7 +43,6 @@ class ContainerLog:
         self._added_once: deque[bytes] = deque(maxlen=PENDING_MAX)
         self._source = source
         self._started_ns = started_unix_ns
-        self._size = 0
         self._ahead: tuple[int, int, bytes] | None = None
 
     def read_to(self, unix_ns: int) -> None:
@@ -107,17 +98,14 @@ class ContainerLog:
         return self._ahead
 
     def _add(self, entry: Entry) -> None:
-        last = self.entries[-1] if self.entries else None
-        is_open = last is not None and not last.data.endswith(b"\n") and len(last.data) < ENTRY_BYTES_MAX
-        if last is not None and is_open and last.stream == entry.stream:
-            self.entries[-1] = Entry(last.time_ns, last.stream, last.data + entry.data)
-        else:
-            if self._size + len(entry.data) > FILE_BYTES_MAX:
-                self.dropped += len(self.entries)
-                self.entries = []
-                self._size = 0
-            self.entries.append(entry)
-        self._size += len(entry.data)
+        last = self.entries.unfinished_line()
+        if last is not None and len(last.data) < ENTRY_BYTES_MAX and last.stream == entry.stream:
+            self.entries.extend_last(entry.data)
+            return
+        if self.entries.size_bytes + len(entry.data) > FILE_BYTES_MAX:
+            self.dropped += len(self.entries)
+            self.entries = LogFile()
+        self.entries.append(entry)
 
 
 def program_output(program: Program) -> Source:

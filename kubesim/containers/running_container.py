@@ -11,7 +11,7 @@ from hashlib import sha256
 from typing import TYPE_CHECKING, Protocol
 
 from kubesim.api.traffic import TCP
-from kubesim.containers.bind_addresses import binds_to_loopback, is_loopback
+from kubesim.containers.bind_addresses import is_loopback
 from kubesim.containers.cgroup import cgroup_files
 from kubesim.containers.container import Container
 from kubesim.containers.entrypoint import (
@@ -22,6 +22,7 @@ from kubesim.containers.entrypoint import (
 )
 from kubesim.containers.environment import ContainerEnvironment, File, Folder, ProcessInfo, expand_variables
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
+from kubesim.containers.image_pages import GO_WANTS_TLS, PLAIN, ImagePages
 from kubesim.containers.image_programs import missing_program_error
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.listening import (
@@ -30,7 +31,6 @@ from kubesim.containers.listening import (
     configures_nginx,
     declared_ports,
     listener_of,
-    listens_at,
     serves_files,
     starts_listener,
     waits_for_script,
@@ -42,22 +42,10 @@ from kubesim.containers.nginx_proxy import proxy
 from kubesim.containers.prediction import TOKEN_FOLDER
 from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, ServeBytes, ServeHttp
 from kubesim.containers.resumed_script import run_again
+from kubesim.containers.server_arguments import ServerArguments
 from kubesim.containers.server_notices import empty_log_notice, unread_files_notice
-from kubesim.containers.unknown_program import UNKNOWN, with_notice
 from kubesim.containers.visible_processes import PAUSE, process_files, processes_of
-from kubesim.containers.web_servers import (
-    Page,
-    Response,
-    Tls,
-    answer_of,
-    combined,
-    delayed,
-    file_server,
-    options_of,
-    page_in_arguments,
-    page_of_image,
-    quiet,
-)
+from kubesim.containers.web_servers import Page, Response, Tls, answer_of, combined, delayed, options_of, quiet
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock
 from kubesim.sim.clock import date_of
 
@@ -68,12 +56,7 @@ if TYPE_CHECKING:
     from kubesim.containers.shell import Interpreter
     from kubesim.containers.shell.shell import Shell
 
-HTDOCS = "/usr/local/apache2/htdocs"
-TLS_PORT = 443  # Known servers use TLS on this port, and on 8443 and similar ports.
-KUBELET_PORT = 10250
 ANY = (80, 8080)  # The default ports of a program for which only responses are configured.
-PLAIN = {"Content-Type": "text/plain; charset=utf-8"}
-GO_WANTS_TLS = HttpAnswer(400, PLAIN, b"Client sent an HTTP request to an HTTPS server.\n")
 MESSAGE_BYTES = 4096
 LOG_BYTES = 2048
 LOG_LINES = 80
@@ -147,6 +130,9 @@ class RunningContainer:
         self._main_shell: Interpreter | None = None
         self._database: ServeBytes | None = None
         self._redis: Redis | None = None
+        self._parsed_arguments: ServerArguments | None = None
+        self._image_pages = ImagePages(container, self.files)
+        self._serves_files = serves_files(container)
         self._reloads = 0
         self.awaits_server = waits_for_script(container)  # Until its script starts the server.
         self.on_server_start: Callable[[], None] = lambda: None
@@ -193,7 +179,7 @@ class RunningContainer:
         log = self.log(environment)
         data = self.files.read(spec.termination_message_path or TERMINATION_LOG) or b""
         if not data and code and spec.termination_message_policy == FALLBACK:
-            return b"".join(entry.data for entry in log.entries[-LOG_LINES:])[-LOG_BYTES:].decode(errors="replace")
+            return b"".join(entry.data for entry in log.entries.tail(LOG_LINES))[-LOG_BYTES:].decode(errors="replace")
         return data[-MESSAGE_BYTES:].decode(errors="replace")
 
     def program(
@@ -304,7 +290,7 @@ class RunningContainer:
         """The container's database server, if it runs one. The server reads its configuration only once."""
         listener = listener_of(self.container.main)
         if self._database is None and listener is not None and listener.serves in DATABASES:
-            if self.awaits_server or (serves_files(self.container) and self.environment is None):
+            if self.awaits_server or (self._serves_files and self.environment is None):
                 return None
             from kubesim.containers.redis import Redis
             from kubesim.containers.sql import SqlServer
@@ -334,7 +320,7 @@ class RunningContainer:
         told = container.behaviour.http
         page = self._own_page(listener, port) if listener is not None else None
         if told and (self.listens(port) or port in (*(each.port for each in told), *(() if spec.ports else ANY))):
-            page = page or self._unknown_page()
+            page = page or self._image_pages.unknown
         if page is None:
             return None
         count = partial(self._runtime.count_request, container)
@@ -373,12 +359,12 @@ class RunningContainer:
         except ConfigurationError:
             return None
 
-    def _asked_page(self, listener: Listener) -> tuple[Page, int] | None:
+    def _arguments(self) -> ServerArguments:
+        """They are parsed again when the environment has been replaced, or a script has started the server."""
         environment = self.environment or self.bare
-        words = [expand_variables(word.strip("\"'"), environment.variables) for word in listener.words]
-        return page_in_arguments(
-            listener.known.name if listener.known else "", words, self.files, environment.working_dir
-        )
+        if self._parsed_arguments is None or self._parsed_arguments.environment is not environment:
+            self._parsed_arguments = ServerArguments(self.container, environment, self.files, self.server_words)
+        return self._parsed_arguments
 
     def _nginx_page(self, site: Nginx, port: int) -> Page | None:
         def answer(request: HttpRequest, hostname: str) -> Response:
@@ -391,38 +377,18 @@ class RunningContainer:
 
     def _own_page(self, listener: Listener, port: int) -> Page | None:
         """The HTTP handler of a program that has no configured behaviour."""
-        if serves_files(self.container) and self.environment is None:
+        if self._serves_files and self.environment is None:
             return None
         if not self.container.main.is_own:
             self.log(self.bare)  # A script may have written its pages.
         if (site := self.working_nginx()) is not None:
             return self._nginx_page(site, port)
-        if listener.words and (asked := self._asked_page(listener)) is not None:
+        arguments = self._arguments()
+        if (asked := arguments.page) is not None:
             return asked[0] if port == asked[1] else None
-        if not (listens_at(self.container, port) or self._is_expected_at(port)):
+        if not (arguments.listens_at(port, TCP) or self._is_expected_at(port)):
             return None
-        known = listener.known or self.container.main.known
-        if known is None or known.is_base or not (known.ports or known.http):
-            return self._unknown_page()
-        if known.serves == "httpd":
-            return Page(file_server(self.files, HTDOCS, f"Apache/{known.version} (Unix)"), combined)
-        found = page_of_image(known, self.container.environment or {}, port, self._age_seconds(), self._count_response)
-        if found is not None and port % 1000 == TLS_PORT:
-            return found._replace(tls=Tls(lambda _: "", GO_WANTS_TLS))
-        is_configured = port not in known.ports or port == KUBELET_PORT or bool(listener.words)  # Maybe for TLS.
-        return found._replace(tls=self._unknown_page().tls) if found is not None and is_configured else found
-
-    def _unknown_page(self) -> Page:
-        """The handler of an unknown program. It serves HTTP and HTTPS, with a mounted certificate if there is one."""
-        spec = self.container.spec
-        mounts = spec.volume_mounts if spec is not None else ()
-
-        def certificates(_: str) -> str:
-            found = (self.files.read(f"{each.mount_path.rstrip('/')}/tls.crt") for each in mounts)
-            return next((data.decode(errors="replace") for data in found if data), "")
-
-        page = with_notice(spec.image) if spec is not None and self.container.explains_empty_log else UNKNOWN
-        return page._replace(tls=Tls(certificates))
+        return self._image_pages.page(listener, port, self._age_seconds())
 
     def listens(self, port: int, protocol: str = "TCP") -> bool:
         """Whether a port accepts connections."""
@@ -435,14 +401,14 @@ class RunningContainer:
             return False
         if self.container.behaviour.http and (port, protocol) in declared_ports(spec):
             return True
-        if serves_files(self.container) and self.environment is None:
+        if self._serves_files and self.environment is None:
             return True  # Its mounted configuration is still being loaded.
         if (site := self.working_nginx()) is not None:
             return port in site.ports and protocol == "TCP"
-        listener = listener_of(self.container.main)
-        if listener is not None and listener.words and (asked := self._asked_page(listener)) is not None:
+        arguments = self._arguments()
+        if (asked := arguments.page) is not None:
             return port == asked[1]
-        return self._is_expected_at(port) or listens_at(self.container, port, protocol)
+        return self._is_expected_at(port) or arguments.listens_at(port, protocol)
 
     def opened_ports(self) -> set[int]:
         """The TCP ports that simulated programs have opened."""
@@ -465,9 +431,7 @@ class RunningContainer:
             return False
         if listener.serves == "redis" and self._start_database() and self._redis is not None:
             return self._redis.binds_to_loopback
-        variables = (self.environment or self.bare).variables
-        words = self.server_words or [expand_variables(word, variables) for word in listener.words]
-        return bool(words) and binds_to_loopback(listener.known.name if listener.known else "", words, port)
+        return self._arguments().binds_to_loopback(port)
 
     @property
     def is_starting(self) -> bool:
@@ -475,7 +439,7 @@ class RunningContainer:
         container = self.container
         if self._clock.now_ns() > container.started_ns or container.spec is None:
             return False
-        if self.environment is None and serves_files(container) and not container.is_assumed_healthy:
+        if self.environment is None and self._serves_files and not container.is_assumed_healthy:
             return True
         return (container.is_live and self.awaits_server) or configures_nginx(container.main, container.spec)
 
@@ -489,6 +453,7 @@ class RunningContainer:
         if self.awaits_server and starts_listener(self.container.main, words, is_last=is_last):
             self.awaits_server = False
             self.server_words = words
+            self._parsed_arguments = None
             self.ends_with_server = is_last
             self._nginx = None  # The script may have written the configuration.
             self.on_server_start()
@@ -500,10 +465,6 @@ class RunningContainer:
         """Whether the program has finished starting and listens."""
         container = self.container
         return self._age_seconds() >= container.behaviour.ready_after_seconds
-
-    def _count_response(self) -> int:
-        self.container.http_responses += 1
-        return self.container.http_responses
 
     def _age_seconds(self) -> float:
         return (self._clock.now_ns() - self.container.started_ns) / NANOSECONDS_PER_SECOND

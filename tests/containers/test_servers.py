@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from kubesim.api.resources import EVENTS, PODS
 from kubesim.api.session import ERROR, STDIN, session_pair
+from kubesim.containers import image_pages, server_arguments
 from kubesim.containers.bind_addresses import binds_to_loopback
 from tests.containers.conftest import Pods
 
@@ -221,3 +223,29 @@ async def test_a_proxy_in_an_image_resolves_names_in_its_own_namespace(pods: Pod
         await pods.cluster.run_for(20)
     await pods.run("client", "busybox", "sleep", "1h")
     assert (await pods.sh("client", "wget -qO- frontend.shop")).strip() == '{"message":"Hello"}'
+
+
+async def test_repeated_probes_do_not_resolve_the_page_again(pods: Pods, monkeypatch: pytest.MonkeyPatch) -> None:
+    calls = Mock()
+    functions = {
+        server_arguments: ["binds_to_loopback", "listens_at", "page_in_arguments"],
+        image_pages: ["page_of_image"],
+    }
+    for module, names in functions.items():
+        for name in names:
+            calls.attach_mock(Mock(wraps=getattr(module, name)), name)
+            monkeypatch.setattr(module, name, getattr(calls, name))
+    await pods.run("web", "traefik/whoami", args=["--port=80"], readinessProbe={**HTTP_PROBE, "periodSeconds": 1})
+    assert len({call[0] for call in calls.mock_calls}) == 4
+    calls.reset_mock()
+    await pods.cluster.run_for(10)
+    assert is_ready(pods, "web")
+    assert calls.mock_calls == []
+
+
+async def test_a_page_that_depends_on_the_age_of_its_container_changes_between_probes(pods: Pods) -> None:
+    probe = {"httpGet": {"path": "/healthz", "port": 8080}, "periodSeconds": 1}
+    await pods.run("web", "registry.k8s.io/liveness", "/server", seconds=5, readinessProbe=probe)
+    assert is_ready(pods, "web")
+    await pods.cluster.run_for(15)
+    assert not is_ready(pods, "web")
