@@ -10,10 +10,10 @@ import asyncio
 import threading
 import time as wall
 from collections.abc import Callable
-from heapq import heappop, heappush
+from heapq import heapify, heappop, heappush
 from typing import Any
 
-from kubesim.sim.loop import WAIT_SECONDS_MAX
+from kubesim.sim.loop import CANCELLED_TIMERS_MAX, WAIT_SECONDS_MAX
 from kubesim.sim.tasks import settle
 
 
@@ -52,6 +52,7 @@ class WallTimers:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._heap: list[tuple[float, int, WallTimer]] = []
+        self._heap_size_max = CANCELLED_TIMERS_MAX
         self._serial = 0
         self._changed = threading.Condition()
         self._stopped = False
@@ -61,6 +62,8 @@ class WallTimers:
         """Calls back at a moment of `wall_time`."""
         timer = WallTimer(when, callback, arguments)
         with self._changed:
+            if len(self._heap) >= self._heap_size_max:
+                self._drop_cancelled()
             self._serial += 1
             heappush(self._heap, (when, self._serial, timer))
             if self._thread is None and not self._stopped:
@@ -91,6 +94,12 @@ class WallTimers:
             self._changed.notify()
         if self._thread is not None:
             self._thread.join()
+
+    def _drop_cancelled(self) -> None:
+        """Most timeouts are cancelled long before they are due, and each refers to its connection or task."""
+        self._heap = [each for each in self._heap if not each[2].cancelled()]
+        heapify(self._heap)
+        self._heap_size_max = 2 * len(self._heap) + CANCELLED_TIMERS_MAX
 
     def _run(self) -> None:
         while True:

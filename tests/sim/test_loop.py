@@ -6,6 +6,7 @@ import asyncio
 import sys
 import threading
 import time as wall
+import weakref
 
 import pytest
 
@@ -287,6 +288,23 @@ async def test_a_sleep_for_a_rounding_error_advances_time() -> None:
 def test_a_slow_thread_is_not_a_deadlock(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kubesim.sim.loop.ANSWER_SECONDS_MAX", 0.001)
     run(lambda: asyncio.to_thread(wall_sleep, 0.05))
+
+
+def test_cancelled_wall_timers_release_their_arguments_before_they_are_due() -> None:
+    async def main() -> None:
+        timers = WallTimers(asyncio.get_running_loop())
+        connections = weakref.WeakSet[threading.Event]()
+        try:
+            for number in range(1000):
+                connections.add(connection := threading.Event())
+                timer = timers.call_later(3600 + number, print, connection)
+                if number >= 10:
+                    timer.cancel()
+            assert 10 <= len(connections) < 200
+        finally:
+            timers.stop()
+
+    asyncio.run(main())
 
 
 def test_a_distant_wall_timer_does_not_stop_the_others() -> None:
