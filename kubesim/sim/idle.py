@@ -38,8 +38,9 @@ Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): u
 class PeriodicTimer(FastTimerHandle):
     """The next run of a job that repeats every `period_ns`, and has no effect unless something else has changed."""
 
-    __slots__ = ("is_idle", "on_skip", "period_ns", "set_ns", "subject", "was_moved")
+    __slots__ = ("due_ns", "is_idle", "on_skip", "period_ns", "set_ns", "subject", "was_moved")
 
+    due_ns: Callable[[], int | None] | None  # Set for a job that checks a deadline; see `SimLoop.call_deadline_check`.
     is_idle: Callable[[], bool] | None
     on_skip: Callable[[int], object] | None
     period_ns: int
@@ -150,9 +151,18 @@ class IdleTime:
         for when_ns, _, handle in timers:
             if due_ns is not None and due_ns < enough_ns:
                 break
-            if (due_ns is None or when_ns < due_ns) and isinstance(handle, PeriodicTimer) and not self._is_idle(handle):
-                due_ns = when_ns
+            if (due_ns is None or when_ns < due_ns) and isinstance(handle, PeriodicTimer):
+                work_ns = self._first_effective_run_ns(when_ns, handle)
+                if work_ns is not None and (due_ns is None or work_ns < due_ns):
+                    due_ns = work_ns
         return due_ns
+
+    def _first_effective_run_ns(self, when_ns: int, timer: PeriodicTimer) -> int | None:
+        """The first run of a job, from `when_ns` on, that has an effect even if nothing else changes."""
+        if timer.due_ns is None:
+            return None if self._is_idle(timer) else when_ns
+        deadline_ns = timer.due_ns()
+        return None if deadline_ns is None else first_run_ns(when_ns, timer.period_ns, deadline_ns)
 
     def _is_idle(self, timer: PeriodicTimer) -> bool:
         return timer.set_ns > self.last_activity_ns if timer.is_idle is None else timer.is_idle()
@@ -168,6 +178,11 @@ def _register(functions: dict[object, Function], function: Function) -> Callable
     return withdraw
 
 
+def first_run_ns(when_ns: int, period_ns: int, earliest_ns: int) -> int:
+    """The first run from `earliest_ns` on, of a job whose next run is at `when_ns`."""
+    return max(when_ns, earliest_ns + (when_ns - earliest_ns) % period_ns)
+
+
 def moved_timers(timers: Sequence[Timer], end_ns: int, serial: int) -> list[tuple[int, int, PeriodicTimer]]:
     """The timers before `end_ns`, each moved by whole periods to its first run from then on.
 
@@ -178,8 +193,7 @@ def moved_timers(timers: Sequence[Timer], end_ns: int, serial: int) -> list[tupl
     for when_ns, old_serial, handle in timers:
         if when_ns < end_ns:
             assert isinstance(handle, PeriodicTimer), "a skip ends before the next ordinary timer"
-            skipped_ns = -((when_ns - end_ns) // handle.period_ns) * handle.period_ns
-            moved.append((when_ns + skipped_ns - handle.period_ns, old_serial, handle))
+            moved.append((first_run_ns(when_ns, handle.period_ns, end_ns) - handle.period_ns, old_serial, handle))
     moved.sort()
     return [(set_ns + handle.period_ns, number, handle) for number, (set_ns, _, handle) in enumerate(moved, serial + 1)]
 

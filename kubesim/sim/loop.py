@@ -190,6 +190,7 @@ class SimLoop(EventLoop):
         `str(subject)` names the job while it prevents skips.
         """
         handle = PeriodicTimer(when_ns / NANOSECONDS_PER_SECOND, callback, args, self, None)
+        handle.due_ns = None
         handle.is_idle = is_idle
         handle.period_ns = period_ns
         handle.set_ns = self.now_ns
@@ -199,6 +200,14 @@ class SimLoop(EventLoop):
         self._serial += 1
         heappush(self._timers, (when_ns, self._serial, handle))
         return handle
+
+    def call_deadline_check(
+        self, when_ns: int, period_ns: int, callback: Callable[[], object], due_ns: Callable[[], int | None]
+    ) -> asyncio.TimerHandle:
+        """Like `call_periodic`, for a job whose runs have no effect before `due_ns()`, or at all if that is None."""
+        timer = self.call_periodic(when_ns, period_ns, callback)
+        timer.due_ns = due_ns
+        return timer
 
     async def sleep_period(self, seconds: float, is_idle: Callable[[], bool] | None = None) -> bool:
         """Sleeps until the next run of a periodic job; see `call_periodic`. Returns whether runs were skipped."""

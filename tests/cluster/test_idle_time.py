@@ -122,6 +122,18 @@ def test_a_lesson_is_the_same_with_and_without_skipping(name, monkeypatch):
 
 
 SCRIPT = "mkdir /www; echo ok > /www/index.html; httpd -p 80 -h /www; sleep 333; rm /www/index.html; sleep 9999"
+WAITING_PODS = {
+    "no node fits": {"nodeSelector": {"disk": "ssd"}},
+    "a scheduling gate": {"schedulingGates": [{"name": "example.com/quota"}]},
+    "a missing PVC": {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]},
+}
+
+
+def waiting_pod(name, reason):
+    spec = {"containers": [{"name": "web", "image": "nginx"}], **WAITING_PODS[reason]}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+
+
 WORKLOADS = {
     "probes": deployment("probes", 3, ["readinessProbe", "livenessProbe"]),
     "rare probes": deployment("rare", 2, ["livenessProbe"], period=97),
@@ -134,6 +146,8 @@ WORKLOADS = {
     "quota": "create quota limits --hard=pods=20",
     "service": "create service clusterip probes --tcp=80",
     "missing image": "run broken --image=nginx:nope",
+    "pending": waiting_pod("pending", "no node fits"),
+    "gated": waiting_pod("gated", "a scheduling gate"),
 }
 TARGETS = [
     "node-1",
@@ -293,6 +307,27 @@ def test_an_autoscaler_keeps_its_windows_across_a_skip(behavior):
     assert any(b"New size: 4" in value for _, _, value in writes)
     assert any(b"New size: 1" in value for _, _, value in writes)
     assert skipped > 300
+
+
+@pytest.mark.parametrize(
+    ("reasons", "skipped_min"),
+    [
+        (["no node fits"], 1300),
+        (["a scheduling gate"], 1700),
+        (["a missing PVC"], 1300),
+        (["no node fits", "a scheduling gate", "a missing PVC"], 1000),
+    ],
+)
+def test_the_time_between_the_attempts_to_schedule_a_pod_is_skipped(reasons, skipped_min):
+    async def setup(cluster):
+        for number, reason in enumerate(reasons):
+            await cluster.apply(waiting_pod(f"waiting-{number}", reason))
+            await cluster.run_for(70)
+        await cluster.run_for(1850)  # Every 30 minutes, the number of attempts is written to the Event.
+        await cluster.kubectl.run("label node node-1 disk=ssd")
+
+    _, skipped = compare_runs(setup, 10)
+    assert skipped > skipped_min
 
 
 def test_an_idle_week_is_skipped_and_ends_with_fresh_heartbeats():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -52,6 +53,23 @@ def test_a_job_that_is_not_idle_runs_every_time():
     names = run(main)
     assert names.count("busy") == 10
     assert names.count("idle") < 200
+
+
+@pytest.mark.parametrize(("deadline", "first_run"), [(1, 60), (599, 600), (600, 600), (601, 630)])
+def test_checks_are_skipped_up_to_the_first_one_that_finds_its_deadline(deadline, first_run):
+    async def main():
+        loop = asyncio.get_running_loop()
+        runs = []
+
+        def check():
+            runs.append(loop.time())
+            loop.call_deadline_check(loop.now_ns + 30 * 10**9, 30 * 10**9, check, lambda: deadline * 10**9)
+
+        check()
+        await asyncio.sleep(700)
+        return runs
+
+    assert run(main) == [0, 30, *range(first_run, 700, 30)]  # The first check ends the quiet period.
 
 
 def test_a_step_skips_but_a_set_speed_does_not():
