@@ -22,8 +22,8 @@ from kubesim.containers.known_images import stores_data
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import Setup
 from kubesim.drafts.trial import installed, send_requests
+from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import READY
-from kubesim.lessons.scenario import Line
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.phrases import join_names
 from kubesim.why import ClusterHistory, why

@@ -11,8 +11,9 @@ from tempfile import TemporaryDirectory
 from kubesim.cluster import NotReachedError
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import MANIFEST, Setup
+from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import Files, write_files
-from kubesim.lessons.scenario import Line, Loaded, ScenarioError, Verdict, load_scenario, run_scenario
+from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
 from kubesim.lessons.scenario.live_stops import LiveStops
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.schema import Traffic

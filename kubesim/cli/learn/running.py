@@ -20,9 +20,9 @@ from kubesim.cli.shared.quiz import Quiz
 from kubesim.cli.shared.timeline import Timeline
 from kubesim.cli.shared.trust import load_with_consent
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.history.narration.events import Line
 from kubesim.history.narration.traffic_outages import OutageMerger
 from kubesim.lessons.scenario import (
-    Line,
     Loaded,
     RunResult,
     ScenarioError,

@@ -14,12 +14,12 @@ import msgspec
 
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import NotReachedError
-from kubesim.history.narration.events import What
+from kubesim.history.narration.events import Line, What
 from kubesim.interop.realcluster.errors import RealClusterError, UnavailableRegistryError, UnsuitableClusterError
 from kubesim.interop.realcluster.interruption import run_uninterrupted
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.interop.realcluster.settling import Predict
-from kubesim.lessons.scenario import Line, Loaded, ScenarioError
+from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.phrases import pluralize
 from kubesim.sim import Simulation, Tasks
 

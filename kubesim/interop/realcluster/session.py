@@ -28,6 +28,7 @@ from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
 from kubesim.history.compare.recorded_run import LESSON, REPLAY
+from kubesim.history.narration.events import Line
 from kubesim.history.recording import Lines
 from kubesim.interop.realcluster import cleanup as cleaning
 from kubesim.interop.realcluster import safety
@@ -78,7 +79,7 @@ from kubesim.interop.realcluster.storage import HOST_PATH_VALUES, storage_needed
 from kubesim.interop.realcluster.wanted_images import WantedImages
 from kubesim.kubectl.remote import RemoteConnection, access_of
 from kubesim.kubectl.session import OWN_USER
-from kubesim.lessons.scenario import Line, Loaded, RunResult
+from kubesim.lessons.scenario import Loaded, RunResult
 from kubesim.lessons.scenario.expectations import allow_slack
 from kubesim.lessons.scenario.outline import Outline
 from kubesim.lessons.scenario.schema import Fault

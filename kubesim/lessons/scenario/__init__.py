@@ -7,7 +7,6 @@ from kubesim.lessons.scenario.errors import ScenarioError
 from kubesim.lessons.scenario.library import find_scenario, library
 
 if TYPE_CHECKING:
-    from kubesim.history.narration.events import Line
     from kubesim.lessons.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
     from kubesim.lessons.scenario.load import Loaded, load_scenario
     from kubesim.lessons.scenario.runner import run_scenario
@@ -19,13 +18,12 @@ else:
         "load": "Loaded load_scenario",
         "runner": "run_scenario",
         "schema": "Scenario",
-        "staged_run": "Line RunResult",
+        "staged_run": "RunResult",
     })  # fmt: skip
 
 __all__ = [
     "TrafficExpectation",
     "TrackedExpectation",
-    "Line",
     "Loaded",
     "RunResult",
     "Scenario",

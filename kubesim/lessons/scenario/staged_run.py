@@ -106,7 +106,6 @@ class Stage(Protocol):
         self, holds: Callable[[], bool], *, timeout_seconds: float, what: str, needs_heartbeats: bool = True
     ) -> None:
         """Waits until `holds()` is true. Raises NotReachedError after `timeout_seconds`."""
-        ...
 
 
 class StagedRun:

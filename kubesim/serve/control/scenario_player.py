@@ -14,8 +14,9 @@ from typing import Any
 
 from kubesim.api.errors import ConflictError
 from kubesim.cluster import NotReachedError, SimCluster
+from kubesim.history.narration.events import Line
 from kubesim.lessons.boot_addons import ADDONS_SECONDS
-from kubesim.lessons.scenario import Line, Loaded, ScenarioError
+from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.lessons.scenario.questions import Question
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.presentation.picture.layout import announce_figure

@@ -13,7 +13,7 @@ from kubesim.cli.shared.prose import wrapped
 from kubesim.cli.shared.timeline import ACTOR_COLUMN, ACTOR_WIDTH, Timeline, lay_out_line
 from kubesim.cli.test.what_if_table import print_not_running
 from kubesim.cli.visible import visible
-from kubesim.lessons.scenario import Line
+from kubesim.history.narration.events import Line
 
 ESCAPE = "\x1b"
 LONG = Line(75.0, "taint-eviction-controller", "Pod a is deleted " + "and more " * 12, "300.0 s after " + "b " * 60)

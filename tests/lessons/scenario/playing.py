@@ -11,9 +11,10 @@ from typing import Any
 import pytest
 
 from kubesim.cli.shared.timeline import Timeline
+from kubesim.history.narration.events import Line
 from kubesim.history.narration.traffic_outages import merge_outages
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import Line, RunResult, find_scenario, load_scenario
+from kubesim.lessons.scenario import RunResult, find_scenario, load_scenario
 from kubesim.lessons.scenario.commentary import OrderedCommentary
 from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.lessons.scenario.staged_run import HEARTBEAT_RUN_SECONDS_MAX

@@ -12,7 +12,8 @@ import pytest
 
 from kubesim.cluster import NotReachedError
 from kubesim.history.compare.recorded_run import read_run
-from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
+from kubesim.history.narration.events import Line
+from kubesim.lessons.scenario import RunResult, ScenarioError, load_scenario, run_scenario
 from kubesim.lessons.scenario.check import parse_check
 from kubesim.lessons.scenario.defaults import FINDING_ABOUT
 from kubesim.lessons.scenario.runner import ScenarioRun

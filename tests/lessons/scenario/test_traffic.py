@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kubesim.lessons.scenario import Line, RunResult, ScenarioError, load_scenario, run_scenario
+from kubesim.history.narration.events import Line
+from kubesim.lessons.scenario import RunResult, ScenarioError, load_scenario, run_scenario
 from kubesim.lessons.scenario.experiment.charts import chart_window
 from kubesim.lessons.scenario.experiment.schema import Experiment
 from kubesim.lessons.scenario.schema import Spec, Traffic
