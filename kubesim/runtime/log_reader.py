@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
-from itertools import count
+from itertools import chain, count, islice
 from typing import Any
 
 from kubesim.api.session import Session
-from kubesim.containers.log import ContainerLog, Entry
+from kubesim.containers.log import ContainerLog
+from kubesim.containers.log_file import Entry
 from kubesim.runtime.cri import Container, ContainerState
 from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock, next_turn
@@ -73,22 +74,22 @@ class LogReader:
         entries = log.entries
         start = max(0, len(entries) - self._tail)
         self._seen += start
-        self._seen_bytes = len(entries[start - 1].data) if start else 0
+        self._seen_bytes = len(entries.at(start - 1).data) if start else 0
 
     async def _send_new(self, log: ContainerLog, session: Session) -> None:
         entries = log.entries
         first = max(0, self._seen - log.dropped)
-        new = entries[first:]
-        if first and (rest := entries[first - 1].data[self._seen_bytes :]):
-            new.insert(0, entries[first - 1]._replace(data=rest))
+        new = entries.since(first)
+        if first and (rest := entries.at(first - 1).data[self._seen_bytes :]):
+            new = chain([entries.at(first - 1)._replace(data=rest)], new)
         self._seen = log.dropped + len(entries)
-        self._seen_bytes = len(entries[-1].data) if entries else 0
-        for start in range(0, len(new), LINES_PER_TURN):
+        self._seen_bytes = len(entries.at(len(entries) - 1).data) if entries else 0
+        for turn, batch in enumerate(iter(lambda: list(islice(new, LINES_PER_TURN)), [])):
             if self._left == 0 or session.outgoing.is_closed:
                 return
-            if start:
+            if turn:
                 await next_turn()
-            for data, stream in self._lines(new[start : start + LINES_PER_TURN]):
+            for data, stream in self._lines(batch):
                 session.send(stream, data)
             await session.outgoing.drain()
 

@@ -22,7 +22,8 @@ from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.api.session import STDERR, STDOUT
 from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.environment import LINK, File, Programs, generated_file
-from kubesim.containers.log import STEPS_PER_TURN, ContainerLog, Entry
+from kubesim.containers.log import STEPS_PER_TURN, ContainerLog
+from kubesim.containers.log_file import Entry
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
@@ -176,7 +177,7 @@ def _logs(runtime: RuntimeService, shell: Shell, words: Sequence[str]) -> Progra
         yield from shell.work.spend(SLICE_STEPS)
         shell.work.reset()  # The work is the container's, so it must not slow this session down.
     first = 0 if tail < 0 else max(0, len(log.entries) - tail)
-    for stream, entries in groupby(log.entries[first:], lambda entry: entry.stream):
+    for stream, entries in groupby(log.entries.since(first), lambda entry: entry.stream):
         yield Write(stream, b"".join(entry.data for entry in entries))
     return 0
 

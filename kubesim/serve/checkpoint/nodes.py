@@ -14,7 +14,7 @@ from kubesim.containers.container import Container, ContainerState
 from kubesim.containers.entrypoint import MainProcess, main_process
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.known_images import custom_image, known_image
-from kubesim.containers.log import Entry
+from kubesim.containers.log_file import Entry, LogFile
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Credentials, RuntimePod, Sandbox, SubPathData
 from kubesim.runtime.layers import Manifest
@@ -119,7 +119,7 @@ def load_node(runtime: ContainerRuntime, saved: SavedNode, shift_ns: int) -> Non
             if container.id in pod.logs:
                 log = runtime.running_container(container).log(ContainerEnvironment())
                 if not log.is_behind:  # Otherwise it would repeat the stored lines.
-                    log.entries[:] = pod.logs[container.id]
+                    log.entries = LogFile(pod.logs[container.id])
 
 
 def _save_pod(runtime: ContainerRuntime, pod: RuntimePod, volumes: dict[str, SavedFolder]) -> SavedPod:
@@ -137,7 +137,7 @@ def _save_pod(runtime: ContainerRuntime, pod: RuntimePod, volumes: dict[str, Sav
             layers[each.id] = save_folder(inside.files.layer)
         is_server = each.main.is_own and not each.behaviour.log
         if inside.has_log and (each.is_live or is_server):
-            logs[each.id] = tuple(inside.log(inside.bare).entries[-LOG_LINES_MAX:])
+            logs[each.id] = tuple(inside.log(inside.bare).entries.tail(LOG_LINES_MAX))
     sandboxes = tuple(map(msgspec.structs.replace, pod.sandboxes))
     return SavedPod(volumes, dict(pod.places), sandboxes, tuple(containers), layers, logs)
 
