@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 import socket
 from collections.abc import AsyncIterator
@@ -15,8 +16,10 @@ from kubesim.api.wire import Request, Response
 from kubesim.cluster import SimCluster
 from kubesim.serve.control import node_ports
 from kubesim.serve.control.node_ports import NodePorts
+from kubesim.sim.loop import CANCELLED_TIMERS_MAX
 
 HOST = "127.0.0.1"
+REQUESTS = 600
 
 
 def listen_on_a_node_port() -> socket.socket:
@@ -169,3 +172,19 @@ async def test_a_pod_that_uses_the_loopback_address_gets_a_notice(cluster: SimCl
         address = (await errors(number)).partition("use the node's address: ")[2].split()[0]
         assert "Welcome to nginx" in await cluster.kubectl(f"exec deploy/web -- curl -s {address}")
         assert "kubesim:" not in await errors(81)
+
+
+async def test_a_request_leaves_no_objects_behind(cluster: SimCluster) -> None:
+    """Its line in the access log is only text."""
+    number = free_node_port()
+    await deploy(cluster, number)
+
+    async def objects_after(requests: int) -> int:
+        for _ in range(requests):
+            await get(cluster, number)
+        gc.collect()
+        return len(gc.get_objects())
+
+    async with following(cluster):
+        before = await objects_after(CANCELLED_TIMERS_MAX)
+        assert await objects_after(REQUESTS) - before < REQUESTS
