@@ -36,7 +36,8 @@ def explain_stops(rows: Sequence[Object], stops: Sequence[Stop]) -> list[Object]
         objects: Object = {}
         for key in dict.fromkeys(texts_in(msgspec.to_builtins(stop.frames[-1].state))):
             if key in resources and (answer := why(past, resources[key], key.partition(" ")[2])):
-                objects[key] = [answer.headline, *answer.summary.reasons[:REASONS_MAX]]
+                summary = answer.summary
+                objects[key] = [summary.headline, *summary.reasons[:REASONS_MAX]]
         explained.append(objects)
     return explained
 

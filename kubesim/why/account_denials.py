@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from itertools import takewhile
 
 from msgspec.structs import replace
 
 from kubesim.api.stored import Stored
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
+from kubesim.sim import Record
 from kubesim.why.ownership import is_controlled_by
-from kubesim.why.past import History
+from kubesim.why.past import History, shared
 from kubesim.why.recent import RECENT_NS
 from kubesim.why.references.permissions import REFUSED, Denial
 from kubesim.why.references.reference import POD_SPECS, fields_at, pod_fields
@@ -29,8 +31,7 @@ def with_denial(past: History, stored: Stored, reasons: list[Statement]) -> list
         return reasons
     account = stored.name if kind == "ServiceAccount" else _account_of(stored)
     user = f"{SERVICE_ACCOUNT_PREFIX}{stored.namespace}:{account}"
-    recent = takewhile(lambda each: past.now_ns - each.time_ns < RECENT_NS, reversed(past.records))
-    record = next((each for each in recent if each.event == REFUSED and each.fields["user"] == user), None)
+    record = _recent_denials(past).get(user)
     if record is None or (denial := Denial(past, record)).decision.allowed:
         return reasons
     request = denial.request
@@ -51,6 +52,13 @@ def with_denial(past: History, stored: Stored, reasons: list[Statement]) -> list
         return reasons
     is_shared = account == "default" and any(_images(pod) != _images(stored) for pod in pods)
     return [*reasons, found[0]] if is_shared else [*found, *reasons]
+
+
+@shared
+def _recent_denials(past: History) -> Mapping[str, Record]:
+    """The latest denied request of each user."""
+    recent = list(takewhile(lambda each: past.now_ns - each.time_ns < RECENT_NS, reversed(past.records)))
+    return {each.fields["user"]: each for each in reversed(recent) if each.event == REFUSED}
 
 
 def _account_of(stored: Stored) -> str:

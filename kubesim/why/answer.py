@@ -42,12 +42,13 @@ from kubesim.why.overload import with_overload
 from kubesim.why.ownership import is_blocked
 from kubesim.why.past import History
 from kubesim.why.recent import earlier_actions
+from kubesim.why.related import pods_on
 from kubesim.why.relevance import cause_first, distinct, distinct_remedies, is_pod_failure, unreported
 from kubesim.why.remedies import with_specific_remedies
 from kubesim.why.reports import reports_first
 from kubesim.why.root_cause import RootCause
 from kubesim.why.standing import Standing, standing_of
-from kubesim.why.state import EXISTS, describe_state, pods_on
+from kubesim.why.state import EXISTS, describe_state
 from kubesim.why.statement import Statement
 from kubesim.why.summary import Summary, summarize
 from kubesim.why.upcoming import Deadline, deadlines_of, describe_evictions

@@ -24,6 +24,7 @@ from kubesim.why.changes import last_pod_loss
 from kubesim.why.checks import pending_deletion
 from kubesim.why.observations import ROOT_CAUSE, obstacles, restrictions, selected_pods
 from kubesim.why.past import History
+from kubesim.why.related import controlled_by
 from kubesim.why.relevance import is_pod_failure
 from kubesim.why.replaced_pods import has_other_cause, is_replaced
 from kubesim.why.reports import Report, reports
@@ -146,8 +147,7 @@ class BlockerSearch:
         if kind == "Service":
             found = selected_pods(self._past, owner)
         elif kind in DEPENDENT_KINDS:
-            candidates = self._past.living(DEPENDENT_KINDS[kind], naming=owner.uid)
-            found = [each for each in candidates if (controller_of(each.object) or {}).get("uid") == owner.uid]
+            found = list(controlled_by(self._past, DEPENDENT_KINDS[kind], owner.uid))
         else:
             return []
         found.sort(key=lambda each: each.object["metadata"].get("creationTimestamp") or "", reverse=True)
@@ -234,8 +234,11 @@ def autoscaler_reports(past: History, target: Stored) -> Iterator[Statement]:
 
 def autoscalers_of(past: History, target: Stored) -> Iterator[Stored]:
     """Yields the HPAs that scale an object."""
-    for autoscaler in past.living("HorizontalPodAutoscaler", naming=f'"{target.name}"'):
-        reference = autoscaler.object["spec"]["scaleTargetRef"]
-        is_target = (reference["kind"].lower(), reference["name"]) == (target.object["kind"].lower(), target.name)
-        if is_target and autoscaler.namespace == target.namespace:
+    for autoscaler in past.by_index("HorizontalPodAutoscaler", _target_name, target.name):
+        kind = autoscaler.object["spec"]["scaleTargetRef"]["kind"]
+        if kind.lower() == target.object["kind"].lower() and autoscaler.namespace == target.namespace:
             yield autoscaler
+
+
+def _target_name(autoscaler: Stored) -> list[str]:
+    return [autoscaler.object["spec"]["scaleTargetRef"]["name"]]

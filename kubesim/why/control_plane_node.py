@@ -9,7 +9,8 @@ from kubesim.history.narration.words import SEPARATE_CONTROL_PLANE
 from kubesim.why.active_faults import POWER_OFF
 from kubesim.why.outages import api_outage, broken_manifest
 from kubesim.why.past import History
-from kubesim.why.state import labels_of, pods_on
+from kubesim.why.related import pods_on
+from kubesim.why.state import labels_of
 from kubesim.why.statement import Statement
 
 

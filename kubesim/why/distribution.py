@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import takewhile
 
 from msgspec.structs import replace
@@ -16,12 +16,12 @@ from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.phrases import join_names
 from kubesim.sim import subject_name
 from kubesim.why.lost_data import loses_data_if_moved
-from kubesim.why.observations import is_selected
+from kubesim.why.observations import selected_pods
 from kubesim.why.outages import api_outage, node_outage
-from kubesim.why.ownership import WORKLOADS, is_blocked, is_controlled_by, matching_pods
-from kubesim.why.past import History
+from kubesim.why.ownership import WORKLOADS, controlled_pods_on, is_blocked, is_controlled_by, matching_pods
+from kubesim.why.past import History, shared
 from kubesim.why.references.network import backends
-from kubesim.why.state import pods_on
+from kubesim.why.related import pods_on
 from kubesim.why.statement import Statement
 
 AFFINITIES = {"nodeAffinity": "node affinity", "podAffinity": "Pod affinity", "podAntiAffinity": "Pod anti-affinity"}
@@ -127,8 +127,7 @@ def _lost_pods(past: History, workload: Stored, node: Stored, revision: int) -> 
     outage = list(takewhile(lambda each: not _is_schedulable(each.new), changes))
     if not outage:
         return False
-    earlier = past.as_of(outage[-1].revision)
-    return any(is_controlled_by(earlier, pod, workload) for pod in pods_on(earlier, node.name))
+    return bool(controlled_pods_on(past.as_of(outage[-1].revision), workload, node.name))
 
 
 def _single_node(past: History, workload: Stored, pods: list[Stored], schedulable: list[Stored]) -> Iterator[Statement]:
@@ -155,16 +154,30 @@ def unnoticed_outages(past: History, stored: Stored) -> Iterator[Statement]:
     """Reports the nodes that are down while their Pods of a workload, a Service or an Ingress still show as Ready."""
     if stored.object["kind"] not in (*WORKLOADS, "Service", "Ingress"):
         return
-    api = api_outage(past)  # `obstacles` reports it.
-    for node in past.living("Node"):
-        if (down := node_outage(past, node.name)) is None or (api is not None and api.text in down.text):
-            continue
-        pods = [pod for pod in pods_on(past, node.name) if is_active(pod.object) and is_ready(pod.object)]
-        if names := [pod.name for pod in pods if _depends_on(past, stored, pod)]:
+    for node, down in _node_outages(past):
+        pods = _needed_pods(past, stored, node.name)
+        if names := [pod.name for pod in pods if is_active(pod.object) and is_ready(pod.object)]:
             stale = f"The control plane has not noticed that yet, so it still counts {join_names(names)} as ready."
             if not is_ready(node.object):
                 stale = f"The control plane still counts {join_names(names)} as ready."
             yield replace(down, text=f"{down.text} {stale}")
+
+
+@shared
+def _node_outages(past: History) -> Sequence[tuple[Stored, Statement]]:
+    """The nodes that are down, unless the cause is an outage of the API, which `obstacles` reports."""
+    api = api_outage(past)
+    outages = ((node, node_outage(past, node.name)) for node in past.living("Node"))
+    return [(node, down) for node, down in outages if down is not None and (api is None or api.text not in down.text)]
+
+
+def _needed_pods(past: History, stored: Stored, node: str) -> Sequence[Stored]:
+    """The Pods of a workload, a Service or an Ingress that are on a node, sorted by key."""
+    if stored.object["kind"] in WORKLOADS:
+        return controlled_pods_on(past, stored, node)
+    services = [service for _, service in backends(past, stored)] if stored.object["kind"] == "Ingress" else [stored]
+    pods = {pod.key: pod for service in services for pod in selected_pods(past, service)}
+    return [pods[key] for key in sorted(pods) if field(pods[key].object, "spec.nodeName") == node]
 
 
 def failed_nodes(past: History, _: Stored, reasons: list[Statement]) -> Iterator[Statement]:
@@ -175,12 +188,6 @@ def failed_nodes(past: History, _: Stored, reasons: list[Statement]) -> Iterator
     for record in blockers:
         if down := node_outage(past, record.values["node"]):
             yield down
-
-
-def _depends_on(past: History, stored: Stored, pod: Stored) -> bool:
-    if stored.object["kind"] == "Ingress":
-        return any(is_selected(service, pod) for _, service in backends(past, stored))
-    return is_selected(stored, pod) if stored.object["kind"] == "Service" else is_controlled_by(past, pod, stored)
 
 
 def empty_node(past: History, node: Stored, reasons: list[Statement]) -> Iterator[Statement]:

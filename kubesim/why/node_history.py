@@ -18,7 +18,7 @@ from kubesim.why.active_faults import POWER_OFF
 from kubesim.why.changes import Chain, faulty_part
 from kubesim.why.inputs import Input, facts_about
 from kubesim.why.past import History
-from kubesim.why.state import pods_on
+from kubesim.why.related import pods_on
 from kubesim.why.statement import Statement, age
 
 READINESS = FactPattern("Node", What.CONDITION_CHANGED, type="Ready")

@@ -15,7 +15,7 @@ from kubesim.why.fault_text import fault_statement
 from kubesim.why.findings import Finding
 from kubesim.why.outages import outage
 from kubesim.why.past import History
-from kubesim.why.state import pods_on
+from kubesim.why.related import pods_on
 
 LINKED_NODES_MAX = 20  # The links between this many nodes are examined, beginning with those of the namespace's Pods.
 STALE_RULES = "There, the rules do not follow changes to Services and their endpoints."

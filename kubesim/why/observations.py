@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -13,6 +13,7 @@ from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli, value
 from kubesim.api.scheduling import CPU, pod_requests
+from kubesim.api.selectors import equality_selector
 from kubesim.api.services import TERMINAL_PHASES, pod_labels, selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Pod
@@ -24,11 +25,11 @@ from kubesim.why.active_faults import amount_of
 from kubesim.why.fault_text import fault_statement
 from kubesim.why.outages import CONTROLLER_MANAGER, SCHEDULER, api_outage, disturbance, node_outage, outage, process_of
 from kubesim.why.ownership import is_controlled_by
-from kubesim.why.past import History
+from kubesim.why.past import History, shared
+from kubesim.why.related import matching, pods_on
 from kubesim.why.relevance import POD_FAILURES
 from kubesim.why.root_cause import NAME, RootCause
 from kubesim.why.standing import FAILED_SYNC, Standing, is_unobserved
-from kubesim.why.state import pods_on
 from kubesim.why.statement import Statement
 
 # The kinds that the controller-manager reconciles, even if it has not recorded a decision about an object yet.
@@ -245,7 +246,12 @@ def _node_restrictions(node: Stored, standing: Standing) -> Iterator[Statement]:
         )
 
 
-def _exhausted_resources(past: History, node: Stored) -> Iterator[Statement]:
+@shared
+def _exhausted_resources(past: History, node: Stored) -> Sequence[Statement]:
+    return list(_find_exhausted_resources(past, node))
+
+
+def _find_exhausted_resources(past: History, node: Stored) -> Iterator[Statement]:
     allocatable = (node.object.get("status") or {}).get("allocatable") or {}
     pods = [pod for pod in pods_on(past, node.name) if not _is_finished(pod.object)]
     for resource, style in (("cpu", DECIMAL_SI), ("memory", BINARY_SI)):
@@ -275,8 +281,8 @@ def is_selected(service: Stored, stored: Stored) -> bool:
 
 def selected_pods(past: History, service: Stored) -> list[Stored]:
     """The Pods that match the selector of a Service."""
-    pods = past.living("Pod") if selector_of(service.object) else ()
-    return [pod for pod in pods if is_selected(service, pod)]
+    labels = selector_of(service.object)
+    return matching(past, "Pod", service.namespace, equality_selector(labels)) if labels else []
 
 
 def pending_load_balancer(service: Stored) -> Iterator[Statement]:

@@ -16,7 +16,7 @@ from kubesim.phrases import format_duration
 from kubesim.sim import DecisionRecord, Effect, Record
 from kubesim.why.active_faults import APISERVER, ETCD, POWER_OFF, all_broken, host_of
 from kubesim.why.fault_text import describe_target, fault_statement, remedy_for, root_of, when
-from kubesim.why.past import History
+from kubesim.why.past import History, shared
 from kubesim.why.root_cause import NODES, RootCause
 from kubesim.why.statement import Statement, age
 
@@ -44,6 +44,7 @@ def _faults_of(past: History, process: str) -> Iterator[Record]:
     return (each for each in faults if each.fields["verb"] in BREAKS + RECOVERIES)
 
 
+@shared
 def outage(past: History, process: str) -> Statement | None:
     """Reports a process that is down, that cannot reach the API server, or that is not the leader."""
     if found := _control_plane_node_outage(past, process) or broken_manifest(past, process):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -15,7 +15,7 @@ from kubesim.why.diagnosis import workload_name
 from kubesim.why.findings import Finding
 from kubesim.why.observations import ROOT_CAUSE, is_selected, selected_pods
 from kubesim.why.ownership import is_controlled_by
-from kubesim.why.past import History
+from kubesim.why.past import History, shared
 from kubesim.why.references.network import backends
 from kubesim.why.root_cause import RootCause
 from kubesim.why.standing import latest_decisions
@@ -28,7 +28,7 @@ REPORT_DELAY_NS = 10**9  # An overload is recorded at most this long after a req
 def current_overloads(past: History, pod: Stored) -> list[DecisionRecord]:
     """The records about the containers of a Pod that are overloaded now."""
     name = subject_name(pod)
-    if not is_active(pod.object) or not any(each.rule == OVERLOADED for each in past.decisions(name)):
+    if not is_active(pod.object) or not _was_overloaded(past, name):
         return []
     return [each for each in latest_decisions(past, name) if each.rule == OVERLOADED]
 
@@ -85,13 +85,16 @@ def _pods_behind(past: History, stored: Stored) -> list[Stored]:
     return []
 
 
-def _overloaded_pods(past: History, namespace: str) -> Iterator[Stored]:
+@shared
+def _overloaded_pods(past: History, namespace: str) -> Sequence[Stored]:
     """Reads the decisions first, so that no other Pod has to be decoded."""
-    for key in past.keys("Pod", f"{namespace}/"):
-        if any(each.rule == OVERLOADED for each in past.decisions(f"Pod {key}")):
-            pod = past.get("Pod", key)
-            if pod is not None and current_overloads(past, pod):
-                yield pod
+    keys = past.keys("Pod", f"{namespace}/")
+    pods = (past.get("Pod", key) for key in keys if _was_overloaded(past, f"Pod {key}"))
+    return [pod for pod in pods if pod is not None and current_overloads(past, pod)]
+
+
+def _was_overloaded(past: History, name: str) -> bool:
+    return any(each.rule == OVERLOADED for each in past.decisions(name))
 
 
 def overload_findings(past: History, namespace: str) -> Iterator[Finding]:

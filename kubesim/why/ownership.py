@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 
 from kubesim.api.conditions import condition, is_active
 from kubesim.api.meta import controller_of, field
@@ -13,7 +13,8 @@ from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Stored
 from kubesim.phrases import join_names
 from kubesim.sim import subject_name
-from kubesim.why.past import History
+from kubesim.why.past import History, shared
+from kubesim.why.related import controlled_by, matching, pods_on
 from kubesim.why.standing import latest_decisions, standing_of
 from kubesim.why.state import labels_of
 from kubesim.why.statement import Statement
@@ -37,14 +38,35 @@ def owner_of(past: History, stored: Stored) -> Stored | None:
 def matching_pods(past: History, workload: Stored) -> list[Stored]:
     """The active Pods that match a workload's selector, whatever their owner."""
     selector = label_selector(workload.object["spec"]["selector"])
-    pods = (pod for pod in past.living("Pod") if pod.namespace == workload.namespace)
-    return [pod for pod in pods if selector.matches(labels_of(pod.object)) and is_active(pod.object)]
+    return [pod for pod in matching(past, "Pod", workload.namespace, selector) if is_active(pod.object)]
 
 
 def is_controlled_by(past: History, pod: Stored, workload: Stored) -> bool:
     """Whether a workload controls a Pod, directly or through a ReplicaSet."""
+    return workload.uid in _controller_uids(past, pod)
+
+
+def controlled_pods_on(past: History, workload: Stored, node: str) -> Sequence[Stored]:
+    """The Pods on a node that a workload controls, directly or through a ReplicaSet."""
+    return _pods_by_controller(past, node).get(workload.uid, ())
+
+
+@shared
+def _pods_by_controller(past: History, node: str) -> Mapping[str, Sequence[Stored]]:
+    pods: dict[str, list[Stored]] = {}
+    for pod in pods_on(past, node):
+        for uid in _controller_uids(past, pod):
+            pods.setdefault(uid, []).append(pod)
+    return pods
+
+
+def _controller_uids(past: History, pod: Stored) -> list[str]:
+    """The UIDs of a Pod's controller, if that exists, and of its controller."""
     owner = owner_of(past, pod)
-    return owner is not None and workload.uid in (owner.uid, (controller_of(owner.object) or {}).get("uid"))
+    if owner is None:
+        return []
+    parent = controller_of(owner.object) or {}
+    return [owner.uid, parent["uid"]] if parent.get("uid", owner.uid) != owner.uid else [owner.uid]
 
 
 def replacement(past: History, pod: Stored) -> Iterator[Statement]:
@@ -53,9 +75,8 @@ def replacement(past: History, pod: Stored) -> Iterator[Statement]:
     deletion = [each for each in past.life(subject_name(pod)) if "deletionTimestamp" in each.change.object["metadata"]]
     if owner is None or not deletion:
         return
-    for other in past.living("Pod", naming=owner["uid"]):
-        is_newer = past.get("Pod", other.key, deletion[-1].change.revision) is None
-        if is_newer and (controller_of(other.object) or {}).get("uid") == owner["uid"]:
+    for other in controlled_by(past, "Pod", owner["uid"]):
+        if past.get("Pod", other.key, deletion[-1].change.revision) is None:
             stored_owner = past.get(owner["kind"], f"{pod.namespace}/{owner['name']}")
             workload = (stored_owner and controller_of(stored_owner.object)) or owner
             yield Statement(

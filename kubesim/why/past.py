@@ -2,20 +2,22 @@
 
 An answer needs only a few hundred revisions, however many exist. A revision is therefore decoded and interpreted on
 first use, so the time that an answer takes does not grow with the cluster's age.
+
+The answers about all objects of a history must not each read all objects. They find related objects with `by_index`,
+and what is the same for many of them is `shared`.
 """
 
 from __future__ import annotations
 
 from abc import abstractmethod
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from copy import copy
-from functools import cached_property
+from functools import cached_property, wraps
 from itertools import count, islice, takewhile
 from operator import attrgetter
-from typing import Any
+from typing import Any, TypeVar, TypeVarTuple
 
-from msgspec.structs import replace
 from typing_extensions import override
 
 from kubesim.api.meta import field
@@ -23,12 +25,11 @@ from kubesim.api.resources import RESOURCES, Resource
 from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.apiserver.storage import etcd_prefix
-from kubesim.client.informer import MISSED
 from kubesim.client.observer import kind_name
 from kubesim.etcd.messages import KeyValue
 from kubesim.flags.extra_config import ExtraConfig
-from kubesim.flags.history import flags_at, recorded_flags
-from kubesim.history.imported import CONTEXT, IMPORTED, Source
+from kubesim.flags.history import flags_at
+from kubesim.history.imported import Source
 from kubesim.history.narration.causes import (
     MONITOR,
     InterpretedChange,
@@ -39,12 +40,11 @@ from kubesim.history.narration.causes import (
     is_system_object,
 )
 from kubesim.history.narration.events import Fact
-from kubesim.history.narration.meaning import ProbeKill, ProbeKills, facts_of_change, find_probe_kills, subject_of
+from kubesim.history.narration.meaning import ProbeKill, ProbeKills, facts_of_change, find_probe_kills
 from kubesim.history.narration.narrator import RESTORED, last_monitor_run_ns
 from kubesim.history.observed_cluster import ObservedCluster
-from kubesim.history.recording.decisions import recorded_decisions
-from kubesim.history.recording.moments import FAULT, Heartbeat, Row, Write, beginning, recorded
-from kubesim.history.recording.scope import MACHINES, Scope, covers, scope_of, with_appendix
+from kubesim.history.recording.moments import FAULT, Heartbeat, Write
+from kubesim.history.recording.scope import Scope, covers
 from kubesim.history.stored_past import (
     ALL_EVENTS,
     ALL_LEASES,
@@ -55,7 +55,7 @@ from kubesim.history.stored_past import (
     revision_of,
     time_of,
 )
-from kubesim.sim import Cause, DecisionRecord, Origin, Record
+from kubesim.sim import Cause, DecisionRecord, Record
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.active_faults import ActiveFaults
 from kubesim.why.findings import Inspection
@@ -63,6 +63,24 @@ from kubesim.why.findings import Inspection
 RECENT_MAX = 100  # This many of an object's latest changes are all read.
 TURNS_MAX = 20  # Of the older changes, this many that changed the spec or a condition are read.
 CONTEXT_MAX = 30  # How many earlier changes to the same object, or to system objects, are searched for context.
+
+Arguments = TypeVarTuple("Arguments")
+Result = TypeVar("Result")
+Index = Callable[[Stored], Iterable[str]]  # Returns the values of some fields, such as the name of a Pod's node.
+
+
+def shared(function: Callable[[History, *Arguments], Result]) -> Callable[[History, *Arguments], Result]:
+    """Computes a function once for each history, revision and arguments. Its callers must not modify the result."""
+
+    @wraps(function)
+    def look_up(past: History, /, *arguments: *Arguments) -> Result:
+        key = (function, past.revision, arguments)
+        if key not in past.results:
+            past.results[key] = function(past, *arguments)
+        result: Result = past.results[key]
+        return result
+
+    return look_up
 
 
 class History(Interpreter):
@@ -81,7 +99,8 @@ class History(Interpreter):
         self.import_directory = ""  # For a running copy of an imported cluster: the directory of its scenario.
         self.context = ""  # For a snapshot that was just read from a real cluster: its context in the kubeconfig.
         self.inspection: Inspection | None = None  # Only for the current state of a running simulation.
-        self._revision = 0  # The default revision of `get`, `last_state`, `life` and `living`.
+        self.revision = 0  # The default revision of `get`, `last_state`, `life` and `living`; see `as_of`.
+        self.results: dict[Hashable, Any] = {}  # Those of the `shared` functions.
         self._interpretations: dict[int, InterpretedChange] = {}
         self._about: dict[str, list[int]] = {}
         self._scope: Scope | None = None  # None if nothing was left out.
@@ -126,11 +145,15 @@ class History(Interpreter):
         """The custom resources that have ever had an object."""
 
     @abstractmethod
-    def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
+    def living(self, kind: str, revision: int = 0, *, naming: str = "") -> Sequence[Stored]:
         """The objects of a kind at `revision` (0: now), sorted by key.
 
         Objects that do not contain the text `naming` may be omitted, which avoids decoding them.
         """
+
+    @abstractmethod
+    def by_index(self, kind: str, index: Index, value: str) -> Sequence[Stored]:
+        """The objects of a kind for which `index` returns `value`, sorted by key."""
 
     # -- objects ---------------------------------------------------------------------------------------
 
@@ -140,22 +163,22 @@ class History(Interpreter):
 
     def get(self, kind: str, key: str, revision: int = 0) -> Stored | None:
         """One object as it was at `revision` (0: now)."""
-        last = next(self._back(self.revisions(f"{kind} {key}"), revision or self._revision), None)
+        last = next(self._back(self.revisions(f"{kind} {key}"), revision or self.revision), None)
         return None if last is None or last.change.verb == DELETED else last.change.new
 
-    def living_in(self, kind: str, namespace: str) -> list[Stored]:
+    def living_in(self, kind: str, namespace: str) -> Sequence[Stored]:
         """The objects of a kind in one namespace, sorted by key."""
-        return [each for each in self.living(kind, naming=f'"{namespace}"') if each.namespace == namespace]
+        return self.by_index(kind, _namespace_of, namespace)
 
     def as_of(self, revision: int) -> History:
         """The same history, in which `get` and `living` return the objects of an earlier revision."""
         earlier = copy(self)
-        earlier._revision = revision
+        earlier.revision = revision
         return earlier
 
     def last_state(self, kind: str, key: str) -> Stored | None:
         """The current or last state of an object; None if it never existed."""
-        return next((each.change.new for each in self._back(self.revisions(f"{kind} {key}"), self._revision)), None)
+        return next((each.change.new for each in self._back(self.revisions(f"{kind} {key}"), self.revision)), None)
 
     def life(self, name: str, until: int = 0) -> Iterator[Write]:
         """Yields an object's changes from a revision (0: now) back to its creation.
@@ -164,7 +187,7 @@ class History(Interpreter):
         ones, only changes to its spec or conditions are returned. Bisection finds them without reading the rest.
         """
         revisions = self.revisions(name)
-        until = until or self._revision
+        until = until or self.revision
         end = bisect_right(revisions, until) if until else len(revisions)
         cut = max(0, end - RECENT_MAX)
         turns = islice(self._turns(revisions, 0, cut - 1), TURNS_MAX)
@@ -304,6 +327,10 @@ class History(Interpreter):
         return self._about[name]
 
 
+def _namespace_of(stored: Stored) -> list[str]:
+    return [stored.namespace]
+
+
 def _stance(written: Write | None) -> tuple[Any, ...]:
     """The fields of an object whose changes are not just bookkeeping."""
     obj = written.change.object if written else {"metadata": {}}
@@ -422,10 +449,15 @@ class ClusterHistory(History):
     def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
         prefix = self._prefix(kind)
         text = naming.encode()
-        revision = revision or self._revision
+        revision = revision or self.revision
         if (kind, revision) not in self._living:
             self._living[kind, revision] = self._stored.view.range(prefix, revision or self._stored.end)
         return [found for kv in self._living[kind, revision] if text in kv.value and (found := self._object(kv))]
+
+    @override
+    def by_index(self, kind: str, index: Index, value: str) -> list[Stored]:
+        # An index would have to decode all objects, and most answers need few of them.
+        return [each for each in self.living(kind, naming=f'"{value}"') if value in index(each)]
 
     @override
     def custom_resources(self) -> Iterator[Resource]:
@@ -454,134 +486,3 @@ class ClusterHistory(History):
         if kv.mod_revision not in self._objects:
             self._objects[kv.mod_revision] = self._stored.decoded(kv)
         return self._objects[kv.mod_revision]
-
-
-class RecordingHistory(History):
-    """The history in a recording, up to `until_seconds` (None: its end)."""
-
-    def __init__(self, lines: Iterable[Row], until_seconds: float | None = None) -> None:
-        super().__init__()
-        rows = with_appendix(list(lines))
-        moments = recorded(rows)
-        self.began_unix_ns = beginning(rows)
-        end_seconds = max((row["t"] for row in rows), default=0) if until_seconds is None else until_seconds
-        self.now_ns = round(end_seconds * 1e9)
-        meta: Row = next((row["meta"] for row in rows if "meta" in row), {})
-        self.flag_changes = recorded_flags(rows)
-        self.source = _source_of(meta)
-        self.context = meta.get(CONTEXT, "")
-        self.has_decisions = self.source is Source.SNAPSHOT or any("decision" in row for row in rows)
-        self._scope = scope_of(rows)
-        self._decisions: dict[str, list[DecisionRecord]] = {}
-        for record in recorded_decisions(rows):
-            if record.time_ns <= self.now_ns:
-                self._decisions.setdefault(record.subject, []).append(record)
-        self._written: dict[int, Write] = {}
-        self._revisions: dict[str, list[int]] = {}
-        self._events: dict[str, list[int]] = {}
-        self._heartbeats: dict[str, list[Heartbeat]] = {}
-        self._newest = 0
-        self._renumbered: dict[Cause, int] = {}
-        writes = []
-        for moment in moments[: bisect_right(moments, self.now_ns, key=time_of)]:
-            if isinstance(moment, Write):
-                writes.append(moment)
-            elif isinstance(moment, Heartbeat):
-                self._heartbeats.setdefault(moment.node, []).append(moment)
-            else:
-                self.records.append(moment)
-        machines: Row = next((row[MACHINES] for row in rows if MACHINES in row), {})
-        if machines.get("complete"):
-            # A write has the time of etcd's response, which can arrive after that of a later write.
-            writes.sort(key=attrgetter("change.revision"))
-        for write in writes:
-            self._add(write)
-        if machines and any(row.get("record") == RESTORED for row in rows):
-            machines = {**machines, "heartbeats": {}}  # etcd has lost those between the snapshot and the restore.
-        if machines:
-            self._add_machines(machines)
-        else:
-            self._close_gaps()
-
-    def _close_gaps(self) -> None:
-        """An older recording begins a gap at Ready=False, and never ends it, although the heartbeats continue."""
-        for node, beats in self._heartbeats.items():
-            last = next((each for each in self.life(f"Node {node}") if is_ready_transition(each.change)), None)
-            if last is None or last.time_ns <= beats[-1].time_ns:
-                continue
-            if is_status_report(last.change) and not self.active_faults.halts(f"kubelet/{node}"):
-                beats.append(Heartbeat(last.time_ns, node, goes_on=True))
-
-    def _add_machines(self, machines: Row) -> None:
-        """The other rows show a node's heartbeats only once a gap has ended, or the node has become unready."""
-        self.hosts = machines["hosts"]
-        self.looked_ns = self.looked_ns or round(machines["monitored"] * 1e9)
-        for node, renewals in machines["heartbeats"].items():
-            beats = [Heartbeat(round(seconds * 1e9), node, goes_on) for seconds, goes_on in renewals]
-            if known := [each for each in beats if each.time_ns <= self.now_ns]:
-                self._heartbeats[node] = known
-
-    def _add(self, written: Write) -> None:
-        change = written.change
-        origin = written.origin
-        if change.kind == "Event" and change.verb == DELETED:
-            return
-        own = (self._events if change.kind == "Event" else self._revisions).setdefault(subject_of(change), [])
-        if self._renumbered:
-            origin = origin._replace(causes=tuple(self._renumbered.get(cause, cause) for cause in origin.causes))
-        if change.revision in self._written or (own and change.revision < own[-1]):
-            # Revisions repeat after an old etcd snapshot is restored, so they are renumbered.
-            self._renumbered[change.revision] = self._newest + 1
-            change = replace(change, new=Stored(self._newest + 1, change.object))
-            if change.verb == DELETED and change.old is not None and change.old.revision == written.change.revision:
-                origin = Origin(origin.time_ns, "", (MISSED,))
-        if MONITOR in origin.causes:
-            self.looked_ns = max(self.looked_ns, origin.time_ns)
-        if change.initial:
-            self.initial_revision = max(self.initial_revision, change.revision)
-        self._newest = max(self._newest, change.revision)
-        self._written[change.revision] = Write(written.time_ns, change, origin)
-        own.append(change.revision)
-        if change.kind == "Event":  # Also by its own name, for `living`.
-            self._revisions.setdefault(f"Event {change.new.key}", []).append(change.revision)
-
-    @override
-    def written(self, revision: int) -> Write | None:
-        return self._written.get(revision)
-
-    @override
-    def revisions(self, name: str) -> list[int]:
-        return self._revisions.get(name, [])
-
-    @override
-    def event_revisions(self, name: str) -> list[int]:
-        return self._events.get(name, [])
-
-    @override
-    def decisions(self, name: str) -> list[DecisionRecord]:
-        return self._decisions.get(name, [])
-
-    @override
-    def writes_after(self, record: DecisionRecord, until_ns: int) -> Iterator[Write]:
-        writes = filter(None, map(self.written, range(record.after + 1, self._newest + 1)))
-        return takewhile(lambda each: each.time_ns <= until_ns, writes)
-
-    @override
-    def heartbeats(self, node: str) -> list[Heartbeat]:
-        return self._heartbeats.get(node, [])
-
-    @override
-    def keys(self, kind: str, prefix: str = "") -> list[str]:
-        return sorted(name.partition(" ")[2] for name in self._revisions if name.startswith(f"{kind} {prefix}"))
-
-    @override
-    def custom_resources(self) -> Iterator[Resource]:
-        return (each.change.resource for each in self._written.values() if each.change.resource.custom)
-
-    @override
-    def living(self, kind: str, revision: int = 0, *, naming: str = "") -> list[Stored]:
-        return [found for key in self.keys(kind) if (found := self.get(kind, key, revision))]
-
-
-def _source_of(meta: Row) -> Source:
-    return next((source for source in Source if source == meta.get(IMPORTED)), Source.RUN)

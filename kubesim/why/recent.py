@@ -24,6 +24,7 @@ from kubesim.why.blockers import DEPENDENT_KINDS, autoscalers_of
 from kubesim.why.changes import Chain, explain_changes, own_changes
 from kubesim.why.ownership import owner_of, replacement
 from kubesim.why.past import History
+from kubesim.why.related import controlled_by
 from kubesim.why.standing import action_statement, latest_decisions
 from kubesim.why.statement import Statement, age, statement_of
 
@@ -138,8 +139,7 @@ def _dependents(past: History, owner: Stored) -> Iterator[Write]:
     owner_kind = owner.object["kind"]
     kinds = ("Pod", "ReplicaSet") if owner_kind == "Deployment" else (DEPENDENT_KINDS[owner_kind],)
     for kind in kinds:
-        candidates = past.living(kind, naming=owner.uid)
-        adopted = (each.key for each in candidates if (controller_of(each.object) or {}).get("uid") == owner.uid)
+        adopted = (each.key for each in controlled_by(past, kind, owner.uid))
         keys = dict.fromkeys([*past.keys(kind, f"{owner.key}-"), *adopted])
         latest = sorted((-past.revisions(f"{kind} {key}")[-1], key) for key in keys)
         for _, key in latest[:DEPENDENTS_MAX]:

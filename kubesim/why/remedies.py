@@ -23,10 +23,11 @@ from kubesim.why.ownership import is_controlled_by, matching_pods, owner_of
 from kubesim.why.past import History
 from kubesim.why.references.names import CONTAINERS
 from kubesim.why.references.reference import fields_at, pod_fields
+from kubesim.why.related import pods_on
 from kubesim.why.relevance import NODE_RECOVERY, objects_of
 from kubesim.why.selection import FOREIGN_PODS_REMEDY, scale_target
 from kubesim.why.standing import latest_decisions
-from kubesim.why.state import pods_on, ready_endpoints
+from kubesim.why.state import ready_endpoints
 from kubesim.why.statement import Statement
 
 SHUTDOWN_NS = 5 * 10**9  # A program that handles SIGTERM can need this long to exit.

@@ -7,13 +7,14 @@ from collections.abc import Callable, Mapping
 
 from kubesim.api.conditions import condition, is_active, is_ready
 from kubesim.api.selectors import equality_selector, label_selector
-from kubesim.api.services import balancer_addresses, is_endpoint_ready
-from kubesim.api.stored import Object, Stored
+from kubesim.api.services import SERVICE_NAME, balancer_addresses, is_endpoint_ready
+from kubesim.api.stored import Object
 from kubesim.apiserver.kinds.core.pod_printer import status_column
 from kubesim.history.imported import Source
 from kubesim.phrases import pluralize
 from kubesim.why.outages import outage
 from kubesim.why.past import History
+from kubesim.why.related import matching, pods_on
 
 EXISTS = "exists"
 ADJECTIVES = ("Pending", "Running", "Completed", "Terminating", "Evicted", "Failed", "Succeeded", "SchedulingGated")
@@ -74,14 +75,12 @@ def _pods_of(past: History, workload: Object) -> list[Object]:
     key = f"{metadata['namespace']}/{metadata['name']}-"
     selector = workload["spec"].get("selector") or {}
     selector = equality_selector(selector) if workload["kind"] == "ReplicationController" else label_selector(selector)
-    pods = (pod for pod in past.living("Pod", naming=f'"{metadata["name"]}-') if pod.key.startswith(key))
-    return [pod.object for pod in pods if selector.matches(labels_of(pod.object))]
+    return [pod.object for pod in matching(past, "Pod", metadata["namespace"], selector) if pod.key.startswith(key)]
 
 
 def _policy_state(past: History, policy: Object) -> str:
     selector = label_selector(policy["spec"].get("podSelector") or {})
-    pods = (pod for pod in past.living("Pod") if pod.namespace == policy["metadata"]["namespace"])
-    count = sum(selector.matches(labels_of(pod.object)) for pod in pods)
+    count = len(matching(past, "Pod", policy["metadata"]["namespace"], selector))
     return f"selects {pluralize(count, 'Pod')} for {' and '.join(policy['spec'].get('policyTypes') or ['Ingress'])}"
 
 
@@ -179,12 +178,8 @@ def _service_state(past: History, service: Object) -> str:
 def slices_of(past: History, service: Object) -> list[Object]:
     """The EndpointSlices of a Service."""
     metadata = service["metadata"]
-    return [
-        each.object
-        for each in past.living("EndpointSlice", naming=f'"{metadata["name"]}"')
-        if each.namespace == metadata["namespace"]
-        and labels_of(each.object).get("kubernetes.io/service-name") == metadata["name"]
-    ]
+    selector = equality_selector({SERVICE_NAME: metadata["name"]})
+    return [each.object for each in matching(past, "EndpointSlice", metadata["namespace"], selector)]
 
 
 def ready_endpoints(past: History, service: Object) -> int:
@@ -203,12 +198,6 @@ def ready_endpoints(past: History, service: Object) -> int:
 def labels_of(obj: Object) -> dict[str, str]:
     """The labels of an object."""
     return obj["metadata"].get("labels") or {}
-
-
-def pods_on(past: History, node: str) -> list[Stored]:
-    """The Pods that are bound to a node."""
-    named = past.living("Pod", naming=f'"{node}"')
-    return [pod for pod in named if (pod.object.get("spec") or {}).get("nodeName") == node]
 
 
 STATES: Mapping[str, Callable[[History, Object], str]] = {

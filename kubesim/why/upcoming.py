@@ -17,8 +17,8 @@ from kubesim.phrases import format_duration, pluralize
 from kubesim.sim import DecisionRecord, subject_name
 from kubesim.why.outages import CONTROLLER_MANAGER, api_outage, outage
 from kubesim.why.past import History
+from kubesim.why.related import pods_on
 from kubesim.why.standing import standing_of
-from kubesim.why.state import pods_on
 from kubesim.why.statement import Statement
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import islice
 
 from kubesim.api.meta import controller_of, field
@@ -10,8 +10,9 @@ from kubesim.api.pod_references import claim_name, claim_names
 from kubesim.api.stored import Object, Stored
 from kubesim.defaults import SHARED_STORAGE
 from kubesim.phrases import join_names
+from kubesim.sim import DecisionRecord
 from kubesim.why.crashes import printable
-from kubesim.why.past import History
+from kubesim.why.past import History, shared
 from kubesim.why.recent import RECENT_NS
 from kubesim.why.references.reference import POD_SPECS, pod_fields
 from kubesim.why.statement import Statement, age
@@ -25,9 +26,7 @@ def lost_files(past: History, stored: Stored) -> list[Statement]:
     kind = stored.object["kind"]
     if kind not in ("Pod", "Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "PersistentVolumeClaim"):
         return []
-    keys = islice(past.keys("Pod", f"{stored.namespace}/"), PODS_MAX)
-    records = [each for key in keys for each in past.decisions(f"Pod {key}") if "lost" in each.values]
-    for record in sorted(records, key=lambda each: -each.number):
+    for record in _losses(past, stored.namespace):
         pod = past.as_of(record.after).last_state("Pod", record.subject.partition(" ")[2])  # Not its successor.
         if pod is None or past.now_ns - record.time_ns > RECENT_NS or not _belongs_to(pod, stored):
             continue
@@ -48,6 +47,14 @@ def lost_files(past: History, stored: Stored) -> list[Statement]:
                 Statement(f"Such files last only as long as their container, which ended {when}."),
             ]
     return []
+
+
+@shared
+def _losses(past: History, namespace: str) -> Sequence[DecisionRecord]:
+    """The decisions that name the lost files of a namespace's Pods, newest first."""
+    keys = islice(past.keys("Pod", f"{namespace}/"), PODS_MAX)
+    records = [each for key in keys for each in past.decisions(f"Pod {key}") if "lost" in each.values]
+    return sorted(records, key=lambda each: -each.number)
 
 
 def unmounted_claims(stored: Stored) -> Iterator[Statement]:

@@ -7,8 +7,8 @@ from kubesim.api.resources import NODES
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import RecordingWriter
 from kubesim.testing.story import Story
+from kubesim.why import ClusterHistory, RecordingHistory
 from kubesim.why.outages import node_outage
-from kubesim.why.past import ClusterHistory, RecordingHistory
 from kubesim.why.standing import standing_of
 from kubesim.why.upcoming import deadlines
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import msgspec
@@ -12,7 +12,7 @@ from kubesim.api.meta import field
 from kubesim.api.services import TERMINAL_PHASES, balancer_addresses
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import ATTEMPT_FAILED
-from kubesim.why.past import History
+from kubesim.why.past import History, shared
 from kubesim.why.root_cause import RootCause
 
 CASES_MAX = 50
@@ -41,8 +41,13 @@ class Cause(NamedTuple):
     root: RootCause | None = None  # By default, the spec of the object at which the attempt ended.
 
 
-def recorded_cases(past: History) -> Iterator[Case]:
-    """Yields the latest failure of each source, target and hop, newest first."""
+@shared
+def recorded_cases(past: History) -> Sequence[Case]:
+    """The latest failure of each source, target and hop, newest first."""
+    return list(_find_cases(past))
+
+
+def _find_cases(past: History) -> Iterator[Case]:
     seen: set[object] = set()  # Only used for membership tests.
     recovered_ns: dict[object, int] = {}
     for record in reversed(past.records):

@@ -50,7 +50,7 @@ NETWORK_KINDS = ("Service", "Ingress", "NetworkPolicy")
 def with_attempts(past: History, stored: Stored, reasons: list[Statement], blockers: Blockers) -> list[Statement]:
     """Adds the latest failure that involves an object. One whose cause persists is preferred."""
     ended: list[Statement] = []
-    cases = list(recorded_cases(past)) if stored.object["kind"] in (*POD_KINDS, *NETWORK_KINDS) else []
+    cases = recorded_cases(past) if stored.object["kind"] in (*POD_KINDS, *NETWORK_KINDS) else []
     if stored.object["kind"] == "Ingress":  # A request for another host matters only if nothing else is wrong.
         own = [each for each in cases if each.attempt.ingress or serves_host(stored, each.attempt.host)]
         is_fine = all(each.decision and not each.is_blocking for each in reasons)

@@ -37,6 +37,7 @@ async def inspected_history(cluster: SimCluster, namespace: str, until_ns: int |
         inspection.untried += [each for each in services if each.object["spec"]["type"] == "ExternalName"]
     await EndpointInspector(cluster, past, inspection).inspect(pods)
     past.inspection = inspection
+    past.results.clear()  # They were computed without the inspection.
     return past
 
 

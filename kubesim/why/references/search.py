@@ -14,6 +14,7 @@ from kubesim.api.stored import Stored
 from kubesim.phrases import NAMES_MAX, join_names
 from kubesim.why.past import History
 from kubesim.why.references.reference import POD_SPECS, title
+from kubesim.why.related import matching
 from kubesim.why.statement import age
 
 SIMILAR = 0.7  # The smallest similarity of a near miss.
@@ -122,14 +123,13 @@ def find_unmatched(past: History, kind: str, namespace: str, selector: Selector,
     """
     if not selector.requirements or not past.knows(kind, namespace):
         return ""
-    objects = past.living(kind)
-    candidates = [each for each in objects if namespace in ("", each.namespace)]
-    if any(selector.matches(each.metadata.labels) for each in candidates):
+    if matching(past, kind, namespace, selector):
         return ""
     hints = list(_workload_hints(past, namespace, selector)) if kind == "Pod" else []
     if not matching_workload(past, namespace, selector):
-        if elsewhere := [each for each in objects if selector.matches(each.metadata.labels)]:
+        if elsewhere := matching(past, kind, "", selector):
             hints.append(f"there are such Pods in {_namespaces(elsewhere)}")
+        candidates = [each for each in past.living(kind) if namespace in ("", each.namespace)]
         hints = hints or [_other_labels(kind, candidates, selector, _labels_of_workload(past, namespace, meant))]
     labels = f"label{'s' * (len(selector.requirements) > 1)} {selector}"
     return "; ".join([f"No {kind}{_scope(namespace)} has the {labels}", *hints]) + "."
