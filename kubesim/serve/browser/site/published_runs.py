@@ -27,6 +27,7 @@ from kubesim.serve.browser.site.experiments import (
 )
 from kubesim.serve.disk_cache import CacheEntry
 from kubesim.serve.pinned_packages import Files, Progress
+from kubesim.sim import collecting_rarely
 from kubesim.system.worker_pool import WorkerPool, pickled
 
 RUNS_MAX = 40  # Of one experiment. A run adds about 50 kB to a site, and a second or two to its first build.
@@ -88,7 +89,8 @@ def record_combination(combination: Combination) -> Recordings:
     """Records each case in a worker, and stores the combination's outcome."""
     recordings = {}
     readings = {}
-    with loaded_for_run(combination) as loaded:
+    # Building a page's data creates as little garbage as the run before it.
+    with loaded_for_run(combination) as loaded, collecting_rarely():
         for case in _cases_of(loaded):
             try:
                 recording = record_case(load_case(loaded, case, combination.settings))
