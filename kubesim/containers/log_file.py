@@ -11,6 +11,8 @@ from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import NamedTuple
 
+from kubesim.sim import NANOSECONDS_PER_SECOND
+
 
 class Entry(NamedTuple):
     """A complete or partial line, and when it was written, in Unix nanoseconds."""
@@ -27,8 +29,8 @@ class LogFile:
         self._text = bytearray()
         self._offsets = array("I", [0])  # Where each entry begins in the text, and where the last one ends.
         self._streams = bytearray()
-        self._first_ns = 0
-        self._delays_ns = array("q")  # After the first entry. A Unix time after the year 2262 would not fit.
+        self._seconds = array("q")  # A time in nanoseconds would not fit after the year 2262.
+        self._nanoseconds = array("I")
         for entry in entries:
             self.append(entry)
 
@@ -62,9 +64,8 @@ class LogFile:
 
     def append(self, entry: Entry) -> None:
         """Adds an entry."""
-        if not self:
-            self._first_ns = entry.time_ns
-        self._delays_ns.append(entry.time_ns - self._first_ns)
+        self._seconds.append(entry.time_ns // NANOSECONDS_PER_SECOND)
+        self._nanoseconds.append(entry.time_ns % NANOSECONDS_PER_SECOND)
         self._streams.append(entry.stream)
         self._text += entry.data
         self._offsets.append(len(self._text))
@@ -75,4 +76,5 @@ class LogFile:
         self._offsets[-1] = len(self._text)
 
     def _entry(self, index: int, start: int, end: int) -> Entry:
-        return Entry(self._first_ns + self._delays_ns[index], self._streams[index], bytes(self._text[start:end]))
+        time_ns = self._seconds[index] * NANOSECONDS_PER_SECOND + self._nanoseconds[index]
+        return Entry(time_ns, self._streams[index], bytes(self._text[start:end]))

@@ -19,6 +19,12 @@ def test_a_file_returns_the_entries_that_were_added() -> None:
     assert file.unfinished_line() == file.at(2) == ENTRIES[2]
 
 
+def test_the_entries_of_a_file_may_be_centuries_apart() -> None:
+    """A node's clock can be skewed that far."""
+    entries = [Entry(time_ns, STDOUT, b"line\n") for time_ns in (1, 10**19 + 1, -(10**19) - 1)]
+    assert list(LogFile(entries)) == entries
+
+
 def test_a_reader_does_not_see_output_that_is_added_while_it_reads() -> None:
     file = LogFile(ENTRIES)
     reader = file.since(0)
