@@ -37,7 +37,6 @@ from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Simulation, because, mer
 
 FLUSH_PERIOD_NS = 30 * NANOSECONDS_PER_SECOND
 UNSCHEDULABLE_MAX_NS = 300 * NANOSECONDS_PER_SECOND
-FLUSH_CAUSE = "timer scheduler/unschedulable-flush"
 # Each new volume requeues all Pods that wait for one. A real scheduler retries only a few of them before the next
 # volume arrives. In virtual time attempts are instant, so it would retry all of them, which is quadratic. While the
 # backoff queue is large, popping from it early therefore takes a little time.
@@ -84,6 +83,7 @@ class SchedulingQueue:
         self._waiter: asyncio.Future[None] | None = None
         self._backoff_timer_ns = 0
         self._flush_timer: asyncio.TimerHandle | None = None
+        self._last_flush_ns = sim.clock.unix_ns()
         self._origin_ns = sim.clock.now_ns()
 
     # -- the scheduling loop --------------------------------------------------------------------------
@@ -342,10 +342,10 @@ class SchedulingQueue:
     def _flush_unschedulable_pods_leftover(self) -> None:
         """Runs every 30 s, and requeues the Pods that have been unschedulable for more than 5 minutes."""
         self._flush_timer = None
-        now_ns = self._sim.clock.unix_ns()
-        with because(FLUSH_CAUSE):
+        self._last_flush_ns = now_ns = self._sim.clock.unix_ns()
+        with because("timer scheduler/unschedulable-flush"):
             for queued in self._unschedulable.all():
-                if now_ns - queued.timestamp_ns > UNSCHEDULABLE_MAX_NS:
+                if _has_waited_too_long(queued, now_ns):
                     self._add_causes(queued)
                     self._requeue(queued)
         if self._unschedulable:
@@ -353,16 +353,19 @@ class SchedulingQueue:
 
     def _flush_due_ns(self) -> int | None:
         """When the first Pod will have waited too long. The simulator may skip the flushes until then."""
-        since = [queued.timestamp_ns for queued in self._unschedulable.all() if not _stays_gated(queued)]
+        since = [queued.timestamp_ns for queued in self._unschedulable.all() if not self._stays_gated(queued)]
         if not since:
             return None
         waited_ns = self._sim.clock.unix_ns() - min(since)
         return self._sim.clock.now_ns() + UNSCHEDULABLE_MAX_NS - waited_ns + 1
 
+    def _stays_gated(self, queued: QueuedPod) -> bool:
+        """Whether a flush has already found the Pod's scheduling gates, which only an update can remove."""
+        return queued.gating_plugin == SchedulingGates.name and _has_waited_too_long(queued, self._last_flush_ns)
 
-def _stays_gated(queued: QueuedPod) -> bool:
-    """Whether a flush has already found the Pod's scheduling gates, which only an update can remove."""
-    return queued.gating_plugin == SchedulingGates.name and FLUSH_CAUSE in queued.causes
+
+def _has_waited_too_long(queued: QueuedPod, now_ns: int) -> bool:
+    return now_ns - queued.timestamp_ns > UNSCHEDULABLE_MAX_NS
 
 
 def _run_hint(hint: Hint, pod: PodInfo, old: Any, new: Any) -> bool:
