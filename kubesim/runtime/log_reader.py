@@ -84,8 +84,9 @@ class LogReader:
             new = chain([entries.at(first - 1)._replace(data=rest)], new)
         self._seen = log.dropped + len(entries)
         self._seen_bytes = len(entries.at(len(entries) - 1).data) if entries else 0
-        for turn, batch in enumerate(iter(lambda: list(islice(new, LINES_PER_TURN)), [])):
-            if self._left == 0 or session.outgoing.is_closed:
+        for turn in count():
+            batch = list(islice(new, LINES_PER_TURN))
+            if not batch or self._left == 0 or session.outgoing.is_closed:
                 return
             if turn:
                 await next_turn()
