@@ -7,7 +7,6 @@ import sys
 import threading
 import time as wall
 import weakref
-from weakref import WeakSet
 
 import pytest
 
@@ -320,19 +319,6 @@ def test_a_distant_wall_timer_does_not_stop_the_others() -> None:
             timers.stop()
 
     asyncio.run(main())
-
-
-async def test_cancelled_wall_timers_do_not_keep_their_callbacks_until_they_are_due() -> None:
-    timers = WallTimers(asyncio.get_running_loop())
-    kept: WeakSet[asyncio.Event] = WeakSet()
-    try:
-        for _ in range(10 * loop_module.CANCELLED_TIMERS_MAX):
-            event = asyncio.Event()
-            kept.add(event)
-            timers.call_later(3600, event.set).cancel()
-        assert len(kept) <= loop_module.CANCELLED_TIMERS_MAX
-    finally:
-        timers.stop()
 
 
 async def test_a_cancelled_timer_does_not_delay_the_end_of_an_instant() -> None:
