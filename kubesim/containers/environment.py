@@ -121,8 +121,8 @@ class ContainerEnvironment(msgspec.Struct):
     target_ports: tuple[int, ...] = ()  # The target ports of the Services that select its Pod.
     running: Callable[[], Sequence[ProcessInfo]] = tuple  # The visible processes of this container and others.
     received_sigterm: Callable[[], bool] = bool  # Whether the container is being stopped.
-    # Called with each command that starts a program, and whether it is the last one of its script.
-    on_program: Callable[[tuple[str, ...], bool], None] = lambda _words, _is_last: None
+    # Called with each command that starts a program, its directory, and whether it is the last one of its script.
+    on_program: Callable[[tuple[str, ...], str, bool], None] = lambda _words, _directory, _is_last: None
 
     @property
     def known(self) -> KnownImage | None:

@@ -137,6 +137,7 @@ class RunningContainer:
         self.awaits_server = waits_for_script(container)  # Until its script starts the server.
         self.on_server_start: Callable[[], None] = lambda: None
         self.server_words: tuple[str, ...] = ()  # The command with which a script started it, expanded.
+        self._server_directory = ""  # Where the script ran that command.
         self.ends_with_server = False  # Whether that is the last command of the script.
         self.is_resumed = False  # Whether its files were restored from a checkpoint.
 
@@ -363,7 +364,9 @@ class RunningContainer:
         """They are parsed again when the environment has been replaced, or a script has started the server."""
         environment = self.environment or self.bare
         if self._parsed_arguments is None or self._parsed_arguments.environment is not environment:
-            self._parsed_arguments = ServerArguments(self.container, environment, self.files, self.server_words)
+            self._parsed_arguments = ServerArguments(
+                self.container, environment, self.files, self.server_words, self._server_directory
+            )
         return self._parsed_arguments
 
     def _nginx_page(self, site: Nginx, port: int) -> Page | None:
@@ -449,10 +452,11 @@ class RunningContainer:
             self.log(self.bare)  # Runs a lazy script up to now.
         return not self.awaits_server
 
-    def _on_program(self, words: tuple[str, ...], is_last: bool) -> None:
+    def _on_program(self, words: tuple[str, ...], directory: str, is_last: bool) -> None:
         if self.awaits_server and starts_listener(self.container.main, words, is_last=is_last):
             self.awaits_server = False
             self.server_words = words
+            self._server_directory = directory
             self._parsed_arguments = None
             self.ends_with_server = is_last
             self._nginx = None  # The script may have written the configuration.

@@ -15,15 +15,21 @@ from kubesim.containers.web_servers import Page, Readable, page_in_arguments
 
 
 class ServerArguments:
-    """Valid for one `environment`. `server_words` is the command with which a script has started the server, if any."""
+    """Valid for one `environment`. If a script has started the server, it ran `server_words` in `directory`."""
 
     def __init__(
-        self, container: Container, environment: ContainerEnvironment, files: Readable, server_words: Words
+        self,
+        container: Container,
+        environment: ContainerEnvironment,
+        files: Readable,
+        server_words: Words,
+        directory: str,
     ) -> None:
         self.environment = environment
         self._container = container
         self._files = files
         self._server_words = server_words
+        self._directory = directory or environment.working_dir
         self._listener = listener_of(container.main) or Listener(None)
         self._image = self._listener.known.name if self._listener.known else ""
         self._is_open: dict[tuple[int, str], bool] = {}  # By port and protocol.
@@ -33,7 +39,7 @@ class ServerArguments:
     def page(self) -> tuple[Page, int] | None:
         """The HTTP handler and the port that the arguments specify, if any."""
         words = [expand_variables(word.strip("\"'"), self.environment.variables) for word in self._listener.words]
-        return page_in_arguments(self._image, words, self._files, self.environment.working_dir) if words else None
+        return page_in_arguments(self._image, words, self._files, self._directory) if words else None
 
     def listens_at(self, port: int, protocol: str) -> bool:
         """Whether the program listens on a port, according to its Pod spec and its image's row."""

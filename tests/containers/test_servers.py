@@ -249,3 +249,18 @@ async def test_a_page_that_depends_on_the_age_of_its_container_changes_between_p
     assert is_ready(pods, "web")
     await pods.cluster.run_for(15)
     assert not is_ready(pods, "web")
+
+
+@pytest.mark.parametrize(
+    ("image", "server"),
+    [
+        ("python:3.12", "python -m http.server 8000"),
+        ("busybox", "httpd -f -p 8000"),
+        ("busybox", "httpd -f -p 8000 -h ."),
+    ],
+)
+async def test_a_file_server_serves_the_directory_that_its_script_has_entered(
+    pods: Pods, image: str, server: str
+) -> None:
+    await pods.run("web", image, "sh", "-c", f"mkdir /site; cd /site; echo hello > a.txt; {server}")
+    assert await pods.sh("web", "wget -qO- localhost:8000/a.txt") == "hello\n"

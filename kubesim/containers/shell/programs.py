@@ -141,7 +141,7 @@ def _run(tool: Tool | None, word: str, shell: Shell, words: Sequence[str]) -> Pr
     rest = words[1:] if words and words[0] == "--" else words
     if word.rpartition("/")[2] in STARTERS and rest and not rest[0].startswith("-"):
         return (yield from shell.run_program(rest))
-    shell.environment.on_program((word, *words), shell.is_last)
+    shell.environment.on_program((word, *words), shell.directory, shell.is_last)
     if shell.unknown and (does := unknown_program(known, [word, *words], shell.unknown, is_last=shell.is_last)):
         shell.files.has_unknown_writer = True
         if _daemonizes(shell, (word, *words)):
