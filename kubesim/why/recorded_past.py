@@ -16,19 +16,13 @@ from kubesim.api.wire import DELETED
 from kubesim.client.informer import MISSED
 from kubesim.flags.history import recorded_flags
 from kubesim.history.imported import CONTEXT, IMPORTED, Source
-from kubesim.history.narration.causes import (
-    MONITOR,
-    is_ready_transition,
-    is_status_report,
-)
+from kubesim.history.narration.causes import MONITOR, is_ready_transition, is_status_report
 from kubesim.history.narration.meaning import subject_of
 from kubesim.history.narration.narrator import RESTORED
 from kubesim.history.recording.decisions import recorded_decisions
 from kubesim.history.recording.moments import Heartbeat, Row, Write, beginning, recorded
 from kubesim.history.recording.scope import MACHINES, scope_of, with_appendix
-from kubesim.history.stored_past import (
-    time_of,
-)
+from kubesim.history.stored_past import time_of
 from kubesim.sim import Cause, DecisionRecord, Origin
 from kubesim.why.past import History, Index, shared
 
