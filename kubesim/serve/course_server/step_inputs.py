@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import os
-from contextlib import suppress
-from hashlib import sha256
 from pathlib import Path
 
 from kubesim.api.consent import READS_OUTSIDE, Consent, is_inside
-from kubesim.lessons.course.versions import TEMPORARY_FILE, step_inputs
+from kubesim.lessons.course.versions import step_inputs
+from kubesim.serve.step_contents import contents_of_paths, may_run_installed_plugin
 
-Inputs = dict[bytes, bytes]  # The SHA-256 of each file by its path. That of a directory is empty.
+Inputs = dict[bytes, bytes]  # By path; see `contents_of_paths`.
 
 
 def inputs_of(file: Path, consent: Consent) -> Inputs:
@@ -18,12 +17,8 @@ def inputs_of(file: Path, consent: Consent) -> Inputs:
 
     Raises ScenarioError if the step is invalid, or if consent is refused.
     """
-    inputs = {}
-    for path in sorted(step_inputs(file, consent)):
-        if "__pycache__" not in path.parts and not TEMPORARY_FILE.fullmatch(path.name):
-            with suppress(OSError):  # The step is valid without this file.
-                inputs[os.fsencode(path)] = sha256(path.read_bytes()).digest() if path.is_file() else b""
-    return inputs
+    paths = [path for path in step_inputs(file, consent) if "__pycache__" not in path.parts]
+    return {os.fsencode(path): content for path, content in contents_of_paths(file, paths).items()}
 
 
 class WatchedRun:
@@ -38,7 +33,7 @@ class WatchedRun:
 
     def depends_only_on(self, inputs: Inputs) -> bool:
         """False for a step that needs consent, as its Python can read anything. A drill's round may read more files."""
-        return not self._needs_consent and self._reads <= inputs.keys()
+        return not self._needs_consent and self._reads <= inputs.keys() and not may_run_installed_plugin(self._file)
 
     def _note(self, action: str, subject: str) -> None:
         path = self._file.parent / subject

@@ -99,5 +99,22 @@ def test_the_version_covers_a_shared_file(tiny: Path, tmp_path: Path) -> None:
     tiny.write_text(SCENARIO.replace("  steps:\n", "  steps:\n    - {at: 0s, kubectl: apply -f ../team.yaml}\n"))
     combination = combinations_of(load_scenario(tiny))["0"]
     assert not compute_outcome(combination).rejection
+    assert cached_outcomes([combination])
     (tmp_path / "team.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: other}\n")
     assert combinations_of(load_scenario(tiny))["0"].version != combination.version
+
+
+def test_the_version_covers_a_backup_file_that_the_experiment_reads(tiny: Path) -> None:
+    tiny.write_text(SCENARIO.replace("  steps:\n", "  steps:\n    - kubectl: create configmap all --from-file=.\n"))
+    before = version_of(tiny)
+    tiny.with_name("data.swp").touch()
+    assert version_of(tiny) != before
+
+
+def test_an_edit_of_a_shared_file_that_a_number_selects_gives_no_stale_outcome(tiny: Path, tmp_path: Path) -> None:
+    for number in "123":
+        (tmp_path / f"{number}.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: team}\n")
+    tiny.write_text(SCENARIO.replace("  steps:\n", "  steps:\n    - kubectl: apply -f ../${replicas}.yaml\n"))
+    compute_outcome(combinations_of(load_scenario(tiny))["1"])
+    (tmp_path / "2.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: other}\n")
+    assert cached_outcomes(combinations_of(load_scenario(tiny)).values()) == {}

@@ -15,7 +15,9 @@ from kubesim.lessons.course import Catalog
 from kubesim.lessons.course.consent import EVERYTHING
 from kubesim.lessons.scenario import ScenarioError
 from kubesim.serve.course_server import files, lesson_recordings
+from kubesim.serve.course_server.manual import LocalManual
 from kubesim.serve.disk_cache import cache_home
+from tests.cli.shared.test_trust import SCHEDULER
 from tests.serve.course_server.test_own_course import POD, add_python, edit
 from tests.serve.course_server.test_own_course import course as course
 
@@ -185,3 +187,50 @@ def test_a_damaged_or_unwritable_cache_gives_the_same_file(course: Path) -> None
     shutil.rmtree(cache_home())
     cache_home().touch()
     assert visit(course) == first
+
+
+def add_command(course: Path, command: str) -> None:
+    edit(course / "one/scenario.yaml", "  steps:\n", f"  steps:\n    - kubectl: {command}\n")
+
+
+@pytest.mark.parametrize(
+    ("command", "name"), [("create configmap data --from-file=data", "pod.swp"), ("apply -f data/pod~", "pod~")]
+)
+def test_an_edit_of_a_backup_file_is_recorded_if_the_lesson_reads_it(course: Path, command: str, name: str) -> None:
+    (course / "one/data").mkdir()
+    (course / "one/data" / name).write_text(POD.replace("first", "second"))
+    add_command(course, command)
+    assert [visit(course).runs, visit(course).runs] == [1, 0]
+    edit(course / "one/data" / name, "second", "edited")
+    assert b"edited" in visit(course).content
+
+
+def test_a_lesson_is_recorded_again_after_a_link_points_to_another_directory(course: Path) -> None:
+    for name in ("second", "edited"):
+        (course / "one" / name).mkdir()
+        (course / "one" / name / "pod.yaml").write_text(POD.replace("first", name))
+        (course / "one" / name / "kustomization.yaml").write_text("resources: [pod.yaml]")
+    link = course / "one/current"
+    link.symlink_to("second")
+    add_command(course, "apply -k current")
+    assert [visit(course).runs, visit(course).runs] == [1, 0]
+    link.unlink()
+    link.symlink_to("edited")
+    assert b"edited" in visit(course).content
+
+
+def test_a_lesson_is_not_stored_if_it_may_run_an_installed_plugin(
+    course: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (course / "one/scheduler.yaml").write_text(SCHEDULER.replace("mine.py:Mine", "NodeName"))
+    edit(course / "one/scenario.yaml", "nodes: 1", "nodes: 1, schedulerConfig: scheduler.yaml")
+    assert [visit(course).runs, visit(course).runs] == [1, 0]
+    shutil.rmtree(cache_home())
+    monkeypatch.setattr("importlib.metadata.entry_points", lambda group: [group])
+    assert [visit(course).runs, visit(course).runs] == [1, 1]
+
+
+def test_the_search_index_follows_the_order_of_the_steps(course: Path) -> None:
+    steps = {"lesson/one": course / "one/scenario.yaml", "lesson/two": course / "two/scenario.yaml"}
+    manual = LocalManual()
+    assert manual.get("search.json", steps) != manual.get("search.json", dict(reversed(steps.items())))

@@ -14,7 +14,6 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
 from kubesim.lessons.course.shared_files import shared_files
-from kubesim.lessons.course.versions import TEMPORARY_FILE
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.lessons.scenario.experiment.description import describe_experiment
 from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
@@ -24,6 +23,7 @@ from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import published_consent
 from kubesim.serve.disk_cache import CacheEntry, installation
 from kubesim.serve.pinned_packages import Progress
+from kubesim.serve.step_contents import contents_of_paths, may_run_installed_plugin
 from kubesim.sim.errors import SimulationError
 from kubesim.system.processes import usable_cpus
 from kubesim.system.worker_pool import Reply, Worker, WorkerDiedError, WorkerPool, pickled
@@ -83,11 +83,8 @@ def combinations_of(loaded: Loaded) -> dict[str, Combination]:
 def version_of(scenario: Path) -> str:
     """A hash of the files of an experiment. It does not depend on where they are."""
     directory = scenario.parent
-    own = {
-        path.relative_to(directory).as_posix(): path.read_bytes()
-        for path in sorted(directory.rglob("*"))
-        if path.is_file() and not TEMPORARY_FILE.fullmatch(path.name)
-    }
+    contents = contents_of_paths(scenario, directory.rglob("*"))
+    own = {path.relative_to(directory).as_posix(): content for path, content in contents.items() if content}
     shared = {name: path.read_bytes() for name, path in shared_files(scenario).items()}
     return sha256(msgspec.msgpack.encode((scenario.name, own, shared))).hexdigest()[:32]
 
@@ -133,12 +130,27 @@ def loaded_for_run(combination: Combination) -> Iterator[Loaded]:
 
 def compute_outcome(combination: Combination, known: Mapping[str, Readings] | None = None) -> Outcome:
     """Runs the cases of a combination whose readings are not `known`, and stores its outcome."""
+    outside: list[Path] = []
     with loaded_for_run(combination) as loaded:
-        outcome = run_experiment(loaded, combination.settings, known=known)
+
+        def note(action: str, subject: str) -> None:
+            loaded.consent.ask(action, subject)
+            outside.append(loaded.folder / subject)
+
+        watched = loaded._replace(consent=loaded.consent._replace(ask=note))
+        outcome = run_experiment(watched, combination.settings, known=known)
     outcome = msgspec.json.decode(msgspec.json.encode(outcome), type=Outcome)  # As from the cache, in which 3 is 3.0.
-    if version_of(combination.path) == combination.version:  # A file may have changed since the request.
+    if _version_covers(combination, outside):
         combination.cache_entry().store(outcome)
     return outcome
+
+
+def _version_covers(combination: Combination, outside: Iterable[Path]) -> bool:
+    """False if a file has changed since the request, or if the settings select a shared file that the version lacks."""
+    scenario = combination.path
+    shared = {path.resolve() for path in shared_files(scenario).values()}
+    has_all_files = all(path.is_dir() or path.resolve() in shared for path in outside)
+    return has_all_files and version_of(scenario) == combination.version and not may_run_installed_plugin(scenario)
 
 
 def result_in(reply: Reply) -> Any:
