@@ -48,6 +48,7 @@ WHEELS = {
     "typing-inspection": ("0.4.5", "bc210535442b39e1bf2805e0c7a17dfd6a4ace760c84c7f7d16245d23a6b1c39"),
     "tzdata": ("2026.6", "0a10eec6e13ef16b627fabed9a5f2ba61a62b1c67f327305f4e7e412a70b4aec"),
 }
+CHECKSUM_FILE = "kubesim-checksum"
 
 Files = dict[str, bytes]
 Progress = Callable[[str], None]
@@ -100,20 +101,46 @@ def wheel(name: str, progress: Progress = lambda _: None) -> Files:
 
 
 def installed(what: str, requirements: Path, progress: Progress) -> Path:
-    """A directory in the cache with the packages of a requirements file that has hashes, for this Python."""
+    """A directory in the cache with the packages of a requirements file that has hashes, for this Python.
+
+    They are fetched again if one of their files is missing or has changed.
+    """
     version = sysconfig.get_python_version()
     digest = sha256(f"{version} {sysconfig.get_platform()}".encode() + requirements.read_bytes()).hexdigest()
     for kept in _places_of(f"packages-{digest[:12]}"):
-        if os.path.isdir(kept):
+        if _is_intact(kept):
             return kept
     progress(f"fetching {what}")
     with TemporaryDirectory(dir=kept.parent) as folder:
         options = ["--no-user", "--no-compile", "--target=packages", f"--python-version={version}"]
         command = pip("install", *options, "--require-hashes", f"--requirement={requirements}")
         call(command, Path(folder), f"{what} cannot be fetched")
-        with suppress(OSError):  # Another build has installed them in the meantime.
-            Path(folder, "packages").rename(kept)
+        packages = Path(folder, "packages")
+        (packages / CHECKSUM_FILE).write_bytes(_checksum_of(packages))
+        if not _is_intact(kept):  # Another build may install them at the same time.
+            with suppress(OSError):
+                kept.rename(Path(folder, "damaged"))
+            with suppress(OSError):
+                packages.rename(kept)
     return kept
+
+
+def _is_intact(packages: Path) -> bool:
+    try:
+        return (packages / CHECKSUM_FILE).read_bytes() == _checksum_of(packages)
+    except OSError:
+        return False
+
+
+def _checksum_of(packages: Path) -> bytes:
+    """It covers the names and contents of the files, without the byte code that Python adds."""
+    digest = sha256()
+    for directory, _, names in sorted(os.walk(packages)):
+        path = Path(directory).relative_to(packages)
+        if path.name != "__pycache__":
+            for name in sorted(set(names) - {CHECKSUM_FILE}):
+                digest.update(os.fsencode(path / name) + sha256(Path(directory, name).read_bytes()).digest())
+    return digest.digest()
 
 
 def pip(*arguments: str) -> list[str]:

@@ -22,7 +22,7 @@ from kubesim.lessons.scenario.location import PACKAGE
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import unpack
 from kubesim.serve.browser.site.bundle import is_shipped
-from kubesim.serve.pinned_packages import WHEELS, SiteError, fetched
+from kubesim.serve.pinned_packages import WHEELS, SiteError, fetched, installed
 
 WHY_FORMS = (
     "", "A", "web --verbose", "deploy/web", "pod/broken", "node/node-2", "svc/web", "http://web --from node/node-1"
@@ -151,6 +151,21 @@ def test_a_package_is_read_from_an_unwritable_cache_or_fetched_elsewhere(tmp_pat
     assert not fetched("a 2", new, ["sh", "-c", "echo new > a"], print).is_relative_to(tmp_path)
     monkeypatch.setenv("XDG_CACHE_HOME", str(cached))
     assert fetched("a 1", old, ["sh", "-c", "echo old > a"], print).read_text() == "old\n"
+
+
+def test_installed_packages_are_fetched_again_after_damage(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    command = ["sh", "-c", "mkdir -p packages/a && echo right > packages/a/b.py"]
+    monkeypatch.setattr("kubesim.serve.pinned_packages.pip", lambda *_: command)
+    requirements = Path(__file__)
+    module = installed("a", requirements, print) / "a/b.py"
+    for damage in (module.unlink, lambda: module.write_text("wrong\n")):
+        damage()
+        installed("a", requirements, print)
+        assert module.read_text() == "right\n"
+    module.with_name("__pycache__").mkdir()
+    (module.parent / "__pycache__/b.pyc").touch()
+    installed("a", requirements, pytest.fail)
 
 
 def test_a_site_is_not_written_over_another_page(tmp_path: Path) -> None:
