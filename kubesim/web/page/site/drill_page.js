@@ -156,7 +156,7 @@ class DrillPage {
     const isLoaded = await loadLevel(this.#drill, index).catch(() => false);
     if (this.#awaited !== level) return;
     if (isLoaded) await this.#selectLevel(index);
-    else tell("This level cannot be loaded. Check that kubesim course open is running, and select it again.");
+    else tell("This level cannot be loaded. Run kubesim course open, open its URL in this browser, and try again.");
   }
 
   /** Loads the other levels while the student plays, beginning with the next one. A failure matters only later. */
