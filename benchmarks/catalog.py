@@ -6,10 +6,12 @@ from __future__ import annotations
 BASELINE = "bc4790f57"
 # Module → its benchmarks.
 MODULES = {
-    "starting": ("lesson", "start", "commands"),
+    "starting": ("lesson", "start", "commands", "lookups"),
+    "course_pages": ("course_pages",),
     "testing": ("testing", "application"),
     "properties": ("given_examples", "machine_examples"),
     "idle_time": ("idle_time",),
+    "stepping": ("stepping",),
     "explaining": ("explaining", "explaining_large"),
     "writes": ("writes",),
     "https": ("https",),
@@ -31,7 +33,7 @@ DEFAULT = tuple(name for name in BENCHMARKS if name not in ON_REQUEST)
 # These measure only CPU time and memory, so two versions can run at once on one CPU.
 CPU_BOUND = (
     "lesson", "commands", "testing", "application", "idle-time", "explaining", "writes", "https", "scheduling", "large",
-    "rollout", "traffic", "given-examples", "machine-examples",
+    "rollout", "traffic", "given-examples", "machine-examples", "lookups", "course-pages", "stepping",
 )  # fmt: skip
 # These need no baseline: each checks a limit, most of them for the ratio of two measurements in one run.
 WITHOUT_BASELINE = ("huge", "idle-objects", "set-growth", "control-plane", "search", "growth", "rewinding")

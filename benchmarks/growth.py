@@ -54,13 +54,26 @@ def of_files(user: User, times: int) -> Rows:
         {"at": f"{n}s", "kubectl": f"create deployment d{n} --image=nginx --replicas=2"} for n in range(50 * times)
     ]
     spec = {"title": "Many", "cluster": {"nodes": 10}, "steps": steps, "until": f"{50 * times + 10}s"}
-    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "many"}, "spec": spec}
-    (user.home / "many.yaml").write_text(yaml.dump(scenario))
+    write_scenario(user, "many", spec)
     yield "run, 50 steps", user.seconds("run", "many.yaml", "--trace", "many.jsonl")
     yield "narrate its recording", user.seconds("narrate", "many.jsonl")
     yield "report of it", user.seconds("report", "many.jsonl", "many.html")
     yield "why in it", user.seconds("why", "deployment/d7", "--trace", "many.jsonl")
     yield "compare it with itself", user.seconds("compare", "many.jsonl", "many.jsonl")
+    yield "run --report, 10 workloads", time_report(user, 10 * times)
+
+
+def time_report(user: User, workloads: int) -> float:
+    """A report explains each object at each stop. Draining a node gives it stops at which many objects change."""
+    (user.home / "app.yaml").write_text(yaml.dump_all(deployment(f"w{number}", 2) for number in range(workloads)))
+    steps = [{"kubectl": "apply -f app.yaml"}, {"at": "20s", "kubectl": "drain node-2 --ignore-daemonsets"}]
+    write_scenario(user, "drained", {"title": "Drained", "cluster": {"nodes": 4}, "steps": steps, "until": "90s"})
+    return user.seconds("run", "drained.yaml", "--quiet", "--report", "drained.html")
+
+
+def write_scenario(user: User, name: str, spec: dict[str, object]) -> None:
+    scenario = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": name}, "spec": spec}
+    (user.home / f"{name}.yaml").write_text(yaml.dump(scenario))
 
 
 def of_a_cluster(user: User, times: int) -> Rows:

@@ -9,6 +9,7 @@ from benchmarks.user import new_user
 
 RUNS = 3
 COMMANDS = ("--help", "status", "why node/node-1", "kubectl --builtin get pods")
+LOOKUPS = ("run --help", "manual why", "manual quorum", "scenarios list", "exercise list")
 
 
 def lesson() -> list[Figure]:
@@ -45,3 +46,10 @@ def commands() -> list[Figure]:
         user.run("step", 30)
         rounds = [{command: user.seconds(*command.split()) for command in COMMANDS} for _ in range(2 * RUNS)]
     return [Figure(f"kubesim {command}", median(each[command] for each in rounds), "CPU s") for command in COMMANDS]
+
+
+def lookups() -> list[Figure]:
+    """Commands that only look something up. The median leaves out the first search, which indexes the manual."""
+    with new_user() as user:
+        rounds = [{command: user.seconds(*command.split()) for command in LOOKUPS} for _ in range(2 * RUNS)]
+    return [Figure(f"kubesim {command}", median(each[command] for each in rounds), "CPU s") for command in LOOKUPS]

@@ -19,6 +19,7 @@ import kubesim
 from benchmarks.measure import cpu_seconds_of
 
 ROOT = Path(kubesim.__file__).parent.parent  # The checkout that is measured.
+KUBESIM = (sys.executable, "-m", "kubesim.cli.main")
 CONFIG_MAPS, PODS = (f"/api/v1/namespaces/default/{plural}" for plural in ("configmaps", "pods"))
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 
@@ -29,11 +30,11 @@ class User:
     def __init__(self, home: Path, checkout: Path) -> None:
         self.home, self.folder = home, home / "kubesim"
         own = {"KUBESIM_HOME": str(home), "KUBECONFIG": str(home / "config"), "PYTHONPATH": str(checkout)}
-        self.environment = os.environ | own
+        self.environment = os.environ | own | {"XDG_CACHE_HOME": str(home / "cache")}
 
     def run(self, *words: object) -> str:
         """All that a command prints."""
-        command = [sys.executable, "-m", "kubesim.cli.main", *map(str, words)]
+        command = [*KUBESIM, *map(str, words)]
         done = subprocess.run(command, env=self.environment, cwd=self.home, capture_output=True, text=True)
         assert done.returncode == 0, f"{words}: {done.stdout[-500:]}{done.stderr}"
         return done.stdout + done.stderr
