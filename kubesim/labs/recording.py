@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.moments import PROGRAM
 from kubesim.labs.connection import REQUEST
 from kubesim.labs.results import Failure
 from kubesim.labs.run import LAB
 from kubesim.sim import Record
-from kubesim.testing.recorder import ClusterRecorder
+
+if TYPE_CHECKING:
+    from kubesim.testing.recorder import ClusterRecorder
 
 
 class Recorder:
@@ -20,6 +24,8 @@ class Recorder:
 
     def start(self, cluster: SimCluster) -> None:
         """Records the current objects, and everything that happens from now on."""
+        from kubesim.testing.recorder import ClusterRecorder  # It imports the schema of scenarios, which is slow.
+
         # The narration of the report already has the programs' writes.
         self._recorder = ClusterRecorder(cluster, self._title, omitted_styles=[REQUEST])
 

@@ -29,8 +29,16 @@ from kubesim.labs.workloads import DEFAULT_SEED
 from kubesim.system.processes import quote_path
 
 WATCH_SECONDS = 0.1
-# The next worker loads them between two checks.
-SLOW_IMPORTS = ("kubernetes", "kubesim.testing.hosting.socket_pair_server")
+# The next worker loads them between two checks. Importing `kubernetes` alone loads no API class and no model.
+PROGRAM_IMPORTS = (
+    "kubernetes.client.api.apps_v1_api",
+    "kubernetes.client.api.coordination_v1_api",
+    "kubernetes.client.api.core_v1_api",
+    "kubesim.serve.profiles.certificates",
+    "kubesim.testing.hosting.socket_pair_server",
+    "time_machine",
+)
+REPORT_IMPORTS = ("kubesim.testing.recorder",)
 RECORDING_MEGABYTES_MAX = 200
 
 
@@ -85,8 +93,12 @@ class Checker:
                 except LabError as error:
                     click.echo(f"Error: {visible(str(error))}", err=True)
                 click.echo("\nWaiting for changes. Press Ctrl+C to stop.")
-                self._workers.prepare(SLOW_IMPORTS if self._lab.definition.programs else ())
+                self._workers.prepare(self._slow_imports())
             pause()
+
+    def _slow_imports(self) -> tuple[str, ...]:
+        for_programs = PROGRAM_IMPORTS if self._lab.definition.programs else ()
+        return for_programs if self._report is None else for_programs + REPORT_IMPORTS
 
     def _check_after_change(self) -> None:
         """Begins with the stage that failed last, so that its verdict comes first. If it passes, checks all."""
