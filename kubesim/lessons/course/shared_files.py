@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import os
+import re
 from contextlib import suppress
+from itertools import product
 from pathlib import Path
 
 from kubesim.api.consent import READS_OUTSIDE, Consent, is_inside
+from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.lessons.course.consent import validate_step
 from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.lessons.scenario.parameters import CASE, PLACEHOLDER, as_text
+
+WORD = re.compile(r"[\w./${}-]+")  # Such as a path with placeholders.
 
 
 def shared_files(file: Path) -> dict[str, Path]:
@@ -24,17 +30,25 @@ def shared_files(file: Path) -> dict[str, Path]:
             found[path.relative_to(course).as_posix()] = path
 
     consent = Consent(file.parent, note)
-    with suppress(OSError, ScenarioError):  # Whatever uses the step reports its errors.
+    with suppress(OSError, ManifestError, ScenarioError):  # Whatever uses the step reports its errors.
         if b".." in file.read_bytes():  # This saves loading most steps.
             step = validate_step(file, consent)
-            for setting in _settings_of(step) if isinstance(step, Loaded) else ():
+            for settings in _settings_of(step) if isinstance(step, Loaded) else ():
                 with suppress(ScenarioError):
-                    load_scenario(file, [setting], consent=consent)
+                    load_scenario(file, settings, consent=consent)
     return dict(sorted(found.items()))
 
 
-def _settings_of(loaded: Loaded) -> list[str]:
-    """The values of `--set` that may select another file."""
-    return [
-        f"{name}={value}" for name, each in loaded.parameters.items() for value in each.values if isinstance(value, str)
-    ]
+def _settings_of(loaded: Loaded) -> set[tuple[str, ...]]:
+    """The values of `--set` that may select another file.
+
+    Loading every combination would be slow, so a parameter is combined only with the case and with those in its word.
+    """
+    choices = {
+        name: [f"{name}={as_text(value)}" for value in each.values]
+        for name, each in loaded.parameters.items()
+        if each.values
+    }
+    words = WORD.findall(read_text(loaded.path))
+    groups = {frozenset(choices.keys() & {CASE, *PLACEHOLDER.findall(word)}) for word in words}
+    return {settings for names in groups if names for settings in product(*(choices[name] for name in sorted(names)))}

@@ -116,5 +116,6 @@ def test_an_edit_of_a_shared_file_that_a_number_selects_gives_no_stale_outcome(t
         (tmp_path / f"{number}.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: team}\n")
     tiny.write_text(SCENARIO.replace("  steps:\n", "  steps:\n    - kubectl: apply -f ../${replicas}.yaml\n"))
     compute_outcome(combinations_of(load_scenario(tiny))["1"])
+    assert list(cached_outcomes(combinations_of(load_scenario(tiny)).values())) == ["1"]
     (tmp_path / "2.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: other}\n")
     assert cached_outcomes(combinations_of(load_scenario(tiny)).values()) == {}
