@@ -116,13 +116,13 @@ async def test_why_and_a_trace_name_the_policy_that_blocks_dns(cluster: SimClust
     trace = await trace_packet(cluster, "client", "web")
     assert "no egress rule of dns lets default/client open this connection" in trace.hops[-1].text
     past = ClusterHistory(cluster)
-    cause = find_cause(past, next(recorded_cases(past)))
+    cause = find_cause(past, recorded_cases(past)[0])
     assert cause.text == blocked
     assert "a podSelector without a namespaceSelector" in cause.details[0]
     await cluster.apply(policy("Egress", [{"to": [SYSTEM | COREDNS]}]))
     await cluster.run_for(1)
     past = ClusterHistory(cluster)
-    assert not find_cause(past, next(recorded_cases(past))).persists
+    assert not find_cause(past, recorded_cases(past)[0]).persists
     assert blocked not in [each.text for each in network_findings(await inspected_history(cluster, "default"))]
 
 
