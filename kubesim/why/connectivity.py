@@ -5,7 +5,7 @@ It adds to the findings of `inspection/` those that follow from the objects alon
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 
 from kubesim.api.conditions import is_active, is_ready
@@ -242,7 +242,7 @@ class Connectivity:
             cause.text, tuple(each for each in policies if isolates(each.object, direction, end)), root=cause.root
         )
 
-    def _living(self, kind: str) -> list[Stored]:
+    def _living(self, kind: str) -> Sequence[Stored]:
         return self._past.living_in(kind, self._inspection.namespace)
 
 
@@ -254,7 +254,7 @@ def _is_served(past: History, ingress: Stored) -> bool:
     return any(each.rule.id == "ingress.served" for each in latest_decisions(past, subject_name(ingress)))
 
 
-def one_of_each(pods: list[Stored]) -> list[Stored]:
+def one_of_each(pods: Sequence[Stored]) -> list[Stored]:
     """One Pod for each set of labels in a namespace. Selectors cannot tell the others apart."""
     return list({(pod.namespace, *pod.metadata.labels.items()): pod for pod in pods}.values())
 

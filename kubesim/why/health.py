@@ -5,7 +5,7 @@ A workload stands for its Pods. An object that depends on a troubled one, such a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from enum import IntEnum
 from typing import NamedTuple
 
@@ -308,7 +308,7 @@ class Health:
             suspect.objects.append(affected)
         self._suspect_of.setdefault(affected.uid, suspect)
 
-    def _living(self, kind: str) -> list[Stored]:
+    def _living(self, kind: str) -> Sequence[Stored]:
         return self._past.living_in(kind, self.namespace)
 
     def _is_stuck(self, obj: Object) -> bool:

@@ -41,7 +41,7 @@ def ingresses_for(past: History, attempt: Attempt) -> list[Stored]:
     """The Ingress whose rule matched a request; else those for its host; else those for any host; else all."""
     if attempt.ingress:
         return list(filter(None, [past.get("Ingress", attempt.ingress)]))
-    ingresses = past.living("Ingress")
+    ingresses = list(past.living("Ingress"))
     for_host = [each for each in ingresses if has_host(each, attempt.host)]
     return for_host or [each for each in ingresses if "" in _hosts(each)] or ingresses
 
