@@ -12,7 +12,7 @@ inputs:
     description: A comma-separated list of addons to enable.
     default: ""
   python:
-    description: The Python interpreter to use, version 3.11 or later.
+    description: The Python interpreter to use, version 3.14 or later.
     default: python3
   manifests:
     description: Files or directories, one per line. If set, the action runs `kubesim test app` on them and starts no cluster.

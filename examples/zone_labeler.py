@@ -41,7 +41,7 @@ class ZoneLabeler:
                 key = await self.queue.get()
                 try:
                     await self.reconcile(key)
-                except (ApiError, TransportError):
+                except ApiError, TransportError:
                     self.queue.add_rate_limited(key)  # A conflict or a network error: retry with backoff.
                 else:
                     self.queue.forget(key)

@@ -18,7 +18,7 @@ from functools import wraps
 from html import escape
 from queue import Empty, SimpleQueue
 from textwrap import TextWrapper, wrap
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import msgspec
 
@@ -50,7 +50,6 @@ from kubesim.why.answer_text import lines_of, sections_of
 
 __all__ = ["Cluster"]
 
-Result = TypeVar("Result")
 TIMEOUT_SECONDS = 3600  # Virtual time, for a command that might never end.
 SIGNAL_POLL_SECONDS = 0.05  # Real time.
 FRAME_PIXELS = 720
@@ -139,7 +138,7 @@ class Cluster:
         """Runs the cluster until there has been no write other than heartbeats for `quiet_seconds`."""
         self.run(self.simulated.settle, quiet_seconds)
 
-    def run(self, function: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
+    def run[Result](self, function: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
         """Calls an async `function` with `arguments` on the cluster's event loop, and returns its result.
 
         For example: `cluster.run(cluster.simulated.remove_node, "node-3")`.
@@ -275,7 +274,7 @@ def _format_line(line: Line) -> str:
     return head + f"\n{' ' * len(head)}".join(rows)
 
 
-async def _with_timeout(work: Awaitable[Result], line: str, seconds: float) -> Result:
+async def _with_timeout[Result](work: Awaitable[Result], line: str, seconds: float) -> Result:
     try:
         async with asyncio.timeout(seconds):
             return await work

@@ -17,7 +17,8 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, is_hypothesis_test, seed, settings
+from hypothesis import HealthCheck, given, is_hypothesis_test, seed, settings
+from hypothesis import strategies as st
 from hypothesis.internal.conjecture import providers
 from hypothesis.stateful import RuleBasedStateMachine, run_state_machine_as_test
 
@@ -104,3 +105,8 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     if (SEED, SCALE) != (0, 1):
         terminalreporter.write_line(f"To repeat these examples: PROPERTY_SEED={SEED} PROPERTY_SCALE={SCALE}")
+
+
+def pytest_collection_finish() -> None:
+    """The first property of a process warns if the objects of Hypothesis are frozen, as conftest.py freezes them."""
+    given(st.none())(lambda _: None)()

@@ -73,7 +73,7 @@ def mentions(pattern: re.Pattern[str], *, in_pages: bool = True) -> set[tuple[st
 def resolves(name: str) -> bool:
     try:
         pkgutil.resolve_name(name)
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return False
     return True
 

@@ -6,7 +6,6 @@ import ast
 import importlib
 import pkgutil
 import subprocess
-import symtable
 import sys
 from collections.abc import Iterator
 from functools import cache
@@ -31,9 +30,8 @@ FORBIDDEN_OUTSIDE_SIM = {
     "datetime.today", "uuid.uuid1", "uuid.uuid4", "random.random", "random.choice", "random.randint",
     "random.shuffle", "random.Random", "secrets.token_hex", "os.urandom", "asyncio.TaskGroup", "asyncio.wait",
     "asyncio.as_completed", "asyncio.all_tasks", "asyncio.to_thread", "asyncio.run", "copy.deepcopy",
-    "asyncio.wait_for",  # Python 3.12 rewrote it with fewer turns of the loop; `asyncio.timeout` is the same on all.
+    "asyncio.wait_for",  # Use `asyncio.timeout`.
 }  # fmt: skip
-COMPREHENSIONS = ("listcomp", "setcomp", "dictcomp")
 FORBIDDEN_METHODS = {"run_in_executor", "RAND_bytes"}
 NOT_IN_A_VIRTUAL_RUN = (
     "aiohttp", "grpclib", "google.protobuf", "prometheus_client", "cryptography", "hypothesis", "pytest",
@@ -102,31 +100,6 @@ def test_no_class_uses_a_private_name_that_it_inherits_from_a_library() -> None:
         if isinstance(each, type) and each.__module__ == name and "private_names" not in name
     ]
     assert {each: names for each in classes if (names := inherited_private_names(each))} == {}
-
-
-def comprehensions(scope: symtable.SymbolTable) -> Iterator[symtable.SymbolTable]:
-    for child in scope.get_children():
-        if child.get_name() in COMPREHENSIONS:
-            yield child
-            yield from comprehensions(child)
-
-
-def scopes(scope: symtable.SymbolTable) -> Iterator[symtable.SymbolTable]:
-    yield scope
-    for child in scope.get_children():
-        yield from scopes(child)
-
-
-def test_no_comprehension_variable_shadows_a_global_of_another_comprehension() -> None:
-    """CPython 3.12.0 to 3.12.3 confuse the two (gh-118513). Only the symbol table of 3.11 separates them."""
-    mixed = {}
-    for path in FILES:
-        for scope in scopes(symtable.symtable(path.read_text(), str(path), "exec")):
-            symbols = [symbol for inner in comprehensions(scope) for symbol in inner.get_symbols()]
-            variables = {symbol.get_name() for symbol in symbols if symbol.is_local()}
-            if both := variables & {symbol.get_name() for symbol in symbols if symbol.is_global()}:
-                mixed[f"{path.relative_to(ROOT)}:{scope.get_name()}"] = both
-    assert mixed == {}
 
 
 def test_there_are_no_todo_markers() -> None:

@@ -1,6 +1,6 @@
 """Tries kubesim on every Python that is installed here: `make pythons`, or `python -m tools.pythons [PYTHON ...]`.
 
-Takes each CPython from 3.11 on that is in the PATH (`python3.12`) or in pyenv's folder. For each it makes a clean
+Takes each CPython from 3.14 on that is in the PATH (`python3.15`) or in pyenv's folder. For each it makes a clean
 environment, installs the wheel and its dependencies, runs every lesson of the library, and starts a cluster that
 kubectl asks for its nodes. The traces of all must be equal, to the byte. Once more it does so with the lowest versions
 of the direct dependencies that pyproject.toml allows, and there it also runs the checks of `make test-wheel`. The
@@ -28,7 +28,7 @@ from tools.installation import ROOT, SECONDS_MAX, FailedError, build_wheel, crea
 from tools.wheel_check.runner import check_installation
 
 RUN, LOWEST = ROOT / "requirements/run.txt", ROOT / "requirements/lowest.txt"
-OLDEST, NEWEST = (3, 11), (3, 15)
+OLDEST, NEWEST = (3, 14), (3, 15)
 VERSION = "import sys; print(sys.implementation.name, *sys.version_info[:3])"
 RUN_LESSONS = """
 import os, random
@@ -56,7 +56,7 @@ def main(arguments: list[str]) -> int:
     pythons = {version: path for path in map(Path, arguments) or () if (version := version_of(path))} or installed()
     if not pythons:
         print(
-            "there is no Python 3.11 to 3.15 here; name one: python -m tools.pythons /path/to/python", file=sys.stderr
+            "there is no Python 3.14 or 3.15 here; name one: python -m tools.pythons /path/to/python", file=sys.stderr
         )
         return 2
     trials = [Trial(f"Python {dotted(version)}", path, RUN) for version, path in sorted(pythons.items())]
@@ -112,7 +112,7 @@ def version_of(python: Path) -> tuple[int, ...] | None:
 
 
 def dotted(version: tuple[int, ...]) -> str:
-    """3.11.7 of (3, 11, 7)."""
+    """3.15.1 of (3, 15, 1)."""
     return ".".join(map(str, version))
 
 

@@ -141,7 +141,7 @@ def _has_signed(issuer: x509.Certificate, certificate: x509.Certificate) -> bool
         return False
     try:
         certificate.verify_directly_issued_by(issuer)
-    except (InvalidSignature, TypeError, ValueError):
+    except InvalidSignature, TypeError, ValueError:
         return False
     return True
 

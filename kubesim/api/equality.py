@@ -17,7 +17,7 @@ def is_semantically_equal(first: object, second: object, *, is_quantity: bool = 
     if first == second:
         return True
     if isinstance(first, list) and isinstance(second, list):
-        return len(first) == len(second) and all(map(is_semantically_equal, first, second))
+        return len(first) == len(second) and all(map(is_semantically_equal, first, second, strict=True))
     if isinstance(first, dict) and isinstance(second, dict) and first.keys() == second.keys():
         return all(
             is_semantically_equal(first[name], second[name], is_quantity=is_quantity or name in QUANTITY_FIELDS)

@@ -59,11 +59,11 @@ def _content_error(certificate: bytes, key: bytes) -> str:
         return ""
     try:
         expected = x509.load_pem_x509_certificate(certificate).public_key()
-    except (ValueError, UnsupportedAlgorithm, x509.InvalidVersion):
+    except ValueError, UnsupportedAlgorithm, x509.InvalidVersion:
         return "x509: malformed certificate"
     try:
         actual = load_pem_private_key(key, None).public_key()
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         return "tls: failed to parse private key"
     if type(actual) is not type(expected):
         return "tls: private key type does not match public key type"

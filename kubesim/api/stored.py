@@ -10,13 +10,12 @@ that mypy catches misspelled fields. `stored.object` is for building the object 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from kubesim.api import json_codec
 from kubesim.api.views.base import read
 from kubesim.api.views.meta import ObjectMeta
 
-View = TypeVar("View")
 Object = dict[str, Any]
 
 
@@ -61,7 +60,7 @@ class Stored:
             metadata = self._metadata = read(self.object["metadata"], ObjectMeta)
         return metadata
 
-    def view(self, type_: type[View]) -> View:
+    def view[View](self, type_: type[View]) -> View:
         """The object as a frozen typed struct of `kubesim.api.views`, created on first use."""
         views = self._views
         if views is None:
@@ -72,7 +71,7 @@ class Stored:
         typed: View = view
         return typed
 
-    def derived(self, make: Callable[[Stored], View]) -> View:
+    def derived[View](self, make: Callable[[Stored], View]) -> View:
         """The result of a function that depends only on this revision, computed once and cached."""
         derived = self._derived
         if derived is None:

@@ -51,7 +51,7 @@ def compose_all(text: str, resolvers: dict[Any, Any]) -> Iterator[yaml.Node]:
     if FastParser is not None and not (is_short and _needs_portable_parser(text)):
         try:
             roots = _compose_with_libyaml(text, resolvers)
-        except (yaml.YAMLError, UnicodeError):
+        except yaml.YAMLError, UnicodeError:
             if not is_short:
                 raise
         else:

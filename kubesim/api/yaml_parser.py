@@ -161,7 +161,7 @@ class PortableParser(Reader, Scanner, Parser, Composer, BaseResolver):
         start = self.get_mark()
         try:
             token: yaml.ScalarToken = super().scan_flow_scalar(style)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             raise self._error(BAD_ESCAPE, start) from None
         if SURROGATE.search(token.value):
             raise self._error(BAD_ESCAPE, start)

@@ -55,9 +55,9 @@ class FlowSchemaStatusController:
             for flow_schema in list(self._server.all_latest(FLOW_SCHEMAS)):
                 try:
                     await self._sync(flow_schema)
-                except (ConflictError, NotFoundError):
+                except ConflictError, NotFoundError:
                     continue  # The watch event of that change requests another sync.
-                except (ApiError, EtcdError):
+                except ApiError, EtcdError:
                     await asyncio.sleep(RETRY_SECONDS)
                     self._needs_sync = True
         self._is_working = False

@@ -3,13 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Hashable
-from typing import Generic, TypeVar
-
-Key = TypeVar("Key", bound=Hashable)
-Value = TypeVar("Value")
 
 
-class Memo(Generic[Key, Value]):
+class Memo[Key: Hashable, Value]:
     """A FIFO cache with at most `size` entries."""
 
     def __init__(self, size: int = 1024) -> None:

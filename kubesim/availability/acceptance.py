@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TypeVar
 
 import msgspec
 
@@ -48,7 +47,6 @@ AUTOSCALER_FIELDS = ("spec.minReplicas", "spec.minReplicaCount")
 
 Key = tuple[str, str]  # A kind and a subject.
 Extent = dict[str, float]  # For each kind of disruption that reveals a mistake, the longest downtime; 0 if it has none.
-Problem = TypeVar("Problem", Finding, Risk)
 
 
 class Known(msgspec.Struct, frozen=True):
@@ -170,7 +168,7 @@ class Review:
             obsolete=self._obsolete(problems, report.untested),
         )
 
-    def _reported(self, problems: Sequence[Problem]) -> list[Problem]:
+    def _reported[Problem: (Finding, Risk)](self, problems: Sequence[Problem]) -> list[Problem]:
         return [each for each in problems if self._acceptance(each) is None]
 
     def _acceptance(self, problem: Finding | Risk) -> Accepted | None:

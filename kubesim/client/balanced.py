@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Container, Mapping
-from typing import TypeVar
 
 from kubesim.api.errors import TransportError
 from kubesim.api.resources import LEASES
@@ -28,7 +27,6 @@ from kubesim.sim import Simulation
 CONNECTED = "connection_opened"
 MOVED = "connection_moved"
 SLOW_REQUEST_SECONDS = 5.0  # A request that is cancelled after this long has probably reached its caller's deadline.
-Result = TypeVar("Result")
 
 
 class BalancedTransport:
@@ -78,7 +76,7 @@ class BalancedTransport:
         if any(name not in self._unready for name in self._alternatives(self.server)):
             self._fail_over(self.server)
 
-    async def _call_with_failover(
+    async def _call_with_failover[Result](
         self, request: Request, call: Callable[[InProcessTransport], Awaitable[Result]]
     ) -> Result:
         for _ in self._transports:

@@ -13,7 +13,7 @@ Upstream: k8s.io/client-go/tools/record/events_cache.go.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kubesim.api.stored import Object
 from kubesim.client.rate_limit import TokenBucket
@@ -28,11 +28,8 @@ SPAM_BURST = 25
 SPAM_QPS = 1 / 300
 COMBINED = "(combined from similar events): "
 
-Key = TypeVar("Key", bound=Hashable)
-Value = TypeVar("Value")
 
-
-class LruCache(Generic[Key, Value]):
+class LruCache[Key: Hashable, Value]:
     """A least-recently-used cache with at most `size` entries."""
 
     def __init__(self, size: int = CACHE_ENTRIES_MAX) -> None:

@@ -231,7 +231,7 @@ class FaultyStream:
                 if not events:
                     break
                 arrived = await self._transport.filter(self.request, events)
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             self._transport.forget(self)
             raise
         return arrived if self._ended_by is None else self._end(self._ended_by)

@@ -110,7 +110,7 @@ class Reflector:
                 await self._list_and_watch(relist_resource_version)
             except ExpiredError:
                 relist_resource_version = ""  # "" requests the most recent state.
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 relist_resource_version = str(self._cache.revision)
             await asyncio.sleep(self._back_off.next())
 
@@ -150,7 +150,7 @@ class Reflector:
             try:
                 await self._handle_watch()
                 is_short = self._clock.now() - started < SHORT_WATCH_SECONDS and self._cache.revision == revision
-            except (TransportError, TooManyRequestsError):
+            except TransportError, TooManyRequestsError:
                 is_short = True
             if is_short:  # Do not reconnect in a hot loop while the server is failing.
                 await asyncio.sleep(self._back_off.next())

@@ -8,18 +8,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from typing import TypeVar
 
 from kubesim.api.errors import ConflictError
-
-Result = TypeVar("Result")
 
 # The delay before each retry, in seconds.
 DEFAULT_RETRY = (0.01, 0.01, 0.01, 0.01)
 DEFAULT_BACKOFF = (0.01, 0.05, 0.25)
 
 
-async def retry_on_conflict(delays: Sequence[float], attempt: Callable[[], Awaitable[Result]]) -> Result:
+async def retry_on_conflict[Result](delays: Sequence[float], attempt: Callable[[], Awaitable[Result]]) -> Result:
     """Calls `attempt`, and again after each of the delays while it raises ConflictError."""
     for seconds in delays:
         try:

@@ -16,7 +16,7 @@ import asyncio
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kubesim.client.rate_limit import (
     BASE_DELAY_SECONDS,
@@ -27,8 +27,6 @@ from kubesim.client.rate_limit import (
 from kubesim.sim import CAUSES, NANOSECONDS_PER_SECOND, Cause, Simulation, merge_causes
 
 BOUNDS_SECONDS = tuple(10.0**exponent for exponent in range(-8, 2))  # 10 ns to 10 s.
-
-Key = TypeVar("Key", bound=Hashable)
 
 
 class ShutDownError(Exception):
@@ -59,7 +57,7 @@ class Durations:
         self.total_seconds += seconds
 
 
-class WorkQueue(Generic[Key]):
+class WorkQueue[Key: Hashable]:
     """A deduplicating, delaying, rate-limited work queue. `name` identifies it in metrics and errors."""
 
     def __init__(self, sim: Simulation, name: str, *, rate_limiter: RateLimiter | None = None) -> None:

@@ -203,7 +203,7 @@ def snapshot_in(content: bytes) -> StoreState | None:
     """Decodes a file that the simulated `etcdctl snapshot save` wrote; None for any other file."""
     try:
         return msgspec.msgpack.decode(zlib.decompress(content), type=StoreState)
-    except (zlib.error, msgspec.DecodeError):
+    except zlib.error, msgspec.DecodeError:
         return None
 
 
@@ -220,8 +220,8 @@ def _formatted(options: Options, columns: Sequence[str], rows: Sequence[Sequence
         return "".join(f"{', '.join(row)}\n" for row in rows)
     widths = [max(map(len, column)) for column in zip(columns, *rows, strict=True)]
     rule = f"+-{'-+-'.join('-' * width for width in widths)}-+\n"
-    head = f"| {' | '.join(map(str.center, columns, widths))} |\n"
-    body = "".join(f"| {' | '.join(map(str.rjust, row, widths))} |\n" for row in rows)
+    head = f"| {' | '.join(map(str.center, columns, widths, strict=False))} |\n"
+    body = "".join(f"| {' | '.join(map(str.rjust, row, widths, strict=False))} |\n" for row in rows)
     return f"{rule}{head}{rule}{body}{rule}"
 
 

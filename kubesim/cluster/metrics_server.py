@@ -95,7 +95,7 @@ class MetricsServer:
                 chunks = []
                 while (frame := await session.receive()) is not None:
                     chunks.append(frame.data)
-        except (NetworkError, KubeletError, TimeoutError):
+        except NetworkError, KubeletError, TimeoutError:
             self._forget(name)
             return
         summary = json_codec.loads(b"".join(chunks))

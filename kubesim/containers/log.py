@@ -115,7 +115,7 @@ def program_output(program: Program) -> Source:
     while True:
         try:
             effect = program.send(answer)
-        except (StopIteration, Interrupted):
+        except StopIteration, Interrupted:
             return
         answer = b"" if isinstance(effect, Read) else None
         if isinstance(effect, Write):

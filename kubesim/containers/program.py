@@ -7,7 +7,7 @@ runs lazily, when its log is read.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Generator, Sequence
-from typing import NamedTuple, NoReturn, TypeVar
+from typing import NamedTuple, NoReturn
 
 import msgspec
 
@@ -141,7 +141,6 @@ Effect = Write | Sleep | Read | Lookup | Dial | Await | WaitAny | Until | Contro
 Program = Generator[Effect, bytes | None, int]  # Returns its exit code.
 HttpHandling = Generator[Effect, bytes | None, HttpAnswer]
 
-Result = TypeVar("Result")
 OUT = STDOUT
 ERR = STDERR
 NOTICE = "kubesim: "  # Begins a line that is not the program's output, but says what is not simulated.
@@ -165,7 +164,7 @@ def exhaust_memory() -> Generator[Effect, bytes | None, NoReturn]:
         yield ResourceUse(FILL_SECONDS, held)
 
 
-def run_immediately(program: Generator[Effect, bytes | None, Result]) -> Result:
+def run_immediately[Result](program: Generator[Effect, bytes | None, Result]) -> Result:
     """Runs a program without performing its effects, and returns its result."""
     try:
         while True:

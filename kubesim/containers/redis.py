@@ -109,7 +109,7 @@ class Redis:
         self._dump = f"{self.settings['dir'].rstrip('/')}/dump.rdb"
         try:
             self._keys: dict[str, list[Any]] = dict(json.loads(files.read(self._dump) or b"{}"))  # Type, value, expiry.
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             self._keys = {}
 
     @property

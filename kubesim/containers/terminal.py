@@ -13,7 +13,6 @@ import posixpath
 import re
 from codecs import getincrementaldecoder
 from collections.abc import Callable, Generator, Sequence
-from typing import TypeVar
 
 from kubesim.api.session import CLOSE, STDIN, STDOUT, Frame, Session
 from kubesim.containers.log import ContainerLog
@@ -39,7 +38,6 @@ HUNG_UP = 129
 INTERRUPTED = 130
 STEPS_PER_TURN = 200
 STEPS_ALONE_MAX = 1000  # The steps that a program may still run after its client has disconnected.
-Result = TypeVar("Result")
 
 
 class Runner:
@@ -55,7 +53,7 @@ class Runner:
         self._waiters: list[asyncio.Future[bool]] = []
         self._begun: dict[int, tuple[Effect, asyncio.Task[bytes | None]]] = {}  # The pending effects of a `WaitAny`.
 
-    async def run(self, program: Generator[Effect, bytes | None, Result]) -> Result:
+    async def run[Result](self, program: Generator[Effect, bytes | None, Result]) -> Result:
         """Runs a program to completion and returns its result."""
         answer: bytes | None = None
         steps = 0
@@ -73,7 +71,7 @@ class Runner:
         finally:
             self.drop()
 
-    def resume(self, program: Generator[Effect, bytes | None, Result], answer: bytes | None) -> Effect:
+    def resume[Result](self, program: Generator[Effect, bytes | None, Result], answer: bytes | None) -> Effect:
         """Returns the program's next effect; raises StopIteration if it has exited."""
         return program.send(answer)
 
@@ -191,7 +189,7 @@ class Terminal(Runner):
         self._interrupted = False
         session.incoming.listen(self._receive)
 
-    def resume(self, program: Generator[Effect, bytes | None, Result], answer: bytes | None) -> Effect:
+    def resume[Result](self, program: Generator[Effect, bytes | None, Result], answer: bytes | None) -> Effect:
         """Resumes the program unless the client has disconnected; Ctrl-C interrupts it."""
         if self._steps_left is not None:
             self._steps_left -= 1

@@ -68,7 +68,7 @@ def answer(request: HttpRequest, hostname: str) -> HttpAnswer:
                 "convertedObjects": [each | wanted for each in asked["objects"]],
             }
         answered = {"kind": review["kind"], "apiVersion": review["apiVersion"], "response": response}
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return HttpAnswer(400, {"Content-Type": "text/plain; charset=utf-8"}, b"no review\n")
     return HttpAnswer(200, {"Content-Type": "application/json"}, json_codec.dumps(answered))
 

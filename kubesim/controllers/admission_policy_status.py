@@ -43,7 +43,7 @@ class ValidatingAdmissionPolicyStatusController(Controller):
         try:
             with self.decide(policy, TYPE_CHECK(generation=generation, warnings=len(warnings))):
                 await self.client.update_status(VALIDATING_POLICIES, with_fields(policy.object, {"status": status}))
-        except (ConflictError, NotFoundError):
+        except ConflictError, NotFoundError:
             return  # The policy was updated, which causes another sync, or it was deleted.
 
 

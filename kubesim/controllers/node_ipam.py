@@ -64,7 +64,7 @@ class NodeIpamController(Controller):
                 await self.client.patch(NODES, key, {"spec": {"podCIDR": cidr, "podCIDRs": [cidr]}})
         except NotFoundError:
             self._release_cidr(key)
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             self._record_node_status_change(node, "CIDRAssignmentFailed")
             raise
 

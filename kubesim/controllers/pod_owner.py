@@ -70,7 +70,7 @@ class PodOwnerController(Controller):
         """Updates the owner's status with `fields` at `path`. On failure, rereads the owner and retries once."""
         try:
             written = await self.client.update_status(self.resource, with_fields(owner.object, fields, *path))
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             fresh = await self.client.get(self.resource, owner.name, owner.namespace)
             written = await self.client.update_status(self.resource, with_fields(fresh.object, fields, *path))
         self.consistency.wrote_at(owner.key, self.sets, written.revision)

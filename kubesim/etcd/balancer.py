@@ -17,7 +17,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
@@ -54,8 +54,6 @@ DIAL_RETRY_SECONDS = 0.5
 DIAL_SECONDS_MAX = 20.0
 KEEP_ALIVE_SECONDS = 40.0  # The API server's client sends a keep-alive after 30 s and times out after 10 s more.
 SLOW_REQUEST_SECONDS = 5.0  # After such a request over a faulty link, the next member has its turn.
-
-Result = TypeVar("Result")
 
 
 class Balancer(EtcdClient):
@@ -210,7 +208,7 @@ class Balancer(EtcdClient):
     def _next_member(self) -> None:
         self._current = (self._current + 1) % len(self.cluster.names)
 
-    async def _call(
+    async def _call[Result](
         self, serve: Callable[[Replica], Coroutine[Any, Any, Result]], *, idempotent: bool = False
     ) -> Result:
         tries = len(self.cluster.names) if idempotent else 1

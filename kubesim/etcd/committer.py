@@ -74,7 +74,7 @@ class Committer:
                 return
             except NoSpaceError:
                 await asyncio.sleep(RETRY_SECONDS)
-            except (LeaseNotFoundError, StoppedError):
+            except LeaseNotFoundError, StoppedError:
                 return
 
     async def stop(self) -> None:

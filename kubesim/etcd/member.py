@@ -18,7 +18,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Coroutine
 from copy import copy
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from kubesim.etcd.auth import AuthRequest, AuthState
 from kubesim.etcd.client import EtcdClient, Watch
@@ -52,8 +52,6 @@ REQUEST_TIMEOUT_SECONDS = 30.0
 RESEND_SECONDS = 1.0
 PROGRESS_INTERVAL_SECONDS = 600.0
 LEASE_ID_BITS = 63
-
-Result = TypeVar("Result")
 
 
 class Member(EtcdClient):
@@ -250,7 +248,7 @@ class Member(EtcdClient):
         else:
             self._committer.expire(lease_id)
 
-    async def round_trip(self, work: Coroutine[Any, Any, Result], client: str = "") -> Result:
+    async def round_trip[Result](self, work: Coroutine[Any, Any, Result], client: str = "") -> Result:
         """Sends a request from `client` (by default `source`), runs `work` on the member and returns the response."""
         network = self._network
         client = client or self._source

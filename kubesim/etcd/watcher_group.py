@@ -14,14 +14,11 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
-from typing import Generic, TypeVar
 
 from kubesim.etcd.tree_index import FROM_KEY
 
-Watcher = TypeVar("Watcher")
 
-
-class WatcherGroup(Generic[Watcher]):
+class WatcherGroup[Watcher]:
     """An index from keys to watchers. Watchers are reported in the order in which they were added."""
 
     def __init__(self) -> None:

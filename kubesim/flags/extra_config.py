@@ -8,7 +8,6 @@ from __future__ import annotations
 import warnings
 from collections.abc import Iterable, Mapping
 from difflib import get_close_matches
-from typing import TypeVar
 
 import msgspec
 
@@ -26,7 +25,6 @@ from kubesim.flags.table import COMPONENTS, FLAGS, VALUE_MAX, Flag
 
 EXAMPLE = "controller-manager.node-monitor-grace-period=20s"
 SIMILARITY_MIN = 0.8
-Configuration = TypeVar("Configuration", bound=msgspec.Struct)
 
 
 class FlagError(ValueError):
@@ -56,7 +54,7 @@ class ExtraConfig:
         """The leader election of the scheduler or the controller manager."""
         return self.apply(component, LeaderElectionConfiguration())
 
-    def apply(self, component: str, base: Configuration) -> Configuration:
+    def apply[Configuration: msgspec.Struct](self, component: str, base: Configuration) -> Configuration:
         """Returns `base` with the fields that the component's flags set."""
         rows = [flag for flag in FLAGS.values() if flag.component == component and flag.configuration is type(base)]
         given = {flag.field: _parse(flag, self.flags[flag.key]) for flag in rows if flag.key in self.flags}

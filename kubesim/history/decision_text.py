@@ -21,9 +21,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from string import Formatter
-from typing import Any, NamedTuple
-
-from typing_extensions import override
+from typing import Any, NamedTuple, override
 
 from kubesim.phrases import NAMES_MAX, format_duration, join_names, pluralize
 from kubesim.sim import DecisionRecord
@@ -91,7 +89,7 @@ class TemplateFormatter(Formatter):
             return template
         try:
             return self.vformat(template, (), values)
-        except (LookupError, TypeError, ValueError, OverflowError):
+        except LookupError, TypeError, ValueError, OverflowError:
             return template
 
     @override

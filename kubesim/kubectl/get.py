@@ -121,7 +121,7 @@ async def raw(session: Session) -> None:
 def _masked_response(body: bytes) -> str:
     try:
         return to_json(masked_object(json_codec.loads(body)), sort=False)
-    except (json_codec.JSONDecodeError, AttributeError):  # It is not a single object.
+    except json_codec.JSONDecodeError, AttributeError:  # It is not a single object.
         return MASK
 
 

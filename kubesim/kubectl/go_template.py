@@ -257,7 +257,7 @@ class Template:
             return self._term(command[0], dot, variables)
         except ValueError as error:
             raise self._failed(command, f"error calling {name}: {error}") from None
-        except (TypeError, OverflowError):
+        except TypeError, OverflowError:
             raise self._failed(command, f"wrong number or type of args for {name}") from None
 
     def _call(self, name: str, arguments: Sequence[Any]) -> Any:
@@ -325,7 +325,7 @@ def _base64_decode(text: str) -> str:
 def _exists(value: Any, *keys: Any) -> bool:
     try:
         return _index(value, *keys) is not None
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return False
 
 

@@ -53,7 +53,7 @@ def read_config(terminal: Terminal, paths: list[str]) -> Object:
                     _check_strings(entry.get(section.removesuffix("s")) or {}, path)
         except FileNotFoundError:
             continue
-        except (OSError, yaml.YAMLError, AttributeError, KeyError, TypeError):
+        except OSError, yaml.YAMLError, AttributeError, KeyError, TypeError:
             raise KubectlError(f'error loading config file "{path}": it cannot be read as a kubeconfig') from None
         config = {key: value for key, value in content.items() if value} | config
     return {"current-context": "", **config}

@@ -161,7 +161,7 @@ def json_pieces(text: str) -> Iterator[str]:
         begin = found.start()
         try:
             _, end = JSON.raw_decode(text, begin)
-        except (ValueError, RecursionError):  # YAML can also start with a brace.
+        except ValueError, RecursionError:  # YAML can also start with a brace.
             break
         yield "\n" * text.count("\n", 0, begin) + ESCAPE.sub(_one_escape, text[begin:end]).translate(RAW_ONLY_IN_JSON)
     yield "\n" * text.count("\n", 0, end) + text[end:]

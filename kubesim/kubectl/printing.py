@@ -126,7 +126,7 @@ class Columns:
             return aligned("\n".join(map("\t".join, rows)), PADDING, self._widths)
         widths = [max(map(len, column)) + PADDING for column in zip_longest(*(row[:-1] for row in rows), fillvalue="")]
         self._widths = [max(*pair, CELL_WIDTH_MIN) for pair in zip_longest(widths, self._widths, fillvalue=0)]
-        return "".join(f"{''.join(map(str.ljust, row[:-1], self._widths))}{row[-1]}\n" for row in rows)
+        return "".join(f"{''.join(map(str.ljust, row[:-1], self._widths, strict=False))}{row[-1]}\n" for row in rows)
 
 
 def aligned(text: str, padding: int = 2, remembered: list[int] | None = None) -> str:

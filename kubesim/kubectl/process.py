@@ -134,7 +134,7 @@ async def run_editor(editor: str, path: str, environment: Mapping[str, str]) -> 
     try:
         command = split_command(editor) if IS_WINDOWS else ["/bin/sh", "-c", f'{editor} "$1"', "sh"]
         process = await asyncio.create_subprocess_exec(*command, path, env=environment)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return NOT_FOUND
     return await process.wait()
 

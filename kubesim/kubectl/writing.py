@@ -21,7 +21,7 @@ from kubesim.api.wire import MERGE_PATCH
 from kubesim.kubectl.builder import Info, has_files, select
 from kubesim.kubectl.encoding import to_json
 from kubesim.kubectl.errors import KubectlError
-from kubesim.kubectl.session import Answer, Session
+from kubesim.kubectl.session import Session
 
 VARIABLE = "[-._a-zA-Z][-._a-zA-Z0-9]*"
 OPERATORS = ("In", "NotIn", "Exists", "DoesNotExist")
@@ -78,7 +78,7 @@ def error_prefix(session: Session, words: str) -> Iterator[None]:
         raise KubectlError(f"{words} {error}") from error
 
 
-async def retry_on_conflict(session: Session, info: Info, write: Callable[[Info], Awaitable[Answer]]) -> Answer:
+async def retry_on_conflict[Answer](session: Session, info: Info, write: Callable[[Info], Awaitable[Answer]]) -> Answer:
     """Calls `write`, and retries with the latest object after a conflict. The last conflict is raised."""
     for _ in range(TRIES_ON_CONFLICT - 1):
         with suppress(ConflictError):

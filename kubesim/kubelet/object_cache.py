@@ -51,7 +51,7 @@ class ObjectCache:
         """The Services in the Pod's namespace."""
         try:
             return [each.object for each in (await self._read(pod, "list", SERVICES, "")).items]
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             return []
 
     def of(self, pod: Stored) -> PodObjects:
@@ -73,7 +73,7 @@ class ObjectCache:
             responses[key] = response
         except NotFoundError:
             responses[key] = Response()
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             if key not in responses:
                 raise
         return responses[key]

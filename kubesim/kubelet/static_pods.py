@@ -154,9 +154,9 @@ class StaticPods:
             try:
                 await self._client.delete(PODS, mirror.name, mirror.namespace, grace_period_seconds=0, uid=mirror.uid)
                 return
-            except (NotFoundError, ConflictError):
+            except NotFoundError, ConflictError:
                 return
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 await asyncio.sleep(RETRY_SECONDS)
 
     async def _create_mirror_pod(self, pod: PodState) -> None:

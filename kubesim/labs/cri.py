@@ -11,7 +11,6 @@ import os
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TypeVar
 
 import msgspec
 
@@ -24,8 +23,6 @@ from kubesim.labs.run import apply_rules, current_run
 from kubesim.runtime.cri import Container, ContainerState, CriError, Sandbox, SandboxConfig
 
 __all__ = ["Client", "ContainerStatus", "CriError", "PodSandboxStatus"]
-
-Value = TypeVar("Value")
 
 
 @dataclass(frozen=True)
@@ -194,7 +191,7 @@ class Client:
 
     # -- in the program's thread ----------------------------------------------------------------------
 
-    def _change(self, summary: str, call: Callable[[], Awaitable[Value]]) -> Value:
+    def _change[Value](self, summary: str, call: Callable[[], Awaitable[Value]]) -> Value:
         """Performs a call in the cluster, and shows it in the timeline. `summary` begins with the method."""
         location = self._run.caller_location()
 
@@ -272,7 +269,7 @@ class Client:
         raise CriError("NotFound", f"there is no container with the ID {container_id!r}")
 
 
-def checked(name: str, value: object, expected: type[Value]) -> Value:
+def checked[Value](name: str, value: object, expected: type[Value]) -> Value:
     """Rejects an argument of the wrong type before it reaches the runtime."""
     try:
         return msgspec.convert(value, expected)

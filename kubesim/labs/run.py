@@ -15,7 +15,7 @@ from contextvars import Context, ContextVar, copy_context
 from dataclasses import replace
 from functools import partial
 from types import ModuleType, SimpleNamespace
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, overload
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object
@@ -43,8 +43,6 @@ CALLS_PER_SECOND_MAX = 10_000
 API_RESPONSE = re.compile(r' HTTP response headers: .*?"message": ?"(.*?)", ?"(?:reason|details|code)".*')
 IMPORTED_MODULE = "kubesim_lab_solution"  # The `__name__` of a file that `import_file` runs.
 
-Result = TypeVar("Result")
-Change = TypeVar("Change")
 CURRENT: ContextVar[Run] = ContextVar("kubesim_lab_run")
 
 
@@ -216,12 +214,12 @@ class Run:
         return self.submission.location_in_stack(inspect.currentframe())
 
     @overload
-    def call_blocking(self, function: Callable[[], Awaitable[Result]]) -> Result: ...
+    def call_blocking[Result](self, function: Callable[[], Awaitable[Result]]) -> Result: ...
 
     @overload
-    def call_blocking(self, function: Callable[[], Result]) -> Result: ...
+    def call_blocking[Result](self, function: Callable[[], Result]) -> Result: ...
 
-    def call_blocking(self, function: Callable[[], Awaitable[Result] | Result]) -> Result:
+    def call_blocking[Result](self, function: Callable[[], Awaitable[Result] | Result]) -> Result:
         """Called in a thread of a student's program: runs `function` in the cluster, and blocks until it is done."""
         outcome = Future[Result]()
         is_done = threading.Event()
@@ -337,7 +335,7 @@ def current_run() -> Run:
     return run
 
 
-def apply_rules(rules: Sequence[Callable[[Run, Change], None]], run: Run, change: Change) -> None:
+def apply_rules[Change](rules: Sequence[Callable[[Run, Change], None]], run: Run, change: Change) -> None:
     """Calls each rule with a write or a CRI call."""
     for rule in tuple(rules):
         if inspect.iscoroutinefunction(rule):  # Calling it would check nothing.

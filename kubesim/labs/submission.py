@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from pathlib import Path
 from types import FrameType
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import msgspec
 import yaml
@@ -28,8 +28,6 @@ CONFIG_FILE = "kubesim-lab.yaml"
 BUILD_DIRECTORY = ".kubesim-lab-build"
 # The student's directory may contain a virtual environment, or a conda environment with a whole Python.
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
-
-Value = TypeVar("Value")
 
 
 class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -154,7 +152,9 @@ class Submission:
                 return self.format_location(frame.f_code.co_filename, line)
         return ""
 
-    def _override(self, field: str, defaults: Mapping[str, Value], given: Mapping[str, Value]) -> dict[str, Value]:
+    def _override[Value](
+        self, field: str, defaults: Mapping[str, Value], given: Mapping[str, Value]
+    ) -> dict[str, Value]:
         for name in given:
             if name not in defaults:
                 known = ", ".join(defaults) or "none"

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 import ctypes
-import gc
 import linecache
 import sys
 import threading
@@ -109,18 +108,8 @@ def is_brief(wait_seconds: float | None) -> bool:
 
 
 def all_stacks() -> dict[int, list[FrameType]]:
-    """Returns the frames of every thread.
-
-    On Python 3.11, creating a frame object can start a garbage collection. Another thread can then run and free the
-    frame that is being read.
-    """
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        return {ident: stack_of(frame) for ident, frame in sys._current_frames().items()}
-    finally:
-        if was_enabled:
-            gc.enable()
+    """Returns the frames of every thread."""
+    return {ident: stack_of(frame) for ident, frame in sys._current_frames().items()}
 
 
 def stack_of(frame: FrameType) -> list[FrameType]:

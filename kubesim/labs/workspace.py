@@ -96,7 +96,7 @@ def read_progress(directory: Path) -> Progress:
     """The saved progress. It only affects hints, so a missing or damaged file is ignored."""
     try:
         return msgspec.json.decode((directory / PROGRESS_FILE).read_bytes(), type=Progress)
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         return Progress()
 
 

@@ -35,5 +35,5 @@ class EarlierResolver(TableResolver):
     async def _list(self, resource: Resource, namespace: str, options: Options) -> Sequence[Stored]:
         try:
             return (await self._feed.client.list(resource, namespace, options)).items
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             return ()

@@ -8,7 +8,6 @@ reports as hits are lines of `text`.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import TypeVar
 
 from kubesim.proxy import iptables_table, ipvs_table, nftables_table
 from kubesim.proxy.config import IPTABLES, IPVS, ProxyConfig, ProxyNode
@@ -21,8 +20,6 @@ from kubesim.proxy.table import Entry, EntryPort, Table
 from kubesim.proxy.topology import EndpointCategories, categorize_endpoints, is_same_on_all_nodes
 
 LARGE_CLUSTER_ENDPOINTS = 1000  # Above this, kube-proxy omits the comments on endpoint rules.
-
-Result = TypeVar("Result")
 
 
 class NodeRules:
@@ -127,7 +124,7 @@ class NodeRules:
             is_per_node=True,
         )
 
-    def _cached(
+    def _cached[Result](
         self, what: str, entry: Entry, port: ServicePort, make: Callable[[], Result], *, is_per_node: bool = False
     ) -> Result:
         """Caches a result in the entry: once for all nodes, or per node if it depends on the node."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
 from types import MappingProxyType
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import msgspec
 
@@ -96,9 +96,8 @@ class ExecProbeResult(NamedTuple):
     is_waiting: bool = False  # The result is pending until the volumes are written or the container has caught up.
 
 
-Result = TypeVar("Result")
 # The rest of a probe that has to wait for a program or for the network. It begins when it is called.
-Deferred = Callable[[], Awaitable[Result]]
+type Deferred[Result] = Callable[[], Awaitable[Result]]
 
 
 class ProbeResponse(NamedTuple):

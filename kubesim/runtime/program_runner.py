@@ -7,7 +7,6 @@ Its output goes to the container's log. Commands started from outside are run by
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Generator
-from typing import TypeVar
 
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.program import PREEMPT, Effect, Sleep, WaitAny
@@ -18,14 +17,13 @@ from kubesim.runtime.runtime_service import RuntimeService
 from kubesim.sim import Clock, next_turn
 
 STEPS_PER_TURN = 200
-Result = TypeVar("Result")
 
 
 async def _nothing() -> None:
     pass
 
 
-async def run_program(
+async def run_program[Result](
     clock: Clock, runtime: RuntimeService, container: Container, program: Generator[Effect, bytes | None, Result],
     sockets: Sockets, *, after_pause: Callable[[], Awaitable[None]] = _nothing,
 ) -> Result | None:  # fmt: skip

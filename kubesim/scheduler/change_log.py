@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
-from typing import Generic, TypeVar
-
-Entry = TypeVar("Entry", bound=Hashable)
 
 
-class ChangeLog(Generic[Entry]):
+class ChangeLog[Entry: Hashable]:
     """A log in which each entry has a position. The older half is dropped when it exceeds `limit` entries."""
 
     def __init__(self, limit: int) -> None:

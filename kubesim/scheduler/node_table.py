@@ -7,7 +7,6 @@ InterPodAffinity sums columns. Upstream iterates over all nodes and Pods in para
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
-from typing import TypeVar
 
 import numpy as np
 import numpy.typing as npt
@@ -21,8 +20,6 @@ CELLS_MAX = 20_000_000  # The limit for groups times nodes: 80 MB. Beyond it, th
 MEMO_MAX = 256
 CHANGES_MAX = 4096
 
-T = TypeVar("T")
-Scalar = TypeVar("Scalar", bound=np.generic)
 Counts = npt.NDArray[np.int32]  # Pod counts by node.
 Integers = npt.NDArray[np.int64]
 Mask = npt.NDArray[np.bool_]
@@ -51,9 +48,10 @@ class Domains:
         """Whether each domain contains any of `nodes`. The last element is for nodes in no domain."""
         return np.bincount(self._slots[nodes], minlength=self.count + 1) > 0
 
-    def spread(self, sums: npt.NDArray[Scalar], nodes: Places | None = None) -> npt.NDArray[Scalar]:
+    def spread[Scalar: np.generic](self, sums: npt.NDArray[Scalar], nodes: Places | None = None) -> npt.NDArray[Scalar]:
         """Maps per-domain values back to all nodes, or to `nodes`."""
-        return sums[self._slots if nodes is None else self._slots[nodes]]
+        by_node: npt.NDArray[Scalar] = sums[self._slots if nodes is None else self._slots[nodes]]
+        return by_node
 
 
 class NodeTable:
@@ -137,7 +135,7 @@ class NodeTable:
 
         return self.memoize(key, (self._layout, self._nodes_version), compute)
 
-    def memoize(self, key: Hashable, token: Hashable, make: Callable[[], T]) -> T:
+    def memoize[T](self, key: Hashable, token: Hashable, make: Callable[[], T]) -> T:
         """Caches the result of `make` under `key` for as long as `token` stays the same."""
         known = self._memo.pop(key, None)
         if known is None or known[0] != token:

@@ -20,7 +20,6 @@ from kubesim.scheduler.node_table import (
     Mask,
     NodeTable,
     Places,
-    T,
 )
 from kubesim.scheduler.plugins import inter_pod_affinity as affinity
 from kubesim.scheduler.plugins import pod_topology_spread as spread
@@ -170,7 +169,7 @@ class AffinityColumns:
         ]
         return own + [(term, weight, self._pods_with_terms(table, terms)) for term, weight, terms in theirs]
 
-    def _memoize(self, table: NodeTable, key: tuple[str, object], make: Callable[[], T]) -> T:
+    def _memoize[T](self, table: NodeTable, key: tuple[str, object], make: Callable[[], T]) -> T:
         """Caches a result until the set of terms or a namespace changes."""
         return table.memoize(key, (table.version, self._plugin.namespaces_revision), make)
 

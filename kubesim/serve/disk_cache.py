@@ -14,7 +14,7 @@ from contextlib import suppress
 from functools import cache
 from hashlib import sha256
 from pathlib import Path
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import msgspec
 
@@ -22,13 +22,12 @@ from kubesim.serve.build import build_id, file_states
 from kubesim.serve.profiles.profile import write_atomically
 from kubesim.system.files import make_private_directory
 
-Value = TypeVar("Value")
 BYTES_MAX = 200_000_000
 ENTRIES_MAX = 5000
 CHECKSUM_BYTES = 32
 
 
-class CacheEntry(Generic[Value]):
+class CacheEntry[Value]:
     """A result of the type `schema`, which msgspec can encode.
 
     Its key covers kubesim's code and library, Python and the installed packages. `inputs` must have everything else
@@ -108,7 +107,7 @@ def _hash_of(*inputs: object) -> str:
     return sha256(msgspec.msgpack.encode(inputs)).hexdigest()[:32]
 
 
-def _read(name: str, schema: type[Value]) -> Value | None:
+def _read[Value](name: str, schema: type[Value]) -> Value | None:
     try:
         path = cache_home() / "results" / name
         content = path.read_bytes()
@@ -121,7 +120,7 @@ def _read(name: str, schema: type[Value]) -> Value | None:
         os.utime(path)
     try:
         return msgspec.msgpack.decode(zlib.decompress(compressed), type=schema)
-    except (zlib.error, msgspec.MsgspecError):
+    except zlib.error, msgspec.MsgspecError:
         return None
 
 

@@ -34,7 +34,7 @@ NPM = {
     "xz-decompress": ("0.2.3", "b590b7ea774bd82e812d74c572d6c9fcd4abef4da752c974e8d335439f63e69c"),
 }
 WHEELS = {
-    "annotated-types": ("0.8.0", "f072f4d804ea359e4eaf198b1af7a8b0943881a87f31bb764f8bf219bb9419e0"),
+    "annotated-types": ("0.9.0", "aaec44242fa1ca64010f6ee8b9f5c19108ad9d0ffed1bdf51a6676c639261ed0"),
     "click": ("8.5.1", "8bb5376d2006950386f8c6427613334a2acadc5f559cb80e638d00b4df957e37"),
     "markdown-it-py": ("4.4.0", "54aabf22be5c222fb6267aa11bed4c616658c7cee1ba0dc9bd87a1e3258395ad"),
     "mdurl": ("0.1.2", "84008a41e51615a49fc9966191ff91509e3c40b939176e643fd50a5c2196b8f8"),
@@ -174,7 +174,7 @@ def call(command: Sequence[str], folder: Path, failure: str, seconds_max: float 
     program = shutil.which(command[0])
     if program is None:
         raise SiteError(
-            f"{failure}: {command[0]} is missing; building a site requires Node.js 18 or later, npm and pip"
+            f"{failure}: {command[0]} is missing; building a site requires Node.js 26 or later, npm and pip"
         )
     try:
         done = subprocess.run(

@@ -7,15 +7,13 @@ import os
 from collections.abc import Callable
 from concurrent import futures  # It imports multiprocessing only for a pool; a browser has none.
 from threading import Thread
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from kubesim.sim.loop import Mode, SimLoop
 from kubesim.system.interrupts import restore_termination
 
-Result = TypeVar("Result")
 
-
-async def off_loop(work: Callable[[], Result]) -> Result:
+async def off_loop[Result](work: Callable[[], Result]) -> Result:
     """Runs `work` in a thread while the loop continues.
 
     In virtual time it runs `work` directly, because an idle loop would jump to the next timer.

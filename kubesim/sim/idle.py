@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from operator import attrgetter
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kubesim.sim.handles import FastTimerHandle
 
@@ -31,7 +31,6 @@ IS_HEARTBEAT: ContextVar[bool] = ContextVar("kubesim_is_heartbeat", default=Fals
 # What the ordinary timers of the current task belong to, in a user's terms. See `IdleTime.obstacles`.
 TIMER_SUBJECT: ContextVar[str] = ContextVar("kubesim_timer_subject", default="")
 
-Function = TypeVar("Function")
 Timer = tuple[int, int, asyncio.TimerHandle]  # (nanoseconds, serial, handle): unique, so the heap has no ties.
 
 
@@ -168,7 +167,7 @@ class IdleTime:
         return timer.set_ns > self.last_activity_ns if timer.is_idle is None else timer.is_idle()
 
 
-def _register(functions: dict[object, Function], function: Function) -> Callable[[], None]:
+def _register[Function](functions: dict[object, Function], function: Function) -> Callable[[], None]:
     key = object()
     functions[key] = function
 

@@ -13,7 +13,7 @@ In virtual mode and during a step, idle time is skipped: see idle.py.
 Time is an integer number of nanoseconds from 0. Timers for the same instant fire in creation order; in plain asyncio
 their order depends on the heap.
 
-This relies on CPython internals (`_scheduled`, `_ready`, `_selector`, `_run_once`) that have been stable from 3.11 to
+This relies on CPython internals (`_scheduled`, `_ready`, `_selector`, `_run_once`) that are the same in 3.14 and
 3.15. tests/sim/test_loop.py exercises them, and a newer Python gets a warning.
 """
 
@@ -30,7 +30,7 @@ from contextvars import Context, ContextVar
 from enum import Enum
 from functools import cache
 from heapq import heapify, heappop, heappush
-from typing import Any, TypeVar, TypeVarTuple
+from typing import Any
 
 from kubesim.sim.errors import DeadlockError, LivelockError
 from kubesim.sim.handles import FastHandle, FastTimerHandle
@@ -39,8 +39,6 @@ from kubesim.sim.orders import Order
 from kubesim.sim.tasks import settle
 from kubesim.system.event_loop import EventLoop
 
-Arguments = TypeVarTuple("Arguments")
-Result = TypeVar("Result")
 NANOSECONDS_PER_SECOND = 1_000_000_000
 FOREVER_NS = 2**63  # 292 years, which stand for an infinite delay.
 IS_IN_BROWSER = sys.platform == "emscripten"  # No sockets, signals or threads: nothing comes through the selector.
@@ -122,7 +120,7 @@ class SimLoop(EventLoop):
         """Whether a virtual second is a second of the wall clock, however busy the loop is."""
         return self.mode is Mode.PACED and self.speed == 1 and self._work_takes_time
 
-    def call_soon(
+    def call_soon[*Arguments](
         self,
         callback: Callable[[*Arguments], object],
         *args: *Arguments,
@@ -135,7 +133,7 @@ class SimLoop(EventLoop):
         self._ready.append(handle)
         return handle
 
-    def call_at(
+    def call_at[*Arguments](
         self,
         when: float,
         callback: Callable[[*Arguments], object],
@@ -145,7 +143,7 @@ class SimLoop(EventLoop):
         """Runs `callback` at virtual second `when`; ties run in the order of these calls."""
         return self.call_at_ns(nanoseconds(when), callback, *args, context=context)
 
-    def call_later(
+    def call_later[*Arguments](
         self,
         delay: float,
         callback: Callable[[*Arguments], object],
@@ -273,7 +271,7 @@ class SimLoop(EventLoop):
         """The names of what prevents idle time from being skipped now; see `IdleTime.obstacles`."""
         return self.idle.obstacles([timer for timer in self._timers if not timer[2]._cancelled])
 
-    def run_in_executor(
+    def run_in_executor[*Arguments, Result](
         self, executor: Executor | None, func: Callable[[*Arguments], Result], *args: *Arguments
     ) -> asyncio.Future[Result]:
         """Runs `func` in a thread. Unless the loop is paced, time stops until the thread is done."""
@@ -497,13 +495,13 @@ class SimLoop(EventLoop):
                 continue
             try:  # Handle._run, inlined for speed.
                 handle._context.run(handle._callback, *handle._args)  # type: ignore[attr-defined]
-            except (SystemExit, KeyboardInterrupt):
+            except SystemExit, KeyboardInterrupt:
                 raise
             except BaseException as error:
                 self._report(handle, error)
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        """Ignores the report that Python 3.14 adds when a future fails after its `shield` was cancelled."""
+        """Ignores the report that asyncio makes when a future fails after its `shield` was cancelled."""
         if not context.get("message", "").endswith("exception in shielded future"):
             super().call_exception_handler(context)
 

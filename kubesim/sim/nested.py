@@ -10,14 +10,14 @@ import asyncio
 import math
 from collections.abc import Callable, Coroutine
 from contextvars import Context
-from typing import Any, Generic
+from typing import Any
 
-from kubesim.sim.loop import Result, SimLoop
+from kubesim.sim.loop import SimLoop
 
 CALLBACKS_PER_SLICE = 200
 
 
-async def run_nested(main: Callable[[], Coroutine[Any, Any, Result]], *, start_ns: int = 0) -> Result:
+async def run_nested[Result](main: Callable[[], Coroutine[Any, Any, Result]], *, start_ns: int = 0) -> Result:
     """Returns the result of `main()`, run on a new loop whose time begins at `start_ns`.
 
     Like `kubesim.sim.run`, it raises the first error of a background task or a callback.
@@ -52,8 +52,8 @@ class SlicedLoop(SimLoop):
             self.stop()
 
 
-class NestedRun(Generic[Result]):
-    """Drives the nested loop from callbacks of the outer one: Python 3.14 runs no task inside another task."""
+class NestedRun[Result]:
+    """Drives the nested loop from callbacks of the outer one: asyncio runs no task inside another task."""
 
     def __init__(self, outer: SimLoop, main: Callable[[], Coroutine[Any, Any, Result]], start_ns: int) -> None:
         self.result: asyncio.Future[Result] = outer.create_future()

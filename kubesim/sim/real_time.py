@@ -9,17 +9,15 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Callable, Coroutine
-from typing import TypeVar
 
 from kubesim.sim.clock import wall_now
 from kubesim.sim.loop import SimLoop
 from kubesim.sim.simulation import Simulation, run
 
-Result = TypeVar("Result")
 PIDS_MAX = 1 << 22
 
 
-def run_in_wall_time(main: Callable[[Simulation], Coroutine[None, None, Result]]) -> Result:
+def run_in_wall_time[Result](main: Callable[[Simulation], Coroutine[None, None, Result]]) -> Result:
     """Runs `main` in real time. Like `run`, it ends at the first unhandled exception."""
 
     async def begin() -> Result:

@@ -28,7 +28,7 @@ def origin_of(error: BaseException) -> Origin:
 
 
 @coroutine
-def next_turn() -> Generator[None, None, None]:
+def next_turn() -> Generator[None]:
     """Yields to all other ready tasks, like `asyncio.sleep(0)` but three times faster."""
     yield
 

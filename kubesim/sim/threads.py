@@ -131,7 +131,7 @@ class Turns:
         self._go.acquire()
         try:
             run()
-        except (Killed, SystemExit):
+        except Killed, SystemExit:
             pass
         except BaseException as error:
             if not self.threads.is_killed:
@@ -327,14 +327,8 @@ class Pool:
 
 def initializer_of(executor: Any) -> Call | None:
     """The executor's initializer, with its arguments."""
-    if hasattr(executor, "_create_worker_context"):  # Since Python 3.14.
-        context = executor._create_worker_context()
-        function = context.initializer
-        arguments = context.initargs
-    else:
-        function = executor._initializer
-        arguments = executor._initargs
-    return None if function is None else partial(function, *arguments)
+    context = executor._create_worker_context()
+    return None if context.initializer is None else partial(context.initializer, *context.initargs)
 
 
 def run_call(future: futures.Future[Any], call: Call) -> None:

@@ -18,7 +18,7 @@ from collections.abc import Callable
 from concurrent.futures import Executor
 
 from kubesim.sim.idle import Skip
-from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Arguments, Mode, Result, SimLoop
+from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Mode, SimLoop
 
 TURN_SECONDS = 0.03  # Real seconds, the maximum input latency. On a slow machine time slows down; no timer is skipped.
 
@@ -90,7 +90,7 @@ class TurnLoop(SimLoop):
         assert not work_takes_time, "this loop's time does not depend on the machine"
         super().pace(speed, work_takes_time=False)
 
-    def run_in_executor(
+    def run_in_executor[*Arguments, Result](
         self,
         executor: Executor | None,  # noqa: ARG002
         func: Callable[[*Arguments], Result],

@@ -118,7 +118,7 @@ class ChildClock:
         try:
             if not self._read_threads():
                 return False
-        except (FileNotFoundError, ProcessLookupError):  # A thread or the process is exiting.
+        except FileNotFoundError, ProcessLookupError:  # A thread or the process is exiting.
             return False
         is_outdated = self._is_poller_outdated
         self._is_poller_outdated = False
@@ -207,7 +207,7 @@ def is_go_program(path: Path) -> bool:
     try:
         with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
             return data[:4] == ELF_MAGIC and data[ELF_MACHINE] == X86_64 and data.rfind(GO_MAGIC) >= 0
-    except (OSError, ValueError):  # It is unreadable or empty.
+    except OSError, ValueError:  # It is unreadable or empty.
         return False
 
 

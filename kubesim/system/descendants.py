@@ -34,7 +34,7 @@ class Descendants:
             try:
                 self._cpu_by_thread[thread] = int(read(f"{thread}/schedstat").split()[0])
                 is_running |= read(f"{thread}/stat").rpartition(b") ")[2][:1] in (b"R", b"D")
-            except (FileNotFoundError, ProcessLookupError):  # It has exited, or the kernel keeps no statistics.
+            except FileNotFoundError, ProcessLookupError:  # It has exited, or the kernel keeps no statistics.
                 continue
         self.cpu_ns += sum(cpu_ns - before.get(thread, 0) for thread, cpu_ns in self._cpu_by_thread.items())
         is_quiet = not is_running and self._cpu_by_thread.keys() == before.keys()
@@ -55,5 +55,5 @@ def threads_of(pid: int) -> list[str]:
     """The directories in /proc of a process's threads; none if it has exited."""
     try:
         return [f"/proc/{pid}/task/{thread}" for thread in os.listdir(f"/proc/{pid}/task")]
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return []

@@ -99,6 +99,6 @@ def raise_open_files_limit(wanted: int) -> int:
     allowed = wanted if hard == resource.RLIM_INFINITY else min(wanted, hard)
     try:
         resource.setrlimit(resource.RLIMIT_NOFILE, (allowed, hard))
-    except (ValueError, OSError):
+    except ValueError, OSError:
         return soft
     return allowed

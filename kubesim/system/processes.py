@@ -48,7 +48,7 @@ def is_running(pid: int) -> bool:
         return win32.is_running(pid)
     try:
         os.kill(pid, 0)
-    except (ProcessLookupError, OverflowError):
+    except ProcessLookupError, OverflowError:
         return False
     except PermissionError:
         return True

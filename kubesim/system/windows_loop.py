@@ -14,12 +14,11 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache, partial
-from typing import IO, Any, TypeVarTuple
+from typing import IO, Any
 
 from kubesim.system import win32
 from kubesim.system.processes import find_program
 
-Arguments = TypeVarTuple("Arguments")
 READ_BYTES = 1 << 16
 # By signal. Handlers belong to the process, and each one replaces that of an earlier loop.
 HANDLERS: dict[int, tuple[asyncio.AbstractEventLoop, Callable[[], object]]] = {}
@@ -41,7 +40,9 @@ class WindowsEventLoop(asyncio.SelectorEventLoop):
         finally:
             signal.set_wakeup_fd(previous)
 
-    def add_signal_handler(self, sig: int, callback: Callable[[*Arguments], object], *args: *Arguments) -> None:
+    def add_signal_handler[*Arguments](
+        self, sig: int, callback: Callable[[*Arguments], object], *args: *Arguments
+    ) -> None:
         """Calls back on this loop whenever the process receives the signal."""
         HANDLERS[sig] = (self, partial(callback, *args))
         if sig == signal.SIGINT:
@@ -79,7 +80,7 @@ def deliver(number: int) -> None:
     try:
         loop, handler = HANDLERS[number]
         loop.call_soon_threadsafe(handler)
-    except (KeyError, RuntimeError):
+    except KeyError, RuntimeError:
         os._exit(128 + number)
 
 

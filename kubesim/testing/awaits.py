@@ -16,14 +16,10 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache, wraps
 from types import FrameType
-from typing import Any, NamedTuple, ParamSpec, TypeVar
+from typing import Any, NamedTuple
 
-from kubesim.private_names.asyncio import mark_as_async
 from kubesim.testing.repeating.places import place
 
-Arguments = ParamSpec("Arguments")
-Result = TypeVar("Result")
-Tracked = TypeVar("Tracked")
 NEVER_AWAITED = re.compile(r"coroutine '(?:.*\.)?(\w+)' was never awaited")
 OTHER_MODULES = r"(?!(kubesim|asyncio)\.)"
 FORWARDING = "kubesim.testing.counterexamples.reading"  # It calls the client for the test.
@@ -81,7 +77,7 @@ class Awaits:
 AWAITS: ContextVar[Awaits | None] = ContextVar("kubesim_awaits", default=None)
 
 
-def must_be_awaited(
+def must_be_awaited[**Arguments, Result](
     function: Callable[Arguments, Coroutine[Any, Any, Result]],
 ) -> Callable[Arguments, Coroutine[Any, Any, Result]]:
     """Makes a test fail if it calls `function` without awaiting the result."""
@@ -93,11 +89,11 @@ def must_be_awaited(
             awaits.note(coroutine, caller)
         return coroutine
 
-    mark_as_async(call)
+    inspect.markcoroutinefunction(call)
     return call
 
 
-def track_awaits(instance: Tracked) -> Tracked:
+def track_awaits[Tracked](instance: Tracked) -> Tracked:
     """Applies `must_be_awaited` to the public async methods of one object. Others of its class do not pay for that."""
     instance.__class__ = _tracking_class(instance.__class__)  # type: ignore[arg-type]
     return instance

@@ -17,7 +17,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import wraps
 from linecache import getlines
-from typing import Any, ParamSpec
+from typing import Any
 
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.cluster.waiting import finish_instant, is_true, is_true_before_writes
@@ -25,7 +25,6 @@ from kubesim.testing.awaits import AWAITS, Awaits, calling_task, is_background_t
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.others import RecoveringCluster
 
-Arguments = ParamSpec("Arguments")
 Check = Coroutine[Any, Any, None]
 Holds = Callable[[SimCluster], object]
 PRESENT: ContextVar[SimCluster | None] = ContextVar("kubesim_present_cluster")
@@ -95,7 +94,7 @@ def checking_awaits(scope: ConditionScope) -> Iterator[None]:
         AWAITS.reset(token)
 
 
-def must_be_decided(function: Callable[Arguments, Check]) -> Callable[Arguments, Check]:
+def must_be_decided[**Arguments](function: Callable[Arguments, Check]) -> Callable[Arguments, Check]:
     """Makes a test fail if it does not await `function`, or ends while a task still waits for it."""
 
     @wraps(function)

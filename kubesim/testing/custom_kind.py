@@ -124,7 +124,7 @@ def from_definition(definition: Object) -> CustomKind:
     """The kind that a CustomResourceDefinition defines."""
     try:
         row = storage_row(definition)
-    except (LookupError, StopIteration, TypeError):
+    except LookupError, StopIteration, TypeError:
         name = (definition.get("metadata") or {}).get("name")
         raise ValueError(f"{name} is not a complete CustomResourceDefinition of apiextensions.k8s.io/v1") from None
     fields = {name: getattr(row, name) for name in row.__struct_fields__}

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from operator import attrgetter
-from typing import TypeVar
 
 import msgspec
 
@@ -135,10 +134,7 @@ class InjectionPoints(msgspec.Struct, frozen=True):
         return msgspec.structs.replace(self, writes=firsts(self.writes), steps=firsts(self.steps))
 
 
-Numbered = TypeVar("Numbered", Write, Step)
-
-
-def firsts(found: Sequence[Numbered]) -> tuple[Numbered, ...]:
+def firsts[Numbered: (Write, Step)](found: Sequence[Numbered]) -> tuple[Numbered, ...]:
     """The first of each kind, in order."""
     by_kind: dict[str, Numbered] = {}
     for each in found:

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import wraps
 from itertools import chain, islice, takewhile, zip_longest
 from random import Random
-from typing import ParamSpec, TypeVar
 
 from kubesim.sim import Chance
 from kubesim.testing import fault as verbs
@@ -32,8 +31,6 @@ PROMISING = (
     verbs.MISS, verbs.LATE_ONE, verbs.OTHER_AWAY, verbs.REPLICA,
 )  # fmt: skip
 
-Parameters = ParamSpec("Parameters")
-Item = TypeVar("Item")
 Family = Callable[[InjectionPoints], Iterable[Fault]]
 
 
@@ -94,7 +91,7 @@ class Exploration:
         return few
 
 
-def named(make: Callable[Parameters, Exploration]) -> Callable[Parameters, Exploration]:
+def named[**Parameters](make: Callable[Parameters, Exploration]) -> Callable[Parameters, Exploration]:
     """Names the families after the function that creates them, for `-` and for the coverage report."""
 
     @wraps(make)
@@ -106,7 +103,7 @@ def named(make: Callable[Parameters, Exploration]) -> Callable[Parameters, Explo
     return call
 
 
-def round_robin(families: Iterable[Iterable[Item]]) -> Iterator[Item]:
+def round_robin[Item](families: Iterable[Iterable[Item]]) -> Iterator[Item]:
     """One item of each family, then the next of each."""
     for row in zip_longest(*families):
         yield from (item for item in row if item is not None)

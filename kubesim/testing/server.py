@@ -12,7 +12,7 @@ import threading
 from collections.abc import Coroutine, Sequence
 from concurrent.futures import Future
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from kubesim.cluster import SimCluster
 from kubesim.lessons.boot_addons import boot_addons
@@ -22,8 +22,6 @@ from kubesim.sim.clock import wall_now
 from kubesim.testing.tested_cluster import check_options
 
 SPEED = 10.0
-
-Result = TypeVar("Result")
 
 
 class Server:
@@ -50,7 +48,7 @@ class Server:
         self._thread.start()
         self._ready.result()
 
-    def run(self, work: Coroutine[Any, Any, Result]) -> Result:
+    def run[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         """Runs a coroutine on the cluster's loop: `server.run(server.cluster.run_for(60))`."""
         return asyncio.run_coroutine_threadsafe(work, self.cluster.sim.loop).result()
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from itertools import islice
-from typing import TypeVar
 
 from msgspec.structs import replace
 
@@ -168,13 +167,12 @@ class WhatIfError(Exception):
 # The copy runs in virtual time in this process: ten minutes take about a second, and the original cluster is not
 # changed.
 
-T = TypeVar("T")
-Question = Callable[[SimCluster], Awaitable[T]]
+type Question[T] = Callable[[SimCluster], Awaitable[T]]
 QUIET_SECONDS = 30.0
 CALM_SECONDS_MAX = 600.0
 
 
-async def ask(loaded: Loaded, question: Question[T], seed: int | None = None) -> T:
+async def ask[T](loaded: Loaded, question: Question[T], seed: int | None = None) -> T:
     """Answers a question on a copy of the cluster, on the running SimLoop."""
     seed = loaded.scenario.spec.seed if seed is None else seed
     async with cluster_of(loaded.scenario, seed, loaded.folder) as cluster:

@@ -31,7 +31,7 @@ def manifest_of(obj: Object) -> Object:
     """The manifest that was last applied; empty if there is none."""
     try:
         manifest = json_codec.loads((obj["metadata"].get("annotations") or {})[LAST_APPLIED])
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return {}
     return manifest if isinstance(manifest, dict) else {}
 

@@ -188,7 +188,7 @@ class Connectivity:
             text += f"no ingress rule allows {protocol} port {port} of that Pod."
         yield Finding(text, (policies[0], service), root=denial_root(objects, INGRESS))
 
-    def _check_ingresses(self, ingresses: list[Stored]) -> Iterator[Finding]:
+    def _check_ingresses(self, ingresses: Sequence[Stored]) -> Iterator[Finding]:
         """An Ingress keeps its address when its controller is gone."""
         past = self._past
         served = [each for each in ingresses if _is_served(past, each)]

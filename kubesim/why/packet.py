@@ -419,7 +419,7 @@ async def _deleted_for(cluster: ObservedCluster, namespace: str, name: str, revi
                             return cluster.sim.clock.now() - origin.time_ns / 1e9
         finally:
             stream.close()
-    except (ApiError, TransportError, TimeoutError):
+    except ApiError, TransportError, TimeoutError:
         return None
     return None
 

@@ -16,9 +16,7 @@ from copy import copy
 from functools import cached_property, wraps
 from itertools import count, islice, takewhile
 from operator import attrgetter
-from typing import Any, TypeVar, TypeVarTuple
-
-from typing_extensions import override
+from typing import Any, override
 
 from kubesim.api.meta import field
 from kubesim.api.resources import RESOURCES, Resource
@@ -64,12 +62,12 @@ RECENT_MAX = 100  # This many of an object's latest changes are all read.
 TURNS_MAX = 20  # Of the older changes, this many that changed the spec or a condition are read.
 CONTEXT_MAX = 30  # How many earlier changes to the same object, or to system objects, are searched for context.
 
-Arguments = TypeVarTuple("Arguments")
-Result = TypeVar("Result")
 Index = Callable[[Stored], Iterable[str]]  # Returns the values of some fields, such as the name of a Pod's node.
 
 
-def shared(function: Callable[[History, *Arguments], Result]) -> Callable[[History, *Arguments], Result]:
+def shared[*Arguments, Result](
+    function: Callable[[History, *Arguments], Result],
+) -> Callable[[History, *Arguments], Result]:
     """Computes a function once for each history, revision and arguments. Its callers must not modify the result."""
 
     @wraps(function)

@@ -6,9 +6,9 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from operator import attrgetter
+from typing import override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored

@@ -80,7 +80,7 @@ def version_of(program: Path) -> tuple[int, int]:
     try:
         version = json.loads(asked.stdout)["clientVersion"]
         return int(version["major"]), int("".join(filter(str.isdigit, version["minor"])))
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         return 0, 0
 
 

@@ -33,7 +33,6 @@ from .steps import (
 WORDS = ("amber", "birch", "cedar", "delta", "ember", "fjord", "grove", "hazel", "iris", "juniper", "kelp", "lotus")
 OTHER_SCHEDULER = "batch-scheduler"
 
-Item = TypeVar("Item")
 
 
 class Draw:
@@ -52,7 +51,7 @@ class Draw:
         """Different node names, in no particular order."""
         return [f"node-{word}" for word in self.words(number)]
 
-    def shuffled(self, items: Iterable[Item]) -> list[Item]:
+    def shuffled[Item](self, items: Iterable[Item]) -> list[Item]:
         """The items in a random order."""
         listed = list(items)
         return self.random.sample(listed, len(listed))

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple, TypeVar
 
-from typing_extensions import override
+from typing import override
 
 from kubesim.api.errors import ApiError, InternalError, ServiceUnavailableError
 from kubesim.api.resources import NAMESPACES, NODES, PODS
@@ -18,7 +18,6 @@ SETTLE_SECONDS = 6  # After a change, so that a cache that is a few seconds old 
 RELIST_SECONDS = 15
 IMAGE = "registry.k8s.io/pause:3.10"  # It opens no port, so a Pod can have several such containers.
 
-Item = TypeVar("Item")
 
 
 class Taint(NamedTuple):
@@ -364,6 +363,6 @@ class FailBinding(Change):
         return ServiceUnavailableError("the server is currently unable to handle the request")
 
 
-def without_one(items: tuple[Item, ...]) -> Iterator[tuple[Item, ...]]:
+def without_one[Item](items: tuple[Item, ...]) -> Iterator[tuple[Item, ...]]:
     """The tuples that lack one of the items."""
     return (items[:index] + items[index + 1 :] for index in range(len(items)))

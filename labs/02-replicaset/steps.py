@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from typing_extensions import override
+from typing import override
 
 from kubesim.api.errors import InternalError
 from kubesim.api.resources import NAMESPACES, PODS, REPLICA_SETS

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from typing_extensions import override
+from typing import override
 
 from kubesim.api.errors import InternalError
 from kubesim.api.resources import NAMESPACES, NODES, PODS

@@ -13,12 +13,12 @@ build:
   python:
     entry_points: ["kubesim = kubesim.cli.main:main"]
 requirements:
-  host: [python 3.11.*, pip]
+  host: [python 3.14.*, pip]
   run:
-    - python >=3.11
+    - python >=3.14
     - aiohttp >=3.14
     - click >=8.4
-    - cryptography >=44
+    - cryptography >=49
     - ftfy >=6.3
     - markdown-it-py >=4.4
     - msgspec >=0.20
@@ -28,7 +28,6 @@ requirements:
     - rich >=14
     - shellingham >=1.5.4
     - structlog >=25.1
-    - typing-extensions >=4.14.1
     - python-tzdata >=2025.2
   run_constraints:
     - pydantic-monty >=1.7  # For Python programs in containers. It is not on conda-forge.

@@ -5,10 +5,10 @@ class Kubesim < Formula
   license "Apache-2.0"
   head "https://github.com/OWNER/kubesim.git", branch: "main"
 
-  depends_on "python@3.13"
+  depends_on "python@3.15"
 
   def install
-    system "python3.13", "-m", "venv", libexec
+    system "python3.15", "-m", "venv", libexec
     system libexec/"bin/pip", "install", "--require-hashes", "-r", "requirements/run.txt"
     system libexec/"bin/pip", "install", "--no-deps", "--no-build-isolation", "."
     bin.install_symlink libexec/"bin/kubesim"

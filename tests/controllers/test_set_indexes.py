@@ -142,7 +142,7 @@ def assert_same_as_without_index(controller_class, objects, steps, settling):
 @given(STATEFUL_SETS, st.text("RRROO", min_size=8, max_size=12), st.lists(STATEFUL_STEPS, min_size=4, max_size=12))
 def test_a_stateful_set_sync_does_the_same_as_one_that_reads_every_pod(owner, states, steps):
     revisions = [stateful.revision(name, number, image) for number, (name, image) in enumerate(REVISIONS)]
-    objects = [owner, *revisions, *map(stateful_pod, range(12), states)]
+    objects = [owner, *revisions, *map(stateful_pod, range(12), states, strict=False)]
     assert_same_as_without_index(StatefulSetController, objects, steps, (StatefulSetSync, "_is_settled"))
 
 
@@ -155,7 +155,12 @@ def test_a_stateful_set_sync_does_the_same_as_one_that_reads_every_pod(owner, st
 )
 def test_a_daemon_set_sync_does_the_same_as_one_that_reads_every_node(owner, order, states, steps):
     revisions = [daemon.revision(name, number, image) for number, (name, image) in enumerate(REVISIONS)]
-    objects = [owner, *revisions, *(daemon.node(str(number)) for number in range(12)), *map(daemon_pod, order, states)]
+    objects = [
+        owner,
+        *revisions,
+        *(daemon.node(str(number)) for number in range(12)),
+        *map(daemon_pod, order, states, strict=False),
+    ]
     assert_same_as_without_index(DaemonSetController, objects, steps, (NodeIndex, "_settle"))
 
 

@@ -69,7 +69,10 @@ def test_the_command_groups_the_differences_of_the_selected_cases(tmp_path: Path
         real = {"code": 400, "message": f"no {seed}"}
         return {"seed": seed, "kind": kind, "mode": "create", "edits": [], "request": request, "real": real}
 
-    lines = [{"format": "api", "fixtures": []}, *map(case, range(1, 5), ["Secret", "ConfigMap", "Secret", "Secret"])]
+    lines = [
+        {"format": "api", "fixtures": []},
+        *map(case, range(1, 5), ["Secret", "ConfigMap", "Secret", "Secret"], strict=False),
+    ]
     file = tmp_path / "cases.jsonl.gz"
     file.write_bytes(gzip.compress("\n".join(map(json.dumps, lines)).encode()))
     arguments = ["api", str(file), "--kind", "secret", "--seed", "1-3"]

@@ -30,14 +30,3 @@ class FakeElement extends EventTarget {
 
 const create = () => new FakeElement();
 Object.assign(globalThis, { document: { createElement: create, createElementNS: create } });
-
-// Node.js 20 lacks it.
-Map.groupBy ??= (items, keyOf) => {
-  const groups = new Map();
-  for (const [index, item] of [...items].entries()) {
-    const key = keyOf(item, index);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key).push(item);
-  }
-  return groups;
-};

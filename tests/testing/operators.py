@@ -80,7 +80,7 @@ class SiteController:
             key = await self.queue.get()
             try:
                 await self.reconcile(key)
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 self.retry(key)
             else:
                 self.queue.forget(key)

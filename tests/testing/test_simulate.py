@@ -90,7 +90,7 @@ class ForgetsConflicts(SiteController):
                 await self.note(key)
             except ConflictError:
                 pass
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 self.queue.add_rate_limited(key)
             finally:
                 self.queue.done(key)
@@ -131,7 +131,7 @@ class GivesUp(SiteController):
     async def reconcile(self, key: str) -> None:
         try:
             await super().reconcile(key)
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             return
 
 

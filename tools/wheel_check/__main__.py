@@ -1,10 +1,12 @@
 """Checks a wheel with all extras and the newest allowed versions: `python -m tools.wheel_check [WHEEL]`.
 
-The default is the wheel of this checkout, which is what `make test-wheel` checks.
+The default is the wheel of this checkout, which is what `make test-wheel` checks. `WHEEL_PYTHON` names another
+Python to install it with.
 """
 
 from __future__ import annotations
 
+import os
 import sys
 import tempfile
 import tomllib
@@ -19,7 +21,7 @@ def main(arguments: list[str]) -> int:
     with tempfile.TemporaryDirectory(prefix="kubesim-wheel-") as directory:
         try:
             wheel = Path(arguments[0]).absolute() if arguments else build_wheel(Path(directory))
-            environment = create_environment(Path(sys.executable), Path(directory))
+            environment = create_environment(Path(os.environ.get("WHEEL_PYTHON", sys.executable)), Path(directory))
             # Without --upgrade, uv resolves with its cached copy of the index, which lacks the latest releases.
             install(environment, "--upgrade", f"{wheel}[{','.join(extras_for_users())}]")
             print(check_installation(environment), end="")

@@ -365,7 +365,7 @@ def _merged_in_order(original: ListOfMaps, patch: ListOfMaps, order: ListOfMaps,
         names = dict.fromkeys([item[key] for item in order])
         merged = {item[key]: item for item in original}
         changes = {item[key]: item for item in patch if DIRECTIVE not in item}
-    except (TypeError, KeyError):  # An item is not an object, or lacks its merge key.
+    except TypeError, KeyError:  # An item is not an object, or lacks its merge key.
         return None
     if not key or len(merged) != len(original) or len(changes) != len(patch) or names.keys() != {*merged, *changes}:
         return None

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Generator
-from typing import Any, TypeVar
+from typing import Any
 
 from kubesim.api.regexp.searcher import Searcher, Submatches, TooComplexError
 from kubesim.api.regexp.syntax import PatternError
@@ -15,7 +15,6 @@ from kubesim.api.regexp.syntax import PatternError
 STEPS_MAX = 400_000
 COMPILE_STEPS = 4  # For each instruction and each character of a pattern.
 GLOB_PART = re.compile(r"\*+|\[[!^]?\]?[^\]]{0,256}\]|\\?.", re.DOTALL)
-Result = TypeVar("Result")
 
 
 class LimitedMatcher:
@@ -83,7 +82,7 @@ def _glob_part(part: str) -> str:
     return quote_meta(part[-1])
 
 
-def _result_of(steps: Generator[None, Any, Result]) -> Result:
+def _result_of[Result](steps: Generator[None, Any, Result]) -> Result:
     try:
         next(steps)
     except StopIteration as end:

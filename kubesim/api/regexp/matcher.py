@@ -9,7 +9,7 @@ Upstream: regexp/syntax/compile.go, regexp/exec.go; the states are those of RE2 
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from kubesim.api.regexp.syntax import (
     WORD,
@@ -247,7 +247,7 @@ class Look(NamedTuple):
     then: int
 
 
-Instruction: TypeAlias = Read | Place | Split | Match | Save | Recall | Look
+type Instruction = Read | Place | Split | Match | Save | Recall | Look
 # The positions of the Match instruction and of the start of a search (MATCH + 1 skips a character).
 MATCH = 0
 SEARCH = 1

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Generator, Iterable
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from kubesim.api.regexp.extended import ExtendedParser
 from kubesim.api.regexp.matcher import SEARCH, Look, Pattern, Place, Read, Recall, Save, Split, is_at
@@ -30,7 +30,6 @@ SCANNED_PER_STEP = 256
 STEPS_PER_REPORT = 200
 LITERAL = re.compile(r"(?:[^\\.^$*+?()\[\]{}|]|\\(?![\w<>])[\0-\x7f])*")
 
-Pause = TypeVar("Pause")
 Slots = tuple[int, ...]  # The start and end of the match and of each group; -1 where a group did not match.
 
 
@@ -60,7 +59,7 @@ class Submatches(NamedTuple):
         return self.text[start:end] if start >= 0 else ""
 
 
-class Searcher(Pattern, Generic[Pause]):
+class Searcher[Pause](Pattern):
     """A compiled pattern in the syntax of `extended.py`; PatternError if it is invalid.
 
     Of the leftmost matches, `longest` selects the longest as POSIX does; otherwise the pattern's preference counts, as
@@ -184,7 +183,7 @@ class Searcher(Pattern, Generic[Pause]):
         yield from self._spend(steps)
         return best
 
-    def _report(self, steps: int, visited_count: int) -> Generator[Pause, Any, None]:
+    def _report(self, steps: int, visited_count: int) -> Generator[Pause, Any]:
         if visited_count > VISITED_MAX:
             raise TooComplexError("memory exhausted: simplify the pattern, or use shorter lines")
         self._visited_count += visited_count

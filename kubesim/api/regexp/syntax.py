@@ -13,7 +13,7 @@ import unicodedata
 from collections import defaultdict
 from collections.abc import Callable
 from functools import lru_cache
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 REPEAT_MAX = 1000
 DEPTH_MAX = 200
@@ -89,7 +89,7 @@ class LookAround(NamedTuple):
     is_negated: bool
 
 
-Node: TypeAlias = Character | Assertion | Sequence | Choice | Repeat | Mark | BackReference | LookAround
+type Node = Character | Assertion | Sequence | Choice | Repeat | Mark | BackReference | LookAround
 
 
 class _Group:
@@ -366,7 +366,7 @@ def _is_small(node: Node, copies: int) -> bool:
 # case-insensitively equal only since Unicode 10.
 # Upstream: regexp/syntax (perl_groups.go, parse.go), and the tables of the unicode package.
 
-Test: TypeAlias = Callable[[str], bool]
+type Test = Callable[[str], bool]
 
 _DIGITS = "0123456789"
 _LOWER = "abcdefghijklmnopqrstuvwxyz"

@@ -7,13 +7,12 @@ A null counts as absent, as it does in Go. Unknown fields are skipped. Views are
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
 Quantity = str | int | float
 IntOrString = int | str
-ViewType = TypeVar("ViewType")
 
 # Where Go's acronyms make the wire name differ from plain camelCase.
 ACRONYMS = {
@@ -54,7 +53,7 @@ class View(msgspec.Struct, frozen=True, gc=False, rename=wire_name):
     """The base class of all views. Views have no reference cycles, so the garbage collector does not track them."""
 
 
-def read(obj: dict[str, Any], type_: type[ViewType]) -> ViewType:
+def read[ViewType](obj: dict[str, Any], type_: type[ViewType]) -> ViewType:
     """Converts an object to a view. Null fields are rare, so they are only removed when one is encountered."""
     try:
         return msgspec.convert(obj, type_)
@@ -62,7 +61,7 @@ def read(obj: dict[str, Any], type_: type[ViewType]) -> ViewType:
         return msgspec.convert(without_nulls(obj), type_)
 
 
-def deref(value: ViewType | None, default: ViewType) -> ViewType:
+def deref[ViewType](value: ViewType | None, default: ViewType) -> ViewType:
     """The value of an optional field, or the default that the API gives it; Go's `ptr.Deref`."""
     return default if value is None else value
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from functools import cached_property
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from kubesim.api.errors import ApiError, conflict
 from kubesim.api.resources import Resource
@@ -24,17 +24,16 @@ from kubesim.apiserver.request_progress import Stage
 from kubesim.sim import Effect, Rule
 
 WEBHOOK_ROUNDS_MAX = 100  # How often an update calls the mutating webhooks again because the object changed meanwhile.
-Result = TypeVar("Result")
 
 
-class Step(NamedTuple, Generic[Result]):
+class Step[Result](NamedTuple):
     """One method of a plugin, with the plugin's name."""
 
     plugin: str
     run: Callable[[Attributes], Result]
 
 
-class Phase(Generic[Result]):
+class Phase[Result]:
     """The plugin methods of one admission phase.
 
     To save time, a plugin is skipped while the cluster has none of the objects that configure it, such as LimitRanges.

@@ -9,7 +9,7 @@ Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/generic.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any, ClassVar, Generic, NamedTuple, TypeVar
+from typing import Any, ClassVar, NamedTuple
 
 from kubesim.api.errors import not_found
 from kubesim.api.resources import (
@@ -31,7 +31,6 @@ from kubesim.apiserver.explanation import Explanation
 from kubesim.apiserver.managed_fields.applying import gvk_text
 from kubesim.sim import Decision, subject_name
 
-Compiled = TypeVar("Compiled")
 EXEMPT = (MUTATING_POLICIES, MUTATING_POLICY_BINDINGS, VALIDATING_POLICIES, VALIDATING_POLICY_BINDINGS)
 NAMESPACE_FIELDS = ("metadata", "spec", "status")
 NO_PARAMS = "no params found for policy binding with `Deny` parameterNotFoundAction"
@@ -39,7 +38,7 @@ NO_NAMESPACE = "cannot use namespaced paramRef in policy binding that matches cl
 SUPERFLUOUS_NAMESPACE = "paramRef.namespace must not be provided for a cluster-scoped `paramKind`"
 
 
-class Invocation(NamedTuple, Generic[Compiled]):
+class Invocation[Compiled](NamedTuple):
     """A policy that applies to a request, with one of its bindings and one of its parameters.
 
     `problem` is a configuration error, if any. `binding` is None if that error is in the policy itself.
@@ -64,7 +63,7 @@ class Invocation(NamedTuple, Generic[Compiled]):
         return bool((self.policy.object.get("spec") or {}).get("failurePolicy", "Fail") != "Ignore")
 
 
-class PolicyPlugin(AdmissionPlugin, Generic[Compiled]):
+class PolicyPlugin[Compiled](AdmissionPlugin):
     """Finds the policies that apply to a request. The result of `compile_policy` is cached per revision."""
 
     policies: ClassVar[Resource]

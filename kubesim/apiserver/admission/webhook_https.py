@@ -86,7 +86,7 @@ def _post(url: str, body: bytes, ca_bundle: str | None, deadline: float) -> byte
 def _tls_context(ca_bundle: str | None) -> ssl.SSLContext:
     try:
         context = client_context(cadata=base64.b64decode(ca_bundle or "").decode(errors="replace") or None)
-    except (ssl.SSLError, ValueError):
+    except ssl.SSLError, ValueError:
         message = "could not get REST client: unable to load root certificates: unable to parse bytes as PEM block"
         raise ClientError(message, is_transport=False) from None
     context.hostname_checks_common_name = False  # As in Go.

@@ -64,7 +64,7 @@ def _parse_format(text: str, format_: str) -> Any:
             return parse_timestamp(f"{text}T00:00:00Z")
         if format_ == "date-time":
             return parse_timestamp(text.upper())
-    except (EvaluationError, ValueError, OverflowError):
+    except EvaluationError, ValueError, OverflowError:
         pass
     return text
 

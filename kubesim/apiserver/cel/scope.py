@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from kubesim.apiserver.cel.errors import CostExceededError
 
@@ -34,4 +34,4 @@ class Scope:
             raise CostExceededError
 
 
-Evaluate: TypeAlias = Callable[[Scope], Any]
+type Evaluate = Callable[[Scope], Any]

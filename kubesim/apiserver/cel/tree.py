@@ -8,7 +8,7 @@ Upstream: cel.expr.Expr (proto/cel/expr/syntax.proto).
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from kubesim.apiserver.cel.errors import CompileError
 
@@ -84,8 +84,8 @@ class Fold(NamedTuple):
     key_variable: str = ""  # In a loop with two variables, the index or key. `variable` is then the value.
 
 
-Node: TypeAlias = Constant | Ident | Select | Call | ListNode | Struct | Fold
-Issue: TypeAlias = tuple[int, str]  # A position and a message.
+type Node = Constant | Ident | Select | Call | ListNode | Struct | Fold
+type Issue = tuple[int, str]  # A position and a message.
 
 NOWHERE = -1  # The position of an error about the whole expression.
 SNIPPET_BYTES_MAX = 16384

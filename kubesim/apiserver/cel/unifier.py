@@ -80,7 +80,7 @@ class Unifier:
         return expected.name == given.name == "type" or (
             expected.name == given.name
             and len(expected.params) == len(given.params)
-            and all(map(self._unify, expected.params, given.params))
+            and all(map(self._unify, expected.params, given.params, strict=False))
         )
 
     def _bind(self, variable: Type, type_: Type) -> bool:
@@ -105,7 +105,7 @@ def most_general(one: Type, other: Type) -> Type:
 def _is_as_general(one: Type, other: Type) -> bool:
     if one == DYN or other == NULL or one.name.startswith("?"):
         return True
-    return one.name == other.name and all(map(_is_as_general, one.params, other.params))
+    return one.name == other.name and all(map(_is_as_general, one.params, other.params, strict=False))
 
 
 def _contains(type_: Type, variable: Type) -> bool:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
-from typing import Any, TypeAlias
+from typing import Any
 
 from kubesim.apiserver.cel.errors import EvaluationError
 from kubesim.apiserver.cel.functions.conversions import to_duration, to_timestamp
@@ -17,7 +17,7 @@ from kubesim.apiserver.cel.tokens import tokenize
 from kubesim.apiserver.cel.tree import Call, Constant, Issue, ListNode, Node, Struct, children
 from kubesim.apiserver.cel.types import Type, unwrap_optional
 
-TypeOf: TypeAlias = Callable[[Node], Type]
+type TypeOf = Callable[[Node], Type]
 _PARSERS: dict[str, Callable[[Any], object]] = {"matches": pattern, "duration": to_duration, "timestamp": to_timestamp}
 
 

@@ -94,9 +94,9 @@ class CrdController:
             del self._waiting[name]
             try:
                 await self._sync(name)
-            except (ConflictError, NotFoundError):
+            except ConflictError, NotFoundError:
                 continue  # Another API server wrote first; its watch event will requeue the CRD.
-            except (ApiError, EtcdError):
+            except ApiError, EtcdError:
                 self._waiting[name] = None
                 await asyncio.sleep(RETRY_SECONDS)
         self._is_working = False
@@ -148,7 +148,7 @@ class CrdController:
                         return
                 except NotFoundError:
                     return
-                except (ApiError, EtcdError):
+                except ApiError, EtcdError:
                     pass
                 await asyncio.sleep(RETRY_SECONDS)
         finally:

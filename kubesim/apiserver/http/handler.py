@@ -133,7 +133,7 @@ class RequestHandler:
             await self._discard_body(request)
         except TransportError as error:
             response = error_response(InternalError(str(error)))
-        except (asyncio.CancelledError, ConnectionError):
+        except asyncio.CancelledError, ConnectionError:
             raise
         except Exception as error:
             self.on_unexpected_error(error, f"{request.method} {request.path}")

@@ -117,7 +117,7 @@ def decode_managed_fields(given: Any) -> Entries | None:
         return None
     try:
         found = [_decode_entry(entry) for entry in given]
-    except (FieldSetError, TypeError, KeyError, AttributeError):
+    except FieldSetError, TypeError, KeyError, AttributeError:
         return None
     # If a manager has two entries, the later one wins.
     return sort_entries(list({identity_of(entry): entry for entry in found}.values()))

@@ -41,7 +41,7 @@ def allowed_conflicts_from_last_applied(node: TypeNode, live: Object, api_versio
         validate(node, config)
         change = compare(node, config, live)
         return difference(to_field_set(node, config), union(change.taken, change.removed))
-    except (ValueError, TypedError):
+    except ValueError, TypedError:
         return EMPTY
 
 

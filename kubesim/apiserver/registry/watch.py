@@ -79,7 +79,7 @@ async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -
                 watcher.prepend_events(_initial_events(registry, selection, options))
     except ApiError as error:
         watcher.end(error)
-    except (EtcdError, asyncio.CancelledError):
+    except EtcdError, asyncio.CancelledError:
         watcher.end()
         raise
     if options.timeout_seconds:

@@ -69,7 +69,7 @@ async def run_shell(profile: Profile, script: str | None, folder: Path | None) -
     try:
         before = load_saved_home(path)
         student.restore(home_for(exercise, profile_shell.exercise_paths, before))
-    except (ValueError, KeyError, AttributeError):
+    except ValueError, KeyError, AttributeError:
         raise ServiceError(f"{path} is damaged; move it away to start with an empty home directory") from None
     try:
         for name, data in files_in(folder) if folder else ():

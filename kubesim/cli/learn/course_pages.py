@@ -52,7 +52,7 @@ def listen(files: PageFiles, cluster: CourseCluster, port: int) -> CourseServer:
     port_file = cluster.profile.home / PORT_FILE
     try:
         server = CourseServer(files, cluster, port or int(*words_in(port_file)[:1]))
-    except (ServiceError, ValueError, OverflowError):
+    except ServiceError, ValueError, OverflowError:
         if port:
             raise
         server = CourseServer(files, cluster)

@@ -46,5 +46,5 @@ def login_name() -> str:
     """The user's name. In a container, a user ID may have none."""
     try:
         return getpass.getuser()
-    except (KeyError, OSError):
+    except KeyError, OSError:
         return "student"

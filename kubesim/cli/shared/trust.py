@@ -183,7 +183,7 @@ def trusted_directories(list_file: Path) -> list[str]:
     """The directories that the user trusts."""
     try:
         return list_file.read_text(encoding="utf-8").splitlines()
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return []
 
 

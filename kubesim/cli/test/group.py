@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import importlib
+from typing import override
 
 import click
-from typing_extensions import override
 
 # Name → import path.
 SUBCOMMANDS = {

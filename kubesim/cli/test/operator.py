@@ -10,10 +10,9 @@ import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, override
 
 import click
-from typing_extensions import override
 
 from kubesim.cli.cluster.start import ComponentsType
 from kubesim.cli.main import FAILED

@@ -168,7 +168,7 @@ def check_test_settings(vary: Mapping[str, Sequence[str]]) -> None:
         for value in values:
             try:
                 as_environment(0, {name: value})
-            except (YAMLError, ValueError):
+            except YAMLError, ValueError:
                 raise click.UsageError(f'--vary {name}: "{value}" is not valid YAML') from None
 
 

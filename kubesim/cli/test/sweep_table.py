@@ -21,7 +21,7 @@ def experiment_table(outcomes: Sequence[Outcome]) -> list[str]:
     groups = by_settings(outcomes)
     rows += ([*(runs[0].settings[name] for name in first.settings), *result_cells(runs)] for runs in groups)
     widths = [max(len(row[index]) for row in rows if index < len(row)) for index in range(len(rows[0]))]
-    lines = ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    lines = ["  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows]
     solutions = sum(all(each.meets_goals for each in runs) for runs in groups)
     return [*lines, "", f"Combinations that meet all goals with every seed: {solutions} of {len(groups)}."]
 

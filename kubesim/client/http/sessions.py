@@ -90,7 +90,7 @@ async def copy_log(response: aiohttp.ClientResponse, session: Session) -> None:
         while data := await response.content.readany():
             session.send(STDOUT, data)
             await session.outgoing.drain()
-    except (aiohttp.ClientError, TimeoutError, OSError):
+    except aiohttp.ClientError, TimeoutError, OSError:
         return  # A broken connection ends the log.
     finally:
         session.finish()
@@ -103,7 +103,7 @@ async def receive_output(socket: aiohttp.ClientWebSocketResponse, session: Sessi
         async for message in socket:
             if message.type is aiohttp.WSMsgType.BINARY and message.data:
                 session.send(message.data[0], message.data[1:])
-    except (aiohttp.ClientError, OSError):
+    except aiohttp.ClientError, OSError:
         return
     finally:
         session.close()
@@ -119,7 +119,7 @@ async def receive_port_data(socket: aiohttp.ClientWebSocketResponse, session: Se
                 if data := message.data[1 if channel in begun else 3 :]:
                     session.send(ERROR if channel else STDOUT, data)
                 begun.add(channel)
-    except (aiohttp.ClientError, OSError):
+    except aiohttp.ClientError, OSError:
         return
     finally:
         session.close()
@@ -132,6 +132,6 @@ async def send_input(socket: aiohttp.ClientWebSocketResponse, session: Session) 
             continue  # v4 cannot close a single channel.
         try:
             await socket.send_bytes(bytes((frame.channel,)) + frame.data)
-        except (aiohttp.ClientError, OSError):
+        except aiohttp.ClientError, OSError:
             return
     await socket.close()

@@ -43,5 +43,5 @@ def expiry_of(token: str) -> float:
     try:
         claims = json_codec.loads(base64.urlsafe_b64decode(parts[1] + "==")) if len(parts) == 3 else {}
         return float(claims["exp"])
-    except (binascii.Error, json_codec.JSONDecodeError, KeyError, TypeError, ValueError):
+    except binascii.Error, json_codec.JSONDecodeError, KeyError, TypeError, ValueError:
         return 0.0

@@ -103,7 +103,7 @@ def parse(output: bytes, config: ExecConfig) -> Issued:
     problem = f"exec plugin {config.command}"
     try:
         answer = json_codec.loads(output) if output.lstrip().startswith(b"{") else go_yaml.load(output)
-    except (ValueError, yaml.YAMLError):
+    except ValueError, yaml.YAMLError:
         raise KubeconfigError(f"{problem}: its output is neither JSON nor YAML") from None
     if not isinstance(answer, dict) or answer.get("kind", "ExecCredential") != "ExecCredential":
         raise KubeconfigError(f"{problem}: its output is not an ExecCredential")

@@ -22,7 +22,7 @@ def tls_context(access: Access, certificate: bytes, key: bytes, *, checks_dates:
     authority = access.authority.decode(errors="replace")
     try:
         context = client_context(cadata=authority or None)
-    except (ssl.SSLError, ValueError):
+    except ssl.SSLError, ValueError:
         raise KubeconfigError(f'cluster "{access.cluster}": certificate-authority-data holds no certificate') from None
     if access.insecure:
         context.check_hostname = False

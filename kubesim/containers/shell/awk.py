@@ -584,7 +584,7 @@ def awk(shell: Shell, words: Sequence[str]) -> Program:
                     yield from running.flush()
             with suppress(Jump):
                 yield from running.only("END")
-        except (ToolError, TooComplexError):
+        except ToolError, TooComplexError:
             yield from running.flush()
             raise
         yield from running.flush()

@@ -307,7 +307,7 @@ def _unpack(
                     content = source.read() if source is not None else b""
                     if problem := shell.files.write(at, content, mode=member.mode & 0o777):
                         err += f"tar: can't open '{member.name}': {problem}\n"
-    except (tarfile.TarError, EOFError, OSError):
+    except tarfile.TarError, EOFError, OSError:
         err += "tar: invalid tar magic\n"
     return names, err
 

@@ -43,7 +43,7 @@ def read_commands(shell: Shell, prompt: bool) -> Program:
         except (ScriptError, TooComplexError, RecursionError) as error:
             yield from shell.report(ScriptError(TOO_DEEP) if isinstance(error, RecursionError) else error)
             pending, shell.code = "", 2
-        except (Return, LoopControl):
+        except Return, LoopControl:
             pending = ""
         except Exit as leaving:
             if prompt and shell.is_bash:

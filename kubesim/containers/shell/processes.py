@@ -290,7 +290,7 @@ class Processes:
 
     def end_round(
         self, before: tuple[int, int, int], rounds: int, is_infinite: bool, *, is_predicting: bool
-    ) -> Generator[Effect, bytes | None, None]:
+    ) -> Generator[Effect, bytes | None]:
         """Makes a loop iteration take virtual time if nothing in it did, so that the clock always advances.
 
         A loop that neither sleeps nor uses the network keeps a core busy after its first thousand iterations.
@@ -335,7 +335,7 @@ class Processes:
                 process.end(OF_SIGNAL)
             self.running.clear()
 
-    def _turn(self) -> Generator[Effect, bytes | None, None]:
+    def _turn(self) -> Generator[Effect, bytes | None]:
         """Runs every process that is ready, or waits if there is none."""
         ready = [process for process in self.running if self._is_ready(process)]
         for process in ready:
@@ -478,7 +478,7 @@ class Processes:
     def _due(self, effect: Effect) -> float:
         return self._now + effect.seconds if isinstance(effect, Sleep) and effect.seconds is not None else NEVER
 
-    def _wait(self) -> Generator[Effect, bytes | None, None]:
+    def _wait(self) -> Generator[Effect, bytes | None]:
         """Waits for a timer or an external effect while all processes are blocked."""
         waiting = [process for process in self.running if isinstance(process.pending, OUTSIDE)]
         due = min((process.due for process in self.running if isinstance(process.pending, Sleep)), default=NEVER)
@@ -505,7 +505,7 @@ class Processes:
         first.pending = None
 
 
-def write_to_pipe(pipe: Pipe, data: bytes) -> Generator[Effect, bytes | None, None]:
+def write_to_pipe(pipe: Pipe, data: bytes) -> Generator[Effect, bytes | None]:
     """Writes to a pipe. Output captured by `$(…)` takes memory and, as in `exhaust_memory`, time."""
     before = pipe.held_bytes
     pipe.write(data)

@@ -353,7 +353,7 @@ def print_lines(shell: Shell, lines: Iterable[str]) -> Working[None]:
         yield Write(OUT, "\n".join([*batch, ""]).encode())
 
 
-def use_cpu(seconds: float) -> Generator[Effect, bytes | None, None]:
+def use_cpu(seconds: float) -> Generator[Effect, bytes | None]:
     """Keeps a core busy for a while."""
     yield ResourceUse(seconds)
     yield Sleep(seconds)

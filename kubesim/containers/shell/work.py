@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager
-from typing import NoReturn, TypeVar
+from typing import NoReturn
 
 from kubesim.containers.program import PREEMPT, Effect, exhaust_memory
 from kubesim.containers.shell.errors import ScriptError
@@ -27,9 +27,7 @@ BATCH_LENGTH = 256
 MEMORY_BYTES_MAX = 96 << 20
 ITEM_BYTES = 64  # The overhead of a string in a list or a dictionary.
 
-Item = TypeVar("Item")
-Result = TypeVar("Result")
-Working = Generator[Effect, bytes | None, Result]
+type Working[Result] = Generator[Effect, bytes | None, Result]
 
 
 class OutOfMemoryError(ScriptError):
@@ -59,7 +57,9 @@ class Work:
         """Counts steps in code that cannot yield; the next `spend` preempts."""
         self._steps += steps
 
-    def map(self, function: Callable[[Item], Result], items: Sequence[Item], steps: int = 1) -> Working[list[Result]]:
+    def map[Item, Result](
+        self, function: Callable[[Item], Result], items: Sequence[Item], steps: int = 1
+    ) -> Working[list[Result]]:
         """Applies a function that takes `steps` to every item."""
         results: list[Result] = []
         length = max(1, BATCH_LENGTH // steps)

@@ -293,7 +293,7 @@ class JobController(Controller):
                 if pod is not None and await self._is_orphan(pod):
                     with self.decide(pod, rules.FINALIZER_ORPHAN()):
                         await self._job_pods.release(NO_JOB, pod)
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 self._orphans.add_rate_limited(key)
             else:
                 self._orphans.forget(key)

@@ -205,7 +205,7 @@ class NodeLifecycleController(Controller):
             try:
                 with self.decide(health.node, rules.MARK_UNKNOWN(grace_seconds=health.grace_seconds)):
                     health.observe_own_write(await self.client.update_status(NODES, node))
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 await asyncio.sleep(UPDATE_RETRY_SECONDS)
                 await self._reload_node(health)
             else:
@@ -215,7 +215,7 @@ class NodeLifecycleController(Controller):
     async def _reload_node(self, health: NodeHealth) -> None:
         try:
             health.observe_node(await self.client.get(NODES, health.node.name), self.sim.loop.now_ns)
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             return
 
     async def _process_taint_based_eviction(self, health: NodeHealth) -> bool:

@@ -122,7 +122,7 @@ class NoExecuteTainter:
         try:
             with because(node.revision), self._writer.decide(node, decision):
                 await self._writer.swap_taints(name, plan.add, plan.remove)
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             return False
         return True
 

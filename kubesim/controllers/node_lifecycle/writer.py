@@ -64,7 +64,7 @@ class NodeWriter:
                 await self._mark_not_ready(pod)
             except NotFoundError:
                 continue  # The Pod was deleted in the meantime.
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 is_complete = False
             self._recorder.event(pod, "Warning", "NodeNotReady", "Node is not ready")
         return is_complete

@@ -21,7 +21,7 @@ from bisect import bisect_left
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import suppress
 from itertools import accumulate, islice
-from typing import Any, TypeVar
+from typing import Any
 
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
 from kubesim.api.meta import with_fields
@@ -45,7 +45,6 @@ from kubesim.controllers.workload_decisions import Decide
 from kubesim.sim import Decision, DecisionScope, Rule
 
 Failure = Exception | None
-Item = TypeVar("Item")
 
 
 class StatefulSetSync:
@@ -122,7 +121,9 @@ class StatefulSetSync:
             return
         await self._rolling_update_step()
 
-    async def _run_for_all(self, items: Iterable[tuple[int, Item]], work: Callable[[Item], Awaitable[bool]]) -> bool:
+    async def _run_for_all[Item](
+        self, items: Iterable[tuple[int, Item]], work: Callable[[Item], Awaitable[bool]]
+    ) -> bool:
         """Calls `work` for each item, and returns whether the sync must stop.
 
         With OrderedReady, it stops at the first item for which `work` returns True. With Parallel, it works in

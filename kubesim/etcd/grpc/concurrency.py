@@ -60,7 +60,7 @@ class WaitQueue:
         waiter = await self._join(lease_id, value)
         try:
             await self._wait(waiter)
-        except (asyncio.CancelledError, EtcdError):
+        except asyncio.CancelledError, EtcdError:
             await self.leave(waiter)
             raise
         return waiter

@@ -16,7 +16,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from contextvars import Context
 from itertools import groupby
-from typing import Any, TypeVar
+from typing import Any
 
 from kubesim.etcd.errors import CompactedError, EtcdError, RequestTimedOutError
 from kubesim.etcd.grpc.client import GrpcClient, GrpcWatch
@@ -39,8 +39,6 @@ from kubesim.sim import Simulation
 
 ALL = (b"\0", b"\0")
 RETRY_SECONDS = 1.0
-
-Result = TypeVar("Result")
 
 
 class RemoteMember(Member):
@@ -127,7 +125,7 @@ class RemoteMember(Member):
         else:
             self._catch_up_callbacks.append(callback)
 
-    async def _call(
+    async def _call[Result](
         self, send: Callable[[GrpcClient], Coroutine[Any, Any, Result]], *, idempotent: bool = False
     ) -> Result:
         completed = self._loop.create_future()
@@ -141,7 +139,7 @@ class RemoteMember(Member):
             del self._in_flight[completed]
             completed.set_result(None)
 
-    async def _call_once(self, send: Callable[[GrpcClient], Coroutine[Any, Any, Result]]) -> Result:
+    async def _call_once[Result](self, send: Callable[[GrpcClient], Coroutine[Any, Any, Result]]) -> Result:
         client = self._clients[0]
         timeout_seconds = REQUEST_TIMEOUT_SECONDS * self._loop.speed  # Scaled, so that it lasts real seconds.
         try:

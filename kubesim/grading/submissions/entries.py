@@ -97,7 +97,7 @@ class Entry(ABC):
                 content = file.read(bytes_max + 1)
         except OSError as error:
             raise UnreadableError(f"cannot be read: {error.strerror or error}") from None
-        except (BadZipFile, zlib.error, EOFError, ValueError, NotImplementedError):
+        except BadZipFile, zlib.error, EOFError, ValueError, NotImplementedError:
             raise UnreadableError("damaged in the archive") from None
         if len(content) > bytes_max:
             raise UnreadableError("exceeds the size limit")
@@ -111,7 +111,7 @@ class Entry(ABC):
         """The entries of this archive, given its content. Raises UnreadableError."""
         try:
             archive = ZipFile(BytesIO(content))
-        except (BadZipFile, ValueError, NotImplementedError):
+        except BadZipFile, ValueError, NotImplementedError:
             raise UnreadableError("not a valid zip archive") from None
         members = [Member(parts_of(info), info) for info in archive.infolist()]
         return self._without_metadata(zip_entries(self, archive, members))

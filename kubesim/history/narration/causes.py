@@ -14,11 +14,10 @@ from abc import ABC, abstractmethod
 from collections import OrderedDict
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 import msgspec
 from msgspec.structs import replace
-from typing_extensions import override
 
 from kubesim.api.conditions import condition
 from kubesim.api.wire import DELETED, MODIFIED

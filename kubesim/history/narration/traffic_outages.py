@@ -11,7 +11,6 @@ import re
 from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from kubesim.history.narration.events import Line
 
@@ -21,8 +20,6 @@ RECOVERY = re.compile(r"(?P<failed>\d+) requests? ha(?:s|ve) failed in (?P<secon
 GAP_SECONDS = 30.0  # A failure within this time after a recovery continues the outage.
 INTERMITTENT_GAP_SECONDS = 60.0  # The same, once an outage has continued.
 
-T = TypeVar("T")
-
 
 def describe_recovery(failed: int, seconds: float) -> str:
     """The text of the line that ends an outage."""
@@ -30,7 +27,7 @@ def describe_recovery(failed: int, seconds: float) -> str:
 
 
 @dataclass
-class _Entry(Generic[T]):
+class _Entry[T]:
     seconds: float
     item: T
     line: Line | None
@@ -38,7 +35,7 @@ class _Entry(Generic[T]):
 
 
 @dataclass
-class _Outage(Generic[T]):
+class _Outage[T]:
     began: float
     resumed: float  # The time of its latest line about failures.
     failed: int = 0
@@ -50,7 +47,7 @@ class _Outage(Generic[T]):
         return self.recovery is not None and seconds - self.recovery.seconds < (self.longest_gap or -math.inf)
 
 
-class OutageMerger(Generic[T]):
+class OutageMerger[T]:
     """A queue of items, of which some have a line. It holds everything after a recovery until that has lasted."""
 
     def __init__(self) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from kubesim.history.decision_text import describe_briefly
 from kubesim.history.narration.events import (
@@ -27,8 +27,6 @@ from kubesim.history.narration.events import (
 from kubesim.history.narration.template import fill_template
 from kubesim.phrases import join_names
 from kubesim.sim import DecisionRecord
-
-Item = TypeVar("Item", bound=Hashable)
 
 IS = "[is|are|was|were]"
 BECOMES = "[is|are|became]"
@@ -357,6 +355,6 @@ def plural_of(kind: str) -> str:
     return f"{kind}es" if kind.endswith("s") else f"{kind}s"
 
 
-def _distinct(items: Iterable[Item]) -> list[Item]:
+def _distinct[Item: Hashable](items: Iterable[Item]) -> list[Item]:
     """Removes duplicates and keeps the order."""
     return list(dict.fromkeys(items))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from operator import itemgetter
-from typing import TypeVar
 
 from kubesim.api.resources import LEASES, RESOURCES
 from kubesim.client.observer import BUILT_IN_KINDS, RECORDED
@@ -16,7 +15,6 @@ APPENDIX = "appendix"  # The key of the row that adds all other kinds to the rec
 MACHINES = "machines"  # The key of the row in the appendix that has the hosts and the heartbeats.
 CLUSTER_SCOPED = frozenset(row.kind for row in RESOURCES if not row.namespaced)
 
-AnyRow = TypeVar("AnyRow", bound=Row)
 Scope = Mapping[str, Collection[str] | None]  # Kind -> the namespaces in which it is recorded; None for all.
 
 
@@ -26,7 +24,7 @@ def covers(scope: Scope, kind: str, namespace: str = "") -> bool:
     return namespaces is None or namespace in namespaces
 
 
-def with_appendix(rows: Sequence[AnyRow]) -> list[AnyRow]:
+def with_appendix[AnyRow: Row](rows: Sequence[AnyRow]) -> list[AnyRow]:
     """Adds the rows of the appendix. They replace all other rows about the same objects."""
     appendix = [each for row in rows for each in row.get(APPENDIX, ())]
     identity = itemgetter("kind", "namespace", "name")

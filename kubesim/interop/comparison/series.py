@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Hashable, Sequence
-from typing import Generic, TypeVar
 
-Value = TypeVar("Value", bound=Hashable)
 LOOP_JITTER = 1.25
 
 
-class Series(Generic[Value]):
+class Series[Value: Hashable]:
     """A value over time, in seconds from the start of the run."""
 
     def __init__(self, initial: Value) -> None:

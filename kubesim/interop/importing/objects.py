@@ -59,7 +59,7 @@ async def fetch_readable(client: Client, namespace: str) -> tuple[list[Object], 
 async def _list(client: Client, row: Resource, namespace: str) -> list[Object]:
     try:
         items = await list_in_pages(client, row, namespace if row.namespaced else "")
-    except (NotFoundError, ForbiddenError):
+    except NotFoundError, ForbiddenError:
         raise
     except (ApiError, TransportError) as error:
         raise ImportingError(f"{row.plural} cannot be read: {error}") from None

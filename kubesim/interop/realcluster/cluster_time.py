@@ -30,7 +30,7 @@ async def adopt_cluster_time(sim: Simulation, transport: HttpTransport) -> float
     try:
         clock = json_codec.loads(await transport.read(CLOCK))
         speed, date = float(clock["speed"]), datetime.fromisoformat(clock["date"])
-    except (ApiError, TransportError, ValueError, KeyError):
+    except ApiError, TransportError, ValueError, KeyError:
         return 1.0  # The server for this context is not a kubesim cluster.
     if clock.get("mode") == "paused":
         raise RealClusterError("the cluster's clock is paused; `kubesim resume` resumes it")

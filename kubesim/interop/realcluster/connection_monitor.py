@@ -19,7 +19,7 @@ from contextlib import asynccontextmanager, suppress
 from functools import partial
 from operator import attrgetter
 from statistics import median_low
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import EVENTS, EVENTS_V1, NAMESPACES, PERSISTENT_VOLUMES
@@ -32,8 +32,6 @@ from kubesim.interop.realcluster.interruption import wait_uninterrupted
 from kubesim.interop.realcluster.retrying_transport import is_outage
 from kubesim.interop.realcluster.stage import NamespaceObserver, Watch
 from kubesim.sim import Tasks
-
-Result = TypeVar("Result")
 
 TICK_SECONDS = 0.25
 PROBE_SECONDS = 1.0
@@ -74,7 +72,7 @@ class ConnectionMonitor:
         self._has_planned_outage = False
         self._ended = asyncio.Event()
 
-    async def guard(self, work: Callable[[], Awaitable[Result]]) -> Result:
+    async def guard[Result](self, work: Callable[[], Awaitable[Result]]) -> Result:
         """Returns the result of `work`. Raises LostConnectionError instead if it may rest on old objects."""
         # Not one of `tasks`, whose exceptions end the event loop: a rejected step is an ordinary error.
         working = asyncio.ensure_future(self._run_and_confirm(work))
@@ -209,7 +207,7 @@ class ConnectionMonitor:
 
     # -- at the end -------------------------------------------------------------------------------------
 
-    async def _run_and_confirm(self, work: Callable[[], Awaitable[Result]]) -> Result:
+    async def _run_and_confirm[Result](self, work: Callable[[], Awaitable[Result]]) -> Result:
         """A run can end, or fail, before a stall has reached its limit."""
         try:
             result = await work()

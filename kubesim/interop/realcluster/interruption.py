@@ -9,7 +9,7 @@ import asyncio
 import signal
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 from kubesim.interop.realcluster.errors import RealClusterError
 from kubesim.sim import Simulation
@@ -18,7 +18,6 @@ from kubesim.sim.real_time import run_in_wall_time
 from kubesim.sim.tasks import wait_until_done
 from kubesim.system.interrupts import ignoring_closed_output, on_termination
 
-Result = TypeVar("Result")
 Tell = Callable[[str], None]
 DUPLICATE_SECONDS = 0.25  # `timeout` and other wrappers forward a Ctrl-C that this process has also received itself.
 CLEANING_UP = "interrupted: cleaning up; press Ctrl-C again to stop at once"
@@ -82,7 +81,7 @@ class Interruption:
                 self._loop.call_soon_threadsafe(self._tell, CLEANING_UP)
 
 
-def run_until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, Result]], tell: Tell) -> Result:
+def run_until_interrupted[Result](main: Callable[[Simulation], Coroutine[Any, Any, Result]], tell: Tell) -> Result:
     """Runs in real time. Raises InterruptedRunError after a signal, when the cleanup has ended."""
 
     async def begin(sim: Simulation) -> Result:
@@ -92,7 +91,7 @@ def run_until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, Resul
         with interruption.handling_signals():
             try:
                 result = await main(sim)
-            except (asyncio.CancelledError, OSError, RealClusterError):  # Ctrl-C also closes the pipe to `tee`.
+            except asyncio.CancelledError, OSError, RealClusterError:  # Ctrl-C also closes the pipe to `tee`.
                 if not interruption.has_begun:
                     raise
         if interruption.has_begun:
@@ -102,7 +101,7 @@ def run_until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, Resul
     return run_in_wall_time(begin)
 
 
-async def run_uninterrupted(work: Coroutine[Any, Any, Result]) -> Result:
+async def run_uninterrupted[Result](work: Coroutine[Any, Any, Result]) -> Result:
     """Runs a part of the cleanup; see `wait_uninterrupted`."""
     task = asyncio.ensure_future(work)
     await wait_uninterrupted(task)

@@ -16,7 +16,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, closing
 from functools import partial
 from types import TracebackType
-from typing import Self, TypeVar
+from typing import Self
 
 import msgspec
 
@@ -86,8 +86,6 @@ from kubesim.lessons.scenario.schema import Fault
 from kubesim.lessons.scenario.staged_run import StagedRun
 from kubesim.sim import Simulation, Tasks
 from kubesim.sim.blocking_work import off_loop
-
-Result = TypeVar("Result")
 
 ACCOUNT_SECONDS_MAX = 60.0
 SUFFIX_DIGITS = 5
@@ -258,7 +256,9 @@ class Session:
         kind = safety.kind_of(self.access)
         return "" if kind == safety.KUBESIM else kind
 
-    async def run(self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]) -> Result:
+    async def run[Result](
+        self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]
+    ) -> Result:
         """Prepares the scenario's namespace and nodes, and calls `work` with them and with their description."""
         async with self._using_new_namespace(loaded.scenario.metadata.name):
             return await self._run_in_namespace(loaded, plan, work)
@@ -284,7 +284,7 @@ class Session:
             tasks.spawn(send_heartbeats(self.client, self._namespace, self.speed), "heartbeat")
             yield
 
-    async def _run_in_namespace(
+    async def _run_in_namespace[Result](
         self, loaded: Loaded, plan: Plan, work: Callable[[RealStage, Object], Awaitable[Result]]
     ) -> Result:
         run = safety.run_of(self._namespace)

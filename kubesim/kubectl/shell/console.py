@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, contextmanager
 from itertools import count, takewhile
-from typing import Any, TypeVar
+from typing import Any
 
 from kubesim.containers.program import ERR, OUT, Await, Effect, Program, Read, Sleep, Until, Write
 from kubesim.containers.shell.files import NO_SUCH, Files
@@ -26,7 +26,6 @@ from kubesim.kubectl.terminal import Serve, Terminal
 
 LINGER_SECONDS = 1.0  # Gives a program that is about to exit time to do so.
 STDIN_PATH = "/dev/stdin"
-Result = TypeVar("Result")
 Main = Callable[[Sequence[str], "Console"], Coroutine[Any, Any, int]]
 Keys = list[asyncio.Queue[bytes]]  # One queue per program in raw mode; the last one receives the keys.
 
@@ -82,7 +81,7 @@ class Console(Terminal):
         self.write(OUT, b"")
         return 0
 
-    def _aside(self, work: Generator[Effect, bytes | None, Result], streams: Streams) -> Awaitable[Result]:
+    def _aside[Result](self, work: Generator[Effect, bytes | None, Result], streams: Streams) -> Awaitable[Result]:
         """Runs `work` in a separate process, so that the program can keep printing."""
         done: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
 

@@ -202,7 +202,7 @@ class StudentShell:
         try:
             files = {path: File(b64decode(each["data"]), int(each["mode"])) for path, each in saved["files"].items()}
             self.history[:] = [str(line) for line in saved["history"]]
-        except (KeyError, TypeError, AttributeError, ValueError):
+        except KeyError, TypeError, AttributeError, ValueError:
             raise ValueError("this is not a saved shell state") from None
         for name, file in files.items():
             path = absolute_from(HOME, name)

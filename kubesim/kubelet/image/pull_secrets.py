@@ -48,7 +48,7 @@ class PullSecrets:
         for name in names:
             try:
                 secret = await self._objects.get(pod.stored, SECRETS, name)
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 secret = None
             if secret is None:
                 missing.append(name)
@@ -70,7 +70,7 @@ def docker_config(secret: Object) -> dict[str, Credentials]:
     key = CONFIG_KEYS.get(secret.get("type", ""))
     try:
         config: Any = json_codec.loads(base64.b64decode((secret.get("data") or {}).get(key, "")) or b"{}")
-    except (binascii.Error, json_codec.JSONDecodeError):
+    except binascii.Error, json_codec.JSONDecodeError:
         return {}
     auths = config.get("auths") if key == ".dockerconfigjson" and isinstance(config, dict) else config
     found: dict[str, Credentials] = {}

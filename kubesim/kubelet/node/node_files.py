@@ -93,7 +93,7 @@ def ignored_kubelet_settings(node: NodeConfig, runtime: ContainerRuntime) -> lis
 def _changed_keys(original: Object, content: bytes) -> list[str]:
     try:
         edited = go_yaml.load(content)
-    except (yaml.YAMLError, ValueError):
+    except yaml.YAMLError, ValueError:
         edited = None
     if not isinstance(edited, dict):
         return ["not a valid configuration"]

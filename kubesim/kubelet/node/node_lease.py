@@ -74,7 +74,7 @@ class NodeLease:
                 self._lease = await self._client.update(LEASES, renewed)
             except NotFoundError:
                 self._lease = None
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 self._lease = await self._refresh(lease)
             else:
                 return
@@ -88,7 +88,7 @@ class NodeLease:
             return await self._client.get(LEASES, self._name, NODE_LEASE_NAMESPACE)
         except NotFoundError:
             return None
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             return cached
 
     async def _backoff_ensure_lease(self) -> None:
@@ -99,7 +99,7 @@ class NodeLease:
                 self._lease = await self._ensure_lease()
                 self._has_existed = True
                 return
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 await asyncio.sleep(delay_seconds)
                 delay_seconds = min(delay_seconds * 2, RETRY_SECONDS_MAX)
 

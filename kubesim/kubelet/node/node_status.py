@@ -121,7 +121,7 @@ class NodeReporter:
         while True:
             try:
                 return await self._try_register_with_api_server()
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 await asyncio.sleep(delay_seconds)
                 delay_seconds = min(delay_seconds * 2, REGISTER_RETRY_SECONDS_MAX)
 
@@ -205,7 +205,7 @@ class NodeReporter:
         node = initial_node(self._config, self._runtime, self._clock.timestamp())
         try:
             stored = await self._client.create(NODES, node)
-        except (AlreadyExistsError, ForbiddenError):
+        except AlreadyExistsError, ForbiddenError:
             stored = await self._reconcile_existing_node(await self._client.get(NODES, self._config.name))
             self.is_new = False
         self._record_node_status_events({}, node["status"])
@@ -251,7 +251,7 @@ class NodeReporter:
                 return
             except NotFoundError:
                 return  # The Node was deleted. A kubelet registers only at startup.
-            except (ApiError, TransportError):
+            except ApiError, TransportError:
                 continue
 
     async def _try_update_node_status(self) -> None:

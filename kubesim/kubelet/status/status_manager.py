@@ -140,7 +140,7 @@ class StatusManager:
                 await self._client.delete(
                     PODS, pod.stored.name, pod.stored.namespace, grace_period_seconds=0, uid=pod.uid
                 )
-        except (NotFoundError, ConflictError):
+        except NotFoundError, ConflictError:
             return True  # The Pod was deleted, or replaced by another with the same name.
         except (ApiError, TransportError) as error:
             if is_uid_mismatch(error):

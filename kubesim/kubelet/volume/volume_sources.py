@@ -251,7 +251,7 @@ class VolumeSources:
             found = (await self._client.get(CSI_DRIVERS, driver)).object
         except NotFoundError:
             return False
-        except (ApiError, TransportError):
+        except ApiError, TransportError:
             return True  # The Pod waits, and the next attempt reads the CSIDriver again.
         return bool(found["spec"].get("attachRequired", True))
 

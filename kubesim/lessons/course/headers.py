@@ -54,7 +54,7 @@ def level_titles(path: Path) -> list[str]:
     """The titles of a drill's levels; empty if its file is invalid."""
     try:
         return [str(level["title"]) for level in read_document(path, "step").object["spec"]["levels"]]
-    except (ScenarioError, LookupError, TypeError):
+    except ScenarioError, LookupError, TypeError:
         return []
 
 

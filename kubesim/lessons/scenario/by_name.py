@@ -35,7 +35,7 @@ async def _selected_by(kubectl: Kubectl, command: Command) -> list[str]:
     try:
         async with asyncio.timeout(LOOKUP_SECONDS_MAX):
             return await kubectl.run(shlex.join(["get", *command.arguments, *selection, "-o", "name"]))
-    except (ApiError, KubectlError, TransportError, TimeoutError):
+    except ApiError, KubectlError, TransportError, TimeoutError:
         return []
 
 

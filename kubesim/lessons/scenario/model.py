@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel, ConfigDict, ValidationError
 from pydantic.alias_generators import to_camel
@@ -25,10 +25,7 @@ class Model(BaseModel):
     )
 
 
-AnyModel = TypeVar("AnyModel", bound=Model)
-
-
-def validated(model: type[AnyModel], data: Any, document: Manifest) -> AnyModel:
+def validated[AnyModel: Model](model: type[AnyModel], data: Any, document: Manifest) -> AnyModel:
     """Validates data against a model. Raises ScenarioError with one line for each error."""
     try:
         return model.model_validate(data)

@@ -39,7 +39,7 @@ def parse_override(text: str, names: Collection[str], declared: Mapping[str, Par
         raise OverrideError(f'--set takes FIELD=VALUE, for instance --set cluster.nodes=5, not "{text}"')
     try:
         value = go_yaml.load(written, go_yaml.OptionLoader)
-    except (yaml.YAMLError, ValueError):
+    except yaml.YAMLError, ValueError:
         value = written
     path = _path_of(name, names)
     if path[0] != "parameters" or len(path) == 1 or path[1] not in declared:

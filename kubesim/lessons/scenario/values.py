@@ -16,7 +16,7 @@ def checked_quantity(value: Any) -> Any:
     """Returns a quantity unchanged. Raises ValueError if it is invalid."""
     try:
         is_good = milli(value) >= 0
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         is_good = False
     if not is_good:
         raise ValueError("expected a quantity such as 2, 500m or 4Gi")

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from http import HTTPStatus
-
-from typing_extensions import override
+from typing import override
 
 from kubesim.api.conditions import has_terminated
 from kubesim.api.stored import Object

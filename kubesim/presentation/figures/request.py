@@ -5,10 +5,9 @@ from __future__ import annotations
 import re
 from collections import deque
 from collections.abc import Iterable, Sequence
-from typing import Any, Literal
+from typing import Any, Literal, override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from kubesim.api.wire import DELETED
 from kubesim.apiserver.request_progress import REQUEST, Stage

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Sequence
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from kubesim.api.conditions import condition, is_active
 from kubesim.api.meta import field
@@ -275,7 +273,7 @@ class RollingUpdateFigure(Figure):
         order = rollout.ordered_sets()
         old = [key for key in order[:-1] if _desired(rollout.sets[key])] or order[-2:-1]
         groups = [keys for keys in (old, order[-1:]) if keys]
-        return list(map(card, groups, differing_images([rollout.sets[keys[-1]] for keys in groups])))
+        return list(map(card, groups, differing_images([rollout.sets[keys[-1]] for keys in groups]), strict=False))
 
     @override
     def highlighted(self, focus: Focus) -> Sequence[str]:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, override
 
 from msgspec import Struct
 from msgspec.structs import replace
-from typing_extensions import override
 
 from kubesim.api.conditions import has_terminated, is_active
 from kubesim.api.meta import field

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, override
 
 import msgspec
-from typing_extensions import override
 
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX
 from kubesim.apiserver.request_progress import REQUEST, WATCHES

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping
+from typing import override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED

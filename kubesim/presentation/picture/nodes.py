@@ -10,9 +10,9 @@ Each decision of a kubelet is a step of its node. `services.py` adds the entries
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import override
 
 import msgspec
-from typing_extensions import override
 
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object

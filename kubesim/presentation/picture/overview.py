@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from itertools import islice
-from typing import TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -52,7 +51,6 @@ SCALED = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationCo
 WORKLOADS = (*SCALED, "Job", "CronJob")
 APISERVER = "Service default/kubernetes"
 BROKEN_MAX = 3  # The maximum number of problems in a headline.
-Sort = TypeVar("Sort", bound=Part)
 
 
 class PictureBuilder:
@@ -331,7 +329,7 @@ class Picture:
         for key, pod in self.pods.items():
             self.on.setdefault(pod.node, {})[key] = pod
 
-    def _all(self, sort: type[Sort]) -> dict[str, Sort]:
+    def _all[Sort: Part](self, sort: type[Sort]) -> dict[str, Sort]:
         return dict(sorted((key, entry) for key, entry in self._entries.items() if isinstance(entry, sort)))
 
 

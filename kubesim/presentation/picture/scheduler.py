@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from itertools import islice
-
-from typing_extensions import override
+from typing import override
 
 from kubesim.api.conditions import condition
 from kubesim.api.quantity import BINARY_SI, format_quantity

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import math
-
-from typing_extensions import override
+from typing import override
 
 from kubesim.history.moment_order import Moment, MomentOrder, StepStart
 from kubesim.history.narration.events import Line

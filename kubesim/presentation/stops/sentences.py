@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from typing import Any, override
 
 import msgspec
-from typing_extensions import override
 
 from kubesim.history.decision_text import NUMBER_FORMAT, TemplateFormatter
 from kubesim.kubectl.command import unknown

@@ -6,10 +6,10 @@ The figure shows the counts of the decision, because the controller counts repli
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import override
 
 from msgspec import Struct
 from msgspec.structs import replace
-from typing_extensions import override
 
 from kubesim.api.meta import field
 from kubesim.controllers.deployment import rules

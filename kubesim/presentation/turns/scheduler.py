@@ -6,8 +6,7 @@ The attempt's table has the answer. The facts of the figure must lead to the sam
 from __future__ import annotations
 
 from collections.abc import Sequence
-
-from typing_extensions import override
+from typing import override
 
 from kubesim.api.conditions import has_terminated
 from kubesim.api.stored import Object

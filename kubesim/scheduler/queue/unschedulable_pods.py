@@ -10,13 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from itertools import count
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kubesim.scheduler.plugins.pod_volumes import claims_of
 from kubesim.scheduler.pod_info import profile_of
 from kubesim.scheduler.queue.queued_pod import QueuedPod
-
-GroupKey = TypeVar("GroupKey", bound=Hashable)
 
 
 class Rejection(NamedTuple):
@@ -85,7 +83,7 @@ class UnschedulablePods:
             _remove_from_group(self._by_claim, claim, entry.queued.uid)
 
 
-def _remove_from_group(groups: dict[GroupKey, dict[str, Entry]], key: GroupKey, uid: str) -> None:
+def _remove_from_group[GroupKey: Hashable](groups: dict[GroupKey, dict[str, Entry]], key: GroupKey, uid: str) -> None:
     del groups[key][uid]
     if not groups[key]:
         del groups[key]

@@ -113,7 +113,7 @@ def files_of(text: str) -> dict[str, str]:
         reader = zlib.decompressobj()
         content = reader.decompress(urlsafe_b64decode(text + "=="), BYTES_MAX)
         files = msgspec.json.decode(content, type=dict[str, str])
-    except (ValueError, zlib.error, msgspec.MsgspecError):
+    except ValueError, zlib.error, msgspec.MsgspecError:
         raise OpeningError(DAMAGED) from None
     if not reader.eof or not all(map(PATH.fullmatch, files)):
         raise OpeningError(DAMAGED)
@@ -127,7 +127,7 @@ def unpack(text: str, place: Path) -> Path:
         for name, written in files.items():
             (place / name).parent.mkdir(parents=True, exist_ok=True)
             (place / name).write_bytes(written.encode())
-    except (ValueError, OSError):
+    except ValueError, OSError:
         raise OpeningError(DAMAGED) from None
     main = next((path for name in MAIN_FILES for path in sorted(place.glob(f"*/{name}"))), None)
     if main is None:

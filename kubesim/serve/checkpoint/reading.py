@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
 
@@ -16,8 +15,6 @@ from kubesim.serve.checkpoint.files import SavedFolder
 from kubesim.serve.checkpoint.state import Checkpoint, SavedExercise
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
-
-Content = TypeVar("Content")
 
 
 def read_checkpoint(profile: Profile) -> Checkpoint:
@@ -31,7 +28,7 @@ def read_checkpoint(profile: Profile) -> Checkpoint:
     return Checkpoint(disks=disks, exercise=SavedExercise(initial_state))
 
 
-def _read(path: Path, kind: type[Content]) -> Content | None:
+def _read[Content](path: Path, kind: type[Content]) -> Content | None:
     try:
         return msgspec.msgpack.decode(path.read_bytes(), type=kind)
     except FileNotFoundError:

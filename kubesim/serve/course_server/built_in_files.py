@@ -6,11 +6,8 @@ from collections.abc import Callable
 from concurrent.futures import Executor, Future
 from functools import partial
 from threading import Lock
-from typing import TypeVar
 
 from kubesim.serve.disk_cache import CacheEntry
-
-Value = TypeVar("Value")
 
 
 class BuiltInFiles:
@@ -30,7 +27,7 @@ class BuiltInFiles:
         return self._files[name].result()
 
 
-def load_or_submit(pool: Executor, entry: CacheEntry[Value], compute: Callable[[], Value]) -> Future[Value]:
+def load_or_submit[Value](pool: Executor, entry: CacheEntry[Value], compute: Callable[[], Value]) -> Future[Value]:
     """A stored result is loaded in this thread, so that it does not wait for a busy pool."""
     value = entry.load()
     if value is None:

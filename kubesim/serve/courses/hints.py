@@ -11,7 +11,7 @@ def hints_given(profile: Profile) -> int:
     """The number of hints used; 0 if the file is unreadable."""
     try:
         return max(0, int((profile.folder / "hints").read_text(encoding="utf-8")))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return 0
 
 

@@ -40,7 +40,7 @@ class TaskProgress(msgspec.Struct, frozen=True):
         """Loads the stored progress, or the initial progress if there is none."""
         try:
             return msgspec.json.decode(standing_file(profile).read_bytes(), type=cls)
-        except (OSError, msgspec.MsgspecError):
+        except OSError, msgspec.MsgspecError:
             return cls()
 
     def goals(self, task: Task) -> list[Result]:

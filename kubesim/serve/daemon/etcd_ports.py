@@ -35,7 +35,7 @@ class EtcdPorts:
             server = EtcdServer(ServedMember(group, number), is_private=True, sync=self._sync)
             try:
                 await server.start(LOOPBACK, port + number)
-            except (OSError, OverflowError):
+            except OSError, OverflowError:
                 await self.stop()
                 raise ServiceError(
                     f"port {port + number} is in use by another program; choose another with --etcd-port, or 0 for none"

@@ -287,7 +287,7 @@ def shift_timestamps(dates: re.Pattern[bytes], body: bytes, seconds: int) -> byt
     def move(found: re.Match[bytes]) -> bytes:
         try:
             return (datetime.fromisoformat(found[0].decode()) - earlier).isoformat().encode()
-        except (ValueError, OverflowError):  # Any string may look like a date, and Go's zero time is in the year 1.
+        except ValueError, OverflowError:  # Any string may look like a date, and Go's zero time is in the year 1.
             return found[0]
 
     return dates.sub(move, body)

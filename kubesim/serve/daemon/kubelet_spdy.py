@@ -59,7 +59,7 @@ class SpdyStreams:
                 return
             length = re.search(rb"(?i)\ncontent-length: *(\d{1,9})", head)
             words = await self._reader.readexactly(min(int(length[1]), REFUSAL_BYTES_MAX) if length else 0)
-        except (asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+        except asyncio.IncompleteReadError, asyncio.LimitOverrunError:
             raise ConnectionResetError("the kubelet closed the connection") from None
         code = int(status[1]) if status is not None else 500
         raise KubeletError(code, words.decode(errors="replace").strip() or f"the kubelet returned {code}")

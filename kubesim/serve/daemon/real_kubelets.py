@@ -67,7 +67,7 @@ async def call_kubelet(profile: Profile, tasks: Tasks, node: str, call: KubeletC
         address = f"{HOST}:{msgspec.yaml.decode(path.read_bytes(), type=_Configuration).port}"
     except FileNotFoundError:
         return None
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         raise DialError(f"the port of the kubelet cannot be read from {path}") from None
     if call.path == POD_HTTP:
         raise DialError("kubesim has no route to Pods on real nodes; use `kubectl port-forward`")

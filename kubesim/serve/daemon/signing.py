@@ -100,7 +100,7 @@ class RsaSigner:
 
         try:
             key = serialization.load_pem_private_key(self._file.read_bytes(), None)
-        except (OSError, ValueError, TypeError):  # TypeError: it is encrypted.
+        except OSError, ValueError, TypeError:  # TypeError: it is encrypted.
             return None
         return key if isinstance(key, rsa.RSAPrivateKey) else None
 

@@ -39,7 +39,7 @@ def earlier_story(profile: Profile) -> list[Object]:
     """The lines of the runs before this one; none if the file is not there, or damaged."""
     try:
         lines = json_codec.loads(profile.story_file.read_bytes())
-    except (OSError, json_codec.JSONDecodeError):
+    except OSError, json_codec.JSONDecodeError:
         return []
     return [line for line in lines if is_line(line)] if isinstance(lines, list) else []
 

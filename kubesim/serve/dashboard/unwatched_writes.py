@@ -78,7 +78,7 @@ class UnwatchedWrites:
         try:
             new = decode(kv)
             resource = resource_of_key(kv.key.decode(), new.object)
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             return  # The API server stores a few values that are not objects, and etcdctl can store anything.
         if resource is not None:
             change = Change(origin.time_ns, MODIFIED if is_known else ADDED, resource, None, new, False)

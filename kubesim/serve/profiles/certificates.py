@@ -162,7 +162,7 @@ def load(certificate: Path, key: Path) -> Pair | None:
             return None
         pair = Pair(x509.load_pem_x509_certificate(certificate.read_bytes()), loaded)
         return pair if pair.certificate.public_key() == loaded.public_key() else None  # `store` can be interrupted.
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

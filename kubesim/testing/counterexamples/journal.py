@@ -186,7 +186,7 @@ class JournalingKubectl(Kubectl):
         try:
             command = parse_command(line)
             sources = {name: self._objects_in(name, command, stdin) for name in command.values("filename")}
-        except (KubectlError, ManifestError):
+        except KubectlError, ManifestError:
             return line  # The scenario will be invalid, so the recording is saved.
         if not sources or not all(sources.values()):
             return line

@@ -76,7 +76,7 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
         path = FOLDER / f"{name}{suffix}.json"
         try:
             write_private_files(FOLDER, {path.name: msgspec.json.format(encoded(self), indent=1)})
-        except (TypeError, OSError):
+        except TypeError, OSError:
             return None
         return path
 

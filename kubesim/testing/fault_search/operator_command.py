@@ -134,7 +134,7 @@ def kinds_in(path: Path) -> list[CustomKind]:
         raise MistakeError(f"{path}: --crd expects a CustomResourceDefinition; give other objects with --apply")
     try:
         return custom_kinds(definitions)
-    except (LookupError, TypeError, AttributeError, StopIteration):
+    except LookupError, TypeError, AttributeError, StopIteration:
         raise MistakeError(f"{path}: a CRD needs spec.group, names, scope, and a version with storage: true") from None
 
 

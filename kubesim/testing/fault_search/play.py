@@ -199,7 +199,7 @@ class Runner:
         failure: BaseException | None = None
         try:
             run(lambda: self._run_cluster(order), permute_seed=shuffled, order=order)
-        except (KeyboardInterrupt, SystemExit, MistakeError, SimulatorError):
+        except KeyboardInterrupt, SystemExit, MistakeError, SimulatorError:
             raise
         except BaseException as error:
             if type(error).__name__ in INTERRUPTIONS:

@@ -14,7 +14,6 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import islice
-from typing import Generic, TypeVar
 
 from kubesim.system.processes import usable_cpus
 from kubesim.system.worker_pool import Pickled, Reply, Worker, WorkerDiedError, WorkerPool, pickled
@@ -31,11 +30,9 @@ RUNS_AHEAD = 8  # For each process.
 PLAN_AHEAD = 200  # How much of the plan is read in advance, to see whether it ends soon.
 CHECK = "check"  # Marks the task in which a worker has to reproduce the baseline.
 
-Item = TypeVar("Item")
-
 
 @dataclass
-class Slot(Generic[Item]):
+class Slot[Item]:
     """An item of the plan, and the state of its run in a worker."""
 
     number: int
@@ -73,7 +70,7 @@ class SearchWorkers:
         self._start_if_worthwhile(expected_seconds)
         self._submit_to_all(None, Task((), arguments, None, is_slow=False))
 
-    def ahead(
+    def ahead[Item](
         self, plan: Iterator[Item], task_of: Callable[[Item], Task], seconds_left: Callable[[int], float]
     ) -> Iterator[tuple[Item, Passed | None]]:
         """Yields each item of the plan with its report from a worker, or with None if the caller has to run it.
@@ -139,7 +136,7 @@ class SearchWorkers:
         test = pickled((self._subject, warnings.filters))
         return pickled(WorkerRuns(test.data, self._state, self.is_automatic))._replace(locations=test.locations)
 
-    def _submit(self, window: deque[Slot[Item]], task_of: Callable[[Item], Task]) -> None:
+    def _submit[Item](self, window: deque[Slot[Item]], task_of: Callable[[Item], Task]) -> None:
         """Deals out the next runs in turn. Those of the last turn stay with this process."""
         self._ready = [each for each in self._ready if self._pool is not None and each in self._pool.workers]
         processes = len(self._ready) + 1
@@ -180,6 +177,5 @@ def requested_workers(workers: int | None) -> int | None:
 
 def is_traced() -> bool:
     """Whether a debugger, a profiler or a coverage tool observes this process. It would miss the runs of workers."""
-    monitoring = getattr(sys, "monitoring", None)  # Since Python 3.12.
-    has_tool = monitoring is not None and any(monitoring.get_tool(number) for number in range(3))
+    has_tool = any(sys.monitoring.get_tool(number) for number in range(3))
     return has_tool or sys.gettrace() is not None or sys.getprofile() is not None

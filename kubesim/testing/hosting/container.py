@@ -300,7 +300,7 @@ def cooperative(real: Call, event: int = EVENT_READ) -> Call:
             end.setblocking(False)
             try:
                 return real(end, *arguments)
-            except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
+            except BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError:
                 rest = None if ends is None else ends - thread.threads.loop.time()
             finally:
                 end.settimeout(seconds)
@@ -429,7 +429,7 @@ ONLY_ON_POSIX: dict[str, Call] = {
 ONLY_ON_WINDOWS: dict[str, Call] = {
     "asyncio:new_event_loop": selector_loop,
     "asyncio.events:new_event_loop": selector_loop,
-    "os.path:exists": with_paths,  # Since Python 3.12, these three do not call `os.stat` there.
+    "os.path:exists": with_paths,  # These three do not call `os.stat` there.
     "os.path:isfile": with_paths,
     "os.path:isdir": with_paths,
 }

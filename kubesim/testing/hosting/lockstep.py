@@ -12,7 +12,6 @@ import math
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from enum import IntEnum
-from typing import TypeVar
 from weakref import WeakValueDictionary
 
 from kubesim.api.session import Session
@@ -35,8 +34,6 @@ SHORT_TIMER_CHECKS = 10
 LATENESS_SECONDS_MAX = 10.0
 # The programs of one cluster take turns. Otherwise real time would decide which replica gets the Lease.
 TURNS: WeakValueDictionary[SimLoop, asyncio.Lock] = WeakValueDictionary()
-
-Result = TypeVar("Result")
 
 
 class Message(IntEnum):
@@ -151,7 +148,7 @@ class Gate:
         """Connects to a process behind the API server."""
         return await self._transport.connect(request)
 
-    async def hold_result(self, work: Awaitable[Result], message: Message, request: Request) -> Result:
+    async def hold_result[Result](self, work: Awaitable[Result], message: Message, request: Request) -> Result:
         """Awaits `work`, and holds its result or its error."""
         try:
             result = await work
@@ -161,7 +158,7 @@ class Gate:
         await self._hold(message, request)
         return result
 
-    async def call_webhook(self, exchange: Callable[[], Awaitable[Result]]) -> Result:
+    async def call_webhook[Result](self, exchange: Callable[[], Awaitable[Result]]) -> Result:
         """Holds a call to the program's webhook server, and then its result."""
         await self._wait((Message.WEBHOOK,))
         result = await exchange()

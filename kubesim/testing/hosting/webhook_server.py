@@ -14,7 +14,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from kubesim.apiserver.admission.webhook_errors import SUCCESS_CODES, CallError, status_message
 from kubesim.serve.profiles import certificates
@@ -26,7 +26,6 @@ STATUS_LINE = re.compile(rb"HTTP/1\.[01] (\d{3})")
 PROBE_SECONDS = 10
 CHUNK_BYTES = 65536
 
-Result = TypeVar("Result")
 Exchange = Callable[[], Coroutine[Any, Any, bytes]]
 
 
@@ -116,7 +115,7 @@ class WebhookServer:
         return UnreachableError(problem)
 
 
-async def when_ready(connection: ssl.SSLSocket, operation: Callable[[], Result]) -> Result:
+async def when_ready[Result](connection: ssl.SSLSocket, operation: Callable[[], Result]) -> Result:
     """Repeats an operation on a non-blocking TLS socket until it completes."""
     while True:
         try:

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, NoReturn, Protocol, TypeVar
+from typing import Any, NoReturn, Protocol
 
 from msgspec.structs import replace
 
@@ -37,15 +37,13 @@ from kubesim.testing.repeating.visibility import (
     without_api_service,
 )
 
-Result = TypeVar("Result")
-Sent = TypeVar("Sent", bound=Request | HttpRequest)
 FAULT_VERBS = ("crash", "stop", "restart", "pause", "resume", "partition", "repair")
 
 
 class Backing(Protocol):
     """The simulated or the real cluster behind a `PortableCluster`."""
 
-    def run(self, work: Coroutine[Any, Any, Result]) -> Result:
+    def run[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         """Runs the event loop until `work` is done."""
 
     def refuse(self, reason: str) -> NoReturn:
@@ -54,7 +52,9 @@ class Backing(Protocol):
     def read(self, resource: Resource) -> ClusterReader | None:
         """The reader for a kind that the observer does not watch."""
 
-    async def send(self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]) -> Result:
+    async def send[Sent: Request | HttpRequest, Result](
+        self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]
+    ) -> Result:
         """Sends a request if it is allowed."""
 
     async def wait(self, method: str, *arguments: Any, **named: Any) -> None:

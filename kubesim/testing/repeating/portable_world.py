@@ -6,9 +6,10 @@ import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
 from traceback import walk_stack
-from typing import Any, NoReturn, TypeVar, cast
+from typing import Any, NoReturn, cast
 
 from kubesim.api.errors import ApiError, NotFoundError
+from kubesim.api.http_requests import HttpRequest
 from kubesim.api.resources import NAMESPACES
 from kubesim.api.wire import Request
 from kubesim.cluster import NotReachedError, SimCluster
@@ -19,13 +20,12 @@ from kubesim.lessons.scenario.schema import Fault
 from kubesim.testing.clusters import QUIET_SECONDS
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.repeating.activity import Activity
-from kubesim.testing.repeating.cluster import PortableCluster, Sent
+from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.limits import NotPortable, only_simulated, why_no_fault, why_no_path, why_no_request
 from kubesim.testing.repeating.places import own_lines
 from kubesim.testing.repeating.verdict import Ending
 from kubesim.testing.world import World
 
-Result = TypeVar("Result")
 SETTLE_SECONDS_MAX = 120
 
 
@@ -64,7 +64,7 @@ class PortableWorld(World):
         """A real cluster has no Simulation."""
         self.refuse(only_simulated("the fixture sim"))
 
-    def run(self, work: Coroutine[Any, Any, Result]) -> Result:
+    def run[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         """Runs `work` to its end, unless the run is refused first."""
         if self.refusal:
             work.close()
@@ -84,7 +84,9 @@ class PortableWorld(World):
         self.abort(reason)
         raise NotPortable(self.refusal)
 
-    async def send(self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]) -> Result:
+    async def send[Sent: Request | HttpRequest, Result](
+        self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]
+    ) -> Result:
         """Sends a request if it is allowed."""
         reason = (
             why_no_request(request, may_disrupt=self._may_disrupt)
@@ -153,7 +155,7 @@ class PortableWorld(World):
         self.faults[operation] = fault
         return operation
 
-    async def _unless_refused(self, work: Coroutine[Any, Any, Result]) -> Result:
+    async def _unless_refused[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         self._running = asyncio.current_task()
         try:
             return await work
@@ -170,5 +172,7 @@ class PortableWorld(World):
     def _connect(self) -> PortableCluster:
         raise NotImplementedError
 
-    async def _send(self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]) -> Result:
+    async def _send[Sent: Request | HttpRequest, Result](
+        self, request: Sent, sending: Callable[[Sent], Awaitable[Result]]
+    ) -> Result:
         return await sending(request)

@@ -72,7 +72,7 @@ class SteadySearch:
         self.seed = seed
         try:
             run()
-        except (NotPortable, OutOfChoicesError):
+        except NotPortable, OutOfChoicesError:
             return False
         except BaseException as error:
             if not is_finding(error):

@@ -1,7 +1,6 @@
 """The parser compared with Google's C++ CEL, which has the same grammar and parser generator as cel-go."""
 
-import importlib.util
-from pathlib import Path
+import sys
 
 import pytest
 from hypothesis import given, settings
@@ -11,9 +10,10 @@ from kubesim.apiserver.cel.errors import CompileError
 from kubesim.apiserver.cel.parser import CODE_POINTS_MAX, DEPTH_MAX, parse
 from kubesim.apiserver.cel.tree import Call, Constant, Struct
 
-_spec = importlib.util.spec_from_file_location("cel_oracle", Path(__file__).with_name("oracle.py"))
-oracle = importlib.util.module_from_spec(_spec)
-_spec.loader.exec_module(oracle)
+HAS_ORACLE = sys.version_info < (3, 15)
+needs_oracle = pytest.mark.skipif(not HAS_ORACLE, reason="cel-expr-python has no wheels for this Python")
+if HAS_ORACLE:
+    from tests.apiserver.cel import oracle
 
 NAMES = st.sampled_from(("a", "b", "self", "for_all", "_x1"))
 LITERALS = st.sampled_from(
@@ -60,6 +60,7 @@ def _comparable(node):
     return node
 
 
+@needs_oracle
 @settings(max_examples=300, deadline=None)
 @given(st.recursive(st.one_of(NAMES, LITERALS), _grown, max_leaves=12))
 def test_any_expression_has_the_tree_that_googles_parser_gives_it(text):
@@ -78,6 +79,7 @@ BROKEN = (
 )  # fmt: skip
 
 
+@needs_oracle
 @pytest.mark.parametrize("text", BROKEN)
 def test_a_syntax_error_has_the_same_message_as_in_kubernetes(text):
     with pytest.raises(CompileError) as refusal:

@@ -70,7 +70,7 @@ def convert_with(project, part, name, value):
     vars(part)[name] = value  # The models are frozen, and loading the file again for each key is slow.
     try:
         return convert(project)
-    except (ComposeError, OSError, KeyError):
+    except ComposeError, OSError, KeyError:
         return None
     finally:
         vars(part)[name] = original

@@ -148,7 +148,7 @@ class Judge:
         began_ns = self.cluster.sim.clock.now_ns()
         try:
             printed = await self.cluster.kubectl.run(command)
-        except (ApiError, KubectlError):
+        except ApiError, KubectlError:
             return False  # The sender has no running container.
         self.answers[f"stop {target}"] = explain_failed_request(ClusterHistory(self.cluster), command, began_ns)
         results = {each != "0" for each in re.findall(r"code=(\d+)", "\n".join(printed))}

@@ -118,7 +118,7 @@ def to_timestamp(value: Any) -> datetime:
         raise ConversionError(TIMESTAMP.runtime_name, "null_type")
     try:
         return datetime.fromtimestamp(value, UTC)
-    except (OverflowError, ValueError, OSError):
+    except OverflowError, ValueError, OSError:
         raise EvaluationError("timestamp overflow") from None
 
 

@@ -30,7 +30,7 @@ class Overload(NamedTuple):
         """Whether the arguments match the parameter types. Only the first element of a list is checked."""
         if self.function in _ANY_ELEMENTS:
             return [type_of(value).name for value in arguments] == [param.name for param in self.params]
-        return len(arguments) == len(self.params) and all(map(_fits, self.params, arguments))
+        return len(arguments) == len(self.params) and all(map(_fits, self.params, arguments, strict=True))
 
 
 def parse_overload(signature: str, implementation: Implementation) -> Overload:

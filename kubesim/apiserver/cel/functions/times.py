@@ -64,7 +64,7 @@ def _local_time(moment: datetime, zone: str) -> datetime:
         return moment.astimezone(UTC if zone in ("", "UTC", "Local") else ZoneInfo(zone))
     except OverflowError:
         raise EvaluationError("timestamp overflow") from None
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         raise EvaluationError(f"unknown time zone {zone}") from None
 
 

@@ -41,7 +41,7 @@ class PodDecoder(Decoder):
             return super().complete(body, context, default)
         try:
             key = msgspec.json.encode(body["spec"])
-        except (TypeError, ValueError, OverflowError):
+        except TypeError, ValueError, OverflowError:
             return super().complete(body, context, default)
         spec = self._specs.get(key)
         if spec is not None:

@@ -155,7 +155,7 @@ def have_same_keys(key: str, old: list[Any], new: list[Any]) -> bool:
             and len(set(names)) == len(names)
             and all(type(name) is str for name in names)
         )
-    except (TypeError, KeyError):  # An item is not a map, or has no key.
+    except TypeError, KeyError:  # An item is not a map, or has no key.
         return False
 
 
@@ -240,7 +240,7 @@ def item_element(node: Node, index: int, item: Any) -> str:
         if len(keys) == 1:
             return key_element(keys[0], item[keys[0]])
         return item_keys_element(keys, *[item[name] for name in keys])
-    except (KeyError, TypeError):  # A key is missing, or is not a scalar.
+    except KeyError, TypeError:  # A key is missing, or is not a scalar.
         return keys_element(_keys_with_defaults(node, index, item))
 
 

@@ -102,7 +102,7 @@ def _merge_lists(node: Node, live: list[Any], config: list[Any]) -> list[Any]:
             if following == new_items[right]:
                 turn += 1
             right += 1
-    return live if len(result) == len(live) and all(map(is_, result, live)) else result
+    return live if len(result) == len(live) and all(map(is_, result, live, strict=True)) else result
 
 
 def _remove_from_list(node: Node, items: list[Any], fields: FieldSet) -> list[Any]:

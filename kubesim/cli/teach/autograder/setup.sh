@@ -31,7 +31,7 @@ import rattler
 
 
 async def install(prefix):
-    wanted = ["python 3.13.*", "pip", "kubernetes-client"@PACKAGES@]
+    wanted = ["python 3.15.*", "pip", "kubernetes-client"@PACKAGES@]
     packages = await rattler.solve(["conda-forge"], wanted, virtual_packages=rattler.VirtualPackage.detect())
     await rattler.install(packages, prefix, show_progress=False)
 

@@ -149,7 +149,7 @@ def nettest(shell: Shell, flags: Flags) -> Program:
         if path == "/write":
             try:
                 source = str(json.loads(request.body)["Source"])
-            except (json.JSONDecodeError, KeyError, TypeError):
+            except json.JSONDecodeError, KeyError, TypeError:
                 return text(REASONS[400], 400)
             received[source] = received.get(source, 0) + 1
             return text(compact({"Hostname": hostname}) + "\n")

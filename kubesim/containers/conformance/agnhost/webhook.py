@@ -43,7 +43,7 @@ def webhook(shell: Shell, flags: Flags) -> Program:
         try:
             asked = json.loads(request.body)
             wanted = asked["request"]
-        except (json.JSONDecodeError, KeyError, TypeError):
+        except json.JSONDecodeError, KeyError, TypeError:
             return text("Request could not be decoded: it is not an AdmissionReview\n", 400)
         yield klog(shell, "main.go:153", f"handling request: {request.body.decode(errors='replace')}")
         if path == "/always-allow-delay-5s":

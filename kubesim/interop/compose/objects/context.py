@@ -120,7 +120,7 @@ class Context:
             return [Port(target=port) for port in known.ports[:1]] if known is not None else []
         try:
             text = build.dockerfile_inline or read_file(Path(build.context) / build.dockerfile).decode()
-        except (OSError, UnicodeDecodeError):
+        except OSError, UnicodeDecodeError:
             return []
         words = filter(None, map(EXPOSED.fullmatch, exposed_ports(text, build.target)))
         valid = [word[0] for word in words if 0 < int(word[1]) <= PORT_MAX]

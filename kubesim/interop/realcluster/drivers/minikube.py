@@ -35,7 +35,7 @@ def read_config(environment: Mapping[str, str], directory: str) -> dict[str, Any
     folder = home if home.name == ".minikube" else home / ".minikube"
     try:
         config = json_codec.loads((folder / directory / "config.json").read_bytes())
-    except (OSError, json_codec.JSONDecodeError):
+    except OSError, json_codec.JSONDecodeError:
         return {}
     return config if isinstance(config, dict) else {}
 

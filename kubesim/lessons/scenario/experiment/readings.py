@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kubesim.lessons.scenario.experiment.schema import Moments, ObjectCount
 from kubesim.lessons.scenario.schema import Check
 from kubesim.lessons.scenario.traffic import RequestResult
 
-Value = TypeVar("Value")
 WHOLE = ""  # The only row of a count that is not split by a field.
 PERCENTILE = 0.95
 
@@ -25,7 +24,7 @@ class Window(NamedTuple):
         return self.begin <= seconds < self.end
 
 
-class StepFunction(Generic[Value]):
+class StepFunction[Value]:
     """A value over time."""
 
     def __init__(self, initial: Value) -> None:

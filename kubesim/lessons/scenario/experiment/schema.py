@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Annotated, Any, Literal, Self, TypeVar
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field, model_validator
 from pydantic.alias_generators import to_camel
@@ -13,7 +13,6 @@ from kubesim.lessons.scenario.model import Model
 from kubesim.lessons.scenario.schema import NAME, Check
 from kubesim.lessons.scenario.values import Seconds
 
-Part = TypeVar("Part", bound=Model)
 FieldPath = tuple[str | int, ...]
 CASES_MAX = 3
 DURATIONS = ("latency", "time_until", "time_until_first")
@@ -206,7 +205,7 @@ class Experiment(Model):
         return self
 
 
-def parts_of(value: object, kind: type[Part], path: FieldPath = ()) -> Iterator[tuple[FieldPath, Part]]:
+def parts_of[Part: Model](value: object, kind: type[Part], path: FieldPath = ()) -> Iterator[tuple[FieldPath, Part]]:
     """Yields the models of a kind that are nested in a value, with their paths in the file."""
     if isinstance(value, kind):
         yield path, value

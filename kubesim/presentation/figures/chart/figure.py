@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.moment_order import Moment

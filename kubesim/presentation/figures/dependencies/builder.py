@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any
-
-from typing_extensions import override
+from typing import Any, override
 
 from kubesim.api.dependency_records import DEPENDENCY_READ, REFERENCED_OBJECTS, REGISTRY_STATE, VOLUME_FILES
 from kubesim.history.moment_order import Moment

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
@@ -26,7 +26,6 @@ PRE_STOP = "kubelet.container.pre-stop"
 SIGKILL = "kubelet.stop.sigkill"
 POST_START = "postStart hook"
 START_ERRORS = ("StartError", "ContainerCannotRun")
-Entry = TypeVar("Entry")
 
 
 class Run(msgspec.Struct):
@@ -186,7 +185,7 @@ def due_of(record: DecisionRecord) -> float:
     return round((record.until_ns or record.time_ns) / 1e9, DIGITS)
 
 
-def append(entries: list[Entry], entry: Entry, limit: int = KEPT_MAX) -> None:
+def append[Entry](entries: list[Entry], entry: Entry, limit: int = KEPT_MAX) -> None:
     """Adds an entry, and drops the oldest beyond the limit."""
     entries.append(entry)
     del entries[:-limit]

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any, cast
+from typing import Any, cast, override
 
 from msgspec.structs import replace
-from typing_extensions import override
 
 from kubesim.api.conditions import condition
 from kubesim.api.node_records import CONTAINER_PROBED, CONTAINER_STARTED, NODE_RECORDS

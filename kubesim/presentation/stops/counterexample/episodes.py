@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from typing import override
 
 import msgspec
-from typing_extensions import override
 
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.causes import is_command

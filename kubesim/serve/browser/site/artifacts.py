@@ -10,7 +10,6 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
 
@@ -31,7 +30,6 @@ from kubesim.sim import SimulationError
 from kubesim.sim.blocking_work import process_pool
 from kubesim.web import data_of
 
-Cached = TypeVar("Cached")
 LargeFiles = dict[str, tuple[bytes, int]]  # By name: the compressed content, and its unpacked size.
 WORKERS_MAX = 8
 
@@ -105,7 +103,7 @@ def _run_drill(drill: PublishedStep) -> bytes:
         return drill_data(drill.load())
 
 
-def _build_each(
+def _build_each[Cached](
     kind: str,
     steps: Sequence[PublishedStep],
     build: Callable[[PublishedStep], Cached],
@@ -156,6 +154,6 @@ def shared_stops(path: Path, warn: Warn) -> str:
     return pack_for_link({field: data[field] for field in STOP_FIELDS})
 
 
-def _entry_of(kind: str, schema: type[Cached], step: PublishedStep) -> CacheEntry[Cached]:
+def _entry_of[Cached](kind: str, schema: type[Cached], step: PublishedStep) -> CacheEntry[Cached]:
     """A teacher's step runs as a copy of its published files, so it depends on no others."""
     return CacheEntry(kind, schema, step.id, step.packed)

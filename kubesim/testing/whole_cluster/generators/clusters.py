@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 from hypothesis import strategies as st
 
-Value = TypeVar("Value")
 
-
-def choice(*values: Value) -> st.SearchStrategy[Value]:
+def choice[Value](*values: Value) -> st.SearchStrategy[Value]:
     """One of the values. Repeat a value to make it more likely."""
     return st.sampled_from(values)
 

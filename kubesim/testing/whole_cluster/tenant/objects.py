@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
-from kubesim.testing.whole_cluster.generators.clusters import Value, choice
+from kubesim.testing.whole_cluster.generators.clusters import choice
 from kubesim.testing.whole_cluster.generators.pods import SIDECAR
 from kubesim.testing.whole_cluster.generators.workloads import manifest
 from kubesim.testing.whole_cluster.state import ApiObject, State
@@ -21,7 +21,7 @@ Action = Object | str | float  # A manifest to apply, a kubectl command, or the 
 Actions = st.SearchStrategy[Action]
 
 
-def some(values: st.SearchStrategy[Value], *counts: int) -> st.SearchStrategy[list[Value]]:
+def some[Value](values: st.SearchStrategy[Value], *counts: int) -> st.SearchStrategy[list[Value]]:
     """A list with one of these lengths. It is empty if there are no values."""
     if values.is_empty:
         return st.builds(list)

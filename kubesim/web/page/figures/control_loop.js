@@ -94,7 +94,7 @@ export function drawControlLoop(state, scene) {
   const requests = isRefused ? "refused" : "requests";
   const routeOf = (/** @type {{route: string, target?: string}} */ { route, target }) => {
     if (target === "Deployment" && layout.owner?.route) return layout.owner.route;
-    return { points: wires[/** @type {keyof wires} */ (route)], rest: rests[route] };
+    return { points: wires[/** @type {keyof typeof wires} */ (route)], rest: rests[route] };
   };
   const shapes = [
     controller(state, layout),

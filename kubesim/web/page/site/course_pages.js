@@ -93,7 +93,7 @@ function introduction(course, button) {
 }
 
 function clusterMap() {
-  const component = (/** @type {keyof COMPONENTS} */ name, /** @type {string} */ arrow) =>
+  const component = (/** @type {keyof typeof COMPONENTS} */ name, /** @type {string} */ arrow) =>
     make("div", { class: `component ${arrow}` }, make("dt", {}, name), make("dd", {}, COMPONENTS[name]));
   const area = (/** @type {string} */ kind, /** @type {string} */ name, /** @type {Node[]} */ ...components) =>
     make("div", { class: `area ${kind}` }, make("h3", {}, name), make("dl", {}, ...components));

@@ -125,7 +125,7 @@ function controller() {
 /** @param {State} state @param {Layout} layout */
 function buttons(state, { buttons: places, font }) {
   return Object.entries(ACTIONS).map(([key, words]) => {
-    const [x, y] = places[/** @type {keyof ACTIONS} */ (key)];
+    const [x, y] = places[/** @type {keyof typeof ACTIONS} */ (key)];
     const area = { x, y, width: places.width, height: places.height, font };
     const [outline, caption] = button(key, words, statusOf(key, state), area);
     return [selecting(outline, key, state), caption];
