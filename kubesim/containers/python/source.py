@@ -7,6 +7,7 @@ never add or remove a line, so tracebacks show the correct line numbers.
 from __future__ import annotations
 
 import ast
+import warnings
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -36,10 +37,9 @@ class Edit(NamedTuple):
 @lru_cache(maxsize=256)
 def missing_module(code: str) -> str:
     """An imported module that is not available; "" if there is none."""
-    try:
-        nodes = list(ast.walk(ast.parse(code)))
-    except UNPARSABLE:
+    if (tree := _parse(code)) is None:
         return ""  # The error is reported when the program runs.
+    nodes = list(ast.walk(tree))
     names = [each.name for node in nodes if isinstance(node, ast.Import) for each in node.names]
     names += [node.module or "." for node in nodes if isinstance(node, ast.ImportFrom)]
     return next((name for name in names if name.partition(".")[0] not in BUNDLED and name not in LIBRARY), "")
@@ -47,12 +47,10 @@ def missing_module(code: str) -> str:
 
 def instrument(code: str) -> str:
     """Redirects unsupported calls, and makes loops and functions count their steps."""
-    try:
-        tree = ast.parse(code)
-    except UNPARSABLE:
+    if (tree := _parse(code)) is None:
         return code
     edits: list[Edit] = []
-    # Python 3.11 reports unreliable positions inside of f-strings.
+    # Steps are not counted in f-strings, because `f"{x=}"` prints its source.
     in_strings = {inner for node in ast.walk(tree) if isinstance(node, ast.JoinedStr) for inner in ast.walk(node)}
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and (target := CALLS.get(_dotted(node.func))) and _is_on_one_line(node.func):
@@ -77,6 +75,23 @@ def instrument(code: str) -> str:
         before = lines[line - 1]
         lines[line - 1] = before[:column] + text.encode() + before[column + length :]
     return b"\n".join(lines).decode()
+
+
+def _parse(code: str) -> ast.Module | None:
+    """The syntax tree; None if the code is invalid in the container's version of Python."""
+    try:
+        with warnings.catch_warnings(action="ignore", category=SyntaxWarning):  # They would go to the user's terminal.
+            tree = ast.parse(code)
+    except UNPARSABLE:
+        return None
+    return None if any(map(_is_unpacking_comprehension, ast.walk(tree))) else tree
+
+
+def _is_unpacking_comprehension(node: ast.AST) -> bool:
+    """`[*each for each in lists]` or `{**each for each in dicts}`, which only Python 3.15 parses."""
+    if isinstance(node, ast.ListComp | ast.SetComp | ast.GeneratorExp):
+        return isinstance(node.elt, ast.Starred)
+    return isinstance(node, ast.DictComp) and not isinstance(node.value, ast.expr)
 
 
 def _count_step(body: list[ast.stmt]) -> list[Edit]:

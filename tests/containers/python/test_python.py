@@ -9,6 +9,7 @@ import pytest
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
+from kubesim.containers.python.source import instrument
 
 pytestmark = pytest.mark.cluster(nodes=1, behavior="plausible")
 TRACEBACK = """Traceback (most recent call last):
@@ -59,6 +60,7 @@ async def start(cluster: SimCluster, name: str, code: str, seconds: float = 15, 
         ("open('/tmp/a', 'w').write('1\\n2\\n')\nprint([int(line) for line in open('/tmp/a')])", "[1, 2]\n", 0),
         ("import datetime\nprint(datetime.date.today())", "2024-01-13\n", 0),
         ("import subprocess\nprint(subprocess.check_output(['echo', 'hi'], text=True), end='')", "hi\n", 0),
+        ("print(f'{[x for x in range(2)]=}')", "[x for x in range(2)]=[0, 1]\n", 0),
         ("def f(x):\n    return 1 / x\n\nf(0)", TRACEBACK, 1),
         ("import flask", NO_FLASK, 1),
     ],
@@ -66,6 +68,17 @@ async def start(cluster: SimCluster, name: str, code: str, seconds: float = 15, 
 async def test_a_program_prints_and_exits(cluster: SimCluster, code: str, printed: str, exit_code: int) -> None:
     state = await start(cluster, "web", code, env=[{"name": "A", "value": "x"}])
     assert (await cluster.client.logs("web"), state["terminated"]["exitCode"]) == (printed, exit_code)
+
+
+async def test_a_syntax_warning_does_not_reach_the_user(cluster: SimCluster, recwarn: pytest.WarningsRecorder) -> None:
+    state = await start(cluster, "web", "import re, sys\nsys.exit(len(re.findall('\\d', 'a1b2')))")
+    assert state["terminated"]["exitCode"] == 2
+    assert list(recwarn) == []
+
+
+@pytest.mark.parametrize("code", ["print([*each for each in [[1]]])", "print({**each for each in [{1: 2}]})"])
+def test_syntax_that_only_a_newer_python_parses_is_not_rewritten(code: str) -> None:
+    assert instrument(code) == code
 
 
 async def test_a_program_sleeps_in_virtual_time(cluster: SimCluster) -> None:
