@@ -17,10 +17,11 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, given, is_hypothesis_test, seed, settings
-from hypothesis import strategies as st
+from hypothesis import HealthCheck, is_hypothesis_test, seed, settings
 from hypothesis.internal.conjecture import providers
 from hypothesis.stateful import RuleBasedStateMachine, run_state_machine_as_test
+
+from kubesim.private_names.hypothesis import register_own_random
 
 if os.environ.get("PROPERTY_SEED") == "fresh":
     os.environ["PROPERTY_SEED"] = str(secrets.randbelow(10**9))  # The workers of pytest-xdist inherit the number.
@@ -109,4 +110,4 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 def pytest_collection_finish() -> None:
     """The first property of a process warns if the objects of Hypothesis are frozen, as conftest.py freezes them."""
-    given(st.none())(lambda _: None)()
+    register_own_random()

@@ -223,3 +223,25 @@ def test_each_failure_under_given_gets_a_separate_counterexample(pytester: pytes
         "pods-db/recording.jsonl.gz",
         "pods-db-2/recording.jsonl.gz",
     }
+
+
+SIMULATED_WITH_A_STRATEGY = """
+    from hypothesis import strategies as st
+    from kubesim.testing import simulate
+
+    @simulate(examples=1, runs=1)
+    async def test_first(cluster, replicas=st.integers(1, 2)):
+        await cluster.kubectl(f"create deployment web --image=nginx --replicas={replicas}")
+"""
+PROPERTY_INSIDE_A_TEST = """
+    from hypothesis import given, seed, strategies as st
+
+    def test_first(sim):
+        seed(1)(given(st.booleans())(lambda value: None))()
+"""
+
+
+@pytest.mark.parametrize("text", [SIMULATED_WITH_A_STRATEGY, PROPERTY_INSIDE_A_TEST], ids=["simulate", "inner"])
+def test_the_first_property_of_a_process_does_not_warn(pytester: pytest.Pytester, text: str) -> None:
+    result = pytester.runpytest_subprocess("-Werror", "-pno:asyncio", "-pno:schemathesis", pytester.makepyfile(text))
+    result.assert_outcomes(passed=1)

@@ -179,8 +179,9 @@ def run_test(name: str, search: Search, strategies: dict[str, Any], examples: in
     if (recorded := requested_replay(name)) is not None:
         replay(recorded, search, strategies, examples, requested_until())
         return
+    generated = generate_examples(strategies, examples)  # Hypothesis warns if it first runs while objects are frozen.
     with collecting_rarely():
-        failure = search.find(generate_examples(strategies, examples))
+        failure = search.find(generated)
     if failure is not None:
         fail(report_findings(name, search.findings), reason_of(failure))
     coverage = search.coverage(name)
