@@ -8,7 +8,7 @@ Pods, and affinity terms that only different Pods match.
 from collections.abc import Iterable, Iterator
 from itertools import count
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from .pods import HOSTNAME, ZONE
 from .steps import (
@@ -32,7 +32,6 @@ from .steps import (
 
 WORDS = ("amber", "birch", "cedar", "delta", "ember", "fjord", "grove", "hazel", "iris", "juniper", "kelp", "lotus")
 OTHER_SCHEDULER = "batch-scheduler"
-
 
 
 class Draw:

@@ -2,9 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple, TypeVar
-
-from typing import override
+from typing import NamedTuple, override
 
 from kubesim.api.errors import ApiError, InternalError, ServiceUnavailableError
 from kubesim.api.resources import NAMESPACES, NODES, PODS
@@ -17,7 +15,6 @@ from .rules import describe_labels, feasible_nodes, name_of
 SETTLE_SECONDS = 6  # After a change, so that a cache that is a few seconds old never justifies a wrong Binding.
 RELIST_SECONDS = 15
 IMAGE = "registry.k8s.io/pause:3.10"  # It opens no port, so a Pod can have several such containers.
-
 
 
 class Taint(NamedTuple):

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
-
 from typing import override
 
 from kubesim.api.errors import InternalError

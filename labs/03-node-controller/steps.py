@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-
 from typing import override
 
 from kubesim.api.errors import InternalError

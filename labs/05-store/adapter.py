@@ -89,7 +89,7 @@ class StoreClient:
                 return TxnResponse(current.revision, succeeded=False, responses=(current,))
             return TxnResponse(revision or self.store.current_revision(), succeeded=True)
 
-    def watch(self, request: WatchRequest) -> "ResumingWatch":
+    def watch(self, request: WatchRequest) -> ResumingWatch:
         """Watches a prefix from a revision."""
         watch = ResumingWatch(self, request)
         self.watches.append(watch)

@@ -51,7 +51,7 @@ class Past:
         """The number, which is at least that of the empty store."""
         return max(1, store.model.revision - self.writes)
 
-    def simpler(self) -> list["Past"]:
+    def simpler(self) -> list[Past]:
         """More recent revisions, which need fewer writes."""
         return [Past(writes) for writes in sorted({0, self.writes // 2, self.writes - 1}) if 0 <= writes < self.writes]
 

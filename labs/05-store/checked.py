@@ -37,7 +37,7 @@ class Watch:
 
     prefix: str
     pending: deque[Entry]
-    on_send: Callable[["Watch", object], None]
+    on_send: Callable[[Watch, object], None]
     receive: Callable[[Entry], None] | None
     cancel: Any = None
 

@@ -156,7 +156,7 @@ async def write_ahead_log(run: Run) -> None:
 async def cluster(run: Run) -> None:
     """Two API servers, the controllers, the scheduler and a kubelet run on the store, under faults."""
     faults = (outages.CRASH, outages.DISCONNECT, outages.COMPACT, outages.CRASH_BOTH)
-    await outages.run_case(run, list(map(Scale, (2, 1, 3, 2), faults)))
+    await outages.run_case(run, list(map(Scale, (2, 1, 3, 2), faults, strict=True)))
     cancel_equal_watches(with_history(run))
 
 
