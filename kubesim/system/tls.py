@@ -6,7 +6,7 @@ import ssl
 
 
 def client_context(*, cafile: str | None = None, cadata: str | None = None) -> ssl.SSLContext:
-    """A context that accepts the same CAs as Go's clients do, in every Python version. The default is the system's CAs.
+    """A context that accepts the same CAs as Go's clients do. The default is the system's CAs.
 
     The CA need not be a root CA, and needs neither a key usage nor a key identifier.
     """

@@ -69,7 +69,7 @@ def test_an_error_of_main_is_raised() -> None:
 
 
 def test_an_error_that_arrives_after_the_caller_timed_out_does_not_fail_the_run() -> None:
-    """Python 3.14 reports it to the loop, which would end the run."""
+    """asyncio reports it to the loop, which would end the run."""
 
     async def main() -> str:
         answer = asyncio.get_running_loop().create_future()
@@ -80,6 +80,18 @@ def test_an_error_that_arrives_after_the_caller_timed_out_does_not_fail_the_run(
         return str(answer.exception())
 
     assert run(main) == "too late"
+
+
+def test_a_callback_that_reads_the_result_of_a_cancelled_task_does_not_fail_the_run() -> None:
+    async def main() -> str:
+        task = asyncio.create_task(asyncio.sleep(60))
+        task.add_done_callback(asyncio.Task.result)
+        await asyncio.sleep(1)
+        task.cancel()
+        await asyncio.sleep(1)
+        return "done"
+
+    assert run(main) == "done"
 
 
 def test_cancelling_main_raises_cancelled_error() -> None:

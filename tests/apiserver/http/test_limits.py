@@ -310,7 +310,7 @@ def test_the_client_of_an_idle_connection_sees_that_it_is_closed() -> None:
 
 
 def test_connection_tasks_belong_to_the_running_loop(served: Any) -> None:
-    """Since Python 3.12, aiohttp creates its tasks itself, with the loop that it was given."""
+    """aiohttp creates its tasks itself, with the loop that it was given."""
 
     async def test(http: Any) -> None:
         await http.get("/version")

@@ -53,8 +53,8 @@ def test_a_malformed_url_is_rejected_without_its_password(url: str) -> None:
     assert "secret" not in str(refused.value)
 
 
-def test_every_python_version_accepts_a_ca_without_a_key_usage() -> None:
-    """Python 3.13 changed the default flags."""
+def test_a_ca_without_a_key_usage_is_accepted() -> None:
+    """Python's default flags reject it."""
     context = parse_address("mqtts://broker.example/room", {}).tls_context()
     assert context.verify_flags == ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
     assert (context.verify_mode, context.check_hostname) == (ssl.CERT_REQUIRED, True)
