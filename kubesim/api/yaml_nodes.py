@@ -110,11 +110,8 @@ def check_depth(text: str) -> None:
 @contextmanager
 def lenient_syntax(warn: Callable[[str], None]) -> Iterator[None]:
     """Makes `check_go_syntax` warn instead of raising an error, for the files of a scenario or an exercise."""
-    token = _warn.set(warn)
-    try:
+    with _warn.set(warn):
         yield
-    finally:
-        _warn.reset(token)
 
 
 def check_go_syntax(roots: Iterator[yaml.Node], text: str, source: str = "") -> Iterator[yaml.Node]:

@@ -220,8 +220,8 @@ def _formatted(options: Options, columns: Sequence[str], rows: Sequence[Sequence
         return "".join(f"{', '.join(row)}\n" for row in rows)
     widths = [max(map(len, column)) for column in zip(columns, *rows, strict=True)]
     rule = f"+-{'-+-'.join('-' * width for width in widths)}-+\n"
-    head = f"| {' | '.join(map(str.center, columns, widths, strict=False))} |\n"
-    body = "".join(f"| {' | '.join(map(str.rjust, row, widths, strict=False))} |\n" for row in rows)
+    head = f"| {' | '.join(map(str.center, columns, widths, strict=True))} |\n"
+    body = "".join(f"| {' | '.join(map(str.rjust, row, widths, strict=True))} |\n" for row in rows)
     return f"{rule}{head}{rule}{body}{rule}"
 
 

@@ -18,6 +18,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import closing, contextmanager, suppress
+from itertools import batched
 from pathlib import Path
 
 import msgspec
@@ -178,8 +179,8 @@ class Storage:
         path = self.folder / f"{header.index:016x}{SNAPSHOT}"
         with atomic_file(path) as file:
             file.append(self._encoder.encode(header))
-            for start in range(0, len(kvs), KEYS_PER_RECORD):
-                file.append(self._encoder.encode(kvs[start : start + KEYS_PER_RECORD]))
+            for batch in batched(kvs, KEYS_PER_RECORD, strict=False):
+                file.append(self._encoder.encode(batch))
                 await next_turn()
         for old in list_files(self.folder, SNAPSHOT) + list_files(self.folder, LOG):
             if old.stem < path.stem:

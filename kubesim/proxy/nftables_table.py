@@ -9,6 +9,7 @@ Upstream: setupNFTables in pkg/proxy/nftables/proxier.go.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import batched
 
 from kubesim.proxy.config import ProxyConfig, ProxyNode
 from kubesim.proxy.nftables import (
@@ -277,8 +278,7 @@ def _set(
     yield f"\t{kind} {name} {{"
     yield f"\t\t{type_}"
     yield f'\t\tcomment "{comment}"'
-    if found := list(members):
-        lines = [", ".join(found[at : at + in_line]) for at in range(0, len(found), in_line)]
+    if lines := [", ".join(batch) for batch in batched(members, in_line, strict=False)]:
         yield "\t\telements = { " + ",\n\t\t\t     ".join(lines) + " }"
     yield "\t}"
 

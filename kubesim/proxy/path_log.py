@@ -30,11 +30,8 @@ _IS_UNDRAWN: ContextVar[bool] = ContextVar("kubesim_is_undrawn", default=False)
 @contextmanager
 def undrawn_requests() -> Iterator[None]:
     """Keeps the requests and lookups that the block causes out of the figures."""
-    token = _IS_UNDRAWN.set(True)
-    try:
+    with _IS_UNDRAWN.set(True):
         yield
-    finally:
-        _IS_UNDRAWN.reset(token)
 
 
 class PathLog:

@@ -31,11 +31,8 @@ USER_COMMAND: ContextVar[UserCommand | None] = ContextVar("kubesim_user_command"
 @contextmanager
 def because(*causes: Cause) -> Iterator[None]:
     """Attributes the writes inside the block to `causes`. At most the last 16 are kept."""
-    token = CAUSES.set(merge_causes(causes))
-    try:
+    with CAUSES.set(merge_causes(causes)):
         yield
-    finally:
-        CAUSES.reset(token)
 
 
 def merge_causes(causes: Iterable[Cause]) -> tuple[Cause, ...]:

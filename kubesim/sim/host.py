@@ -85,12 +85,9 @@ class Process:
         self.state = State.RUNNING
         self.host.report_process(self.name, "running")
         self.life = Life(self.name)
-        token = LIFE.set(self.life)  # The task, and all that it starts, keep a copy of this context.
-        try:
+        with LIFE.set(self.life):  # The task, and all that it starts, keep a copy of this context.
             self._tasks = Tasks(self.name)  # A group belongs to the run that creates it.
             self._tasks.spawn(self._main(), "main")
-        finally:
-            LIFE.reset(token)
 
     def crash(self) -> None:
         """Kills the process. Nothing that it sends afterwards is delivered."""

@@ -200,8 +200,5 @@ def moved_timers(timers: Sequence[Timer], end_ns: int, serial: int) -> list[tupl
 @contextmanager
 def as_heartbeat(is_heartbeat: bool = True) -> Iterator[None]:
     """Marks the writes inside the block as heartbeats, which do not count as activity."""
-    token = IS_HEARTBEAT.set(is_heartbeat)
-    try:
+    with IS_HEARTBEAT.set(is_heartbeat):
         yield
-    finally:
-        IS_HEARTBEAT.reset(token)

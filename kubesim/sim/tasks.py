@@ -67,11 +67,8 @@ class Tasks:
         if self._inherits_life or LIFE.get() is self._life:
             task = create(work, name=f"{self.name}/{name}")
         else:
-            token = LIFE.set(self._life)
-            try:
+            with LIFE.set(self._life):
                 task = create(work, name=f"{self.name}/{name}")
-            finally:
-                LIFE.reset(token)
         self._tasks[task] = None
         task.add_done_callback(self._on_task_done)
         return task

@@ -57,7 +57,7 @@ def is_running(pid: int) -> bool:
 
 def usable_cpus() -> int:
     """How many CPUs this process can keep busy, given its affinity and the CPU limit of its container."""
-    cpus = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    cpus = os.process_cpu_count() or 1
     with suppress(OSError, ValueError):  # Only cgroup v2 has this file, and its quota may be "max".
         quota, period = Path("/sys/fs/cgroup/cpu.max").read_text(encoding="ascii").split()
         cpus = min(cpus, int(quota) // int(period))

@@ -53,9 +53,6 @@ OUTCOMES: ContextVar[Outcomes | None] = ContextVar("kubesim_outcomes", default=N
 def checking_outcomes() -> Iterator[None]:
     """Checks the outcomes of a search that has passed."""
     outcomes = Outcomes()
-    token = OUTCOMES.set(outcomes)
-    try:
+    with OUTCOMES.set(outcomes):
         yield
-    finally:
-        OUTCOMES.reset(token)
     outcomes.check()

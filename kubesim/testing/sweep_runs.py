@@ -6,7 +6,7 @@ import os
 import re
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from itertools import islice, product
+from itertools import product
 from typing import Any
 
 import msgspec
@@ -74,12 +74,6 @@ def plan(seeds: Sequence[int], varied: Mapping[str, Sequence[str]]) -> Iterator[
     for seed in seeds:
         for values in product(*varied.values()):
             yield Planned(seed, dict(zip(varied, values, strict=True)))
-
-
-def chunks_of(runs: Iterator[Planned], size: int = RUNS_OF_A_CHUNK) -> Iterator[tuple[Planned, ...]]:
-    """Splits the runs into batches for the workers."""
-    while chunk := tuple(islice(runs, size)):
-        yield chunk
 
 
 # The seed and settings reach a test's cluster through the environment.

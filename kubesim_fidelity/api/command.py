@@ -61,7 +61,7 @@ def api(file: Path, kinds: tuple[str, ...], seeds: list[range], limit: int, *, v
         outcomes = play(recording)
     except RecordingError as error:
         raise click.ClickException(str(error)) from None
-    differences = [found for found in map(compare, recording.cases, outcomes, strict=False) if found is not None]
+    differences = [found for found in map(compare, recording.cases, outcomes, strict=True) if found is not None]
     counts = Counter(difference.category for difference in differences)
     categories = {category.value: counts[category] for category in Category if counts[category]}
     cases = len(outcomes)

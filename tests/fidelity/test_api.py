@@ -71,7 +71,7 @@ def test_the_command_groups_the_differences_of_the_selected_cases(tmp_path: Path
 
     lines = [
         {"format": "api", "fixtures": []},
-        *map(case, range(1, 5), ["Secret", "ConfigMap", "Secret", "Secret"], strict=False),
+        *map(case, range(1, 5), ["Secret", "ConfigMap", "Secret", "Secret"], strict=True),
     ]
     file = tmp_path / "cases.jsonl.gz"
     file.write_bytes(gzip.compress("\n".join(map(json.dumps, lines)).encode()))

@@ -7,6 +7,7 @@ import signal
 import sys
 from collections.abc import Sequence
 from functools import partial
+from itertools import batched
 from pathlib import Path
 
 import pytest
@@ -16,7 +17,7 @@ from kubesim.cli.test.sweep import parse_vary, sweep
 from kubesim.testing.sweep import play
 from kubesim.testing.sweep_plot import plot
 from kubesim.testing.sweep_results import causes_of, read_results, summaries_of
-from kubesim.testing.sweep_runs import DIED, Outcome, Planned, chunks_of, dask_task, in_processes, plan
+from kubesim.testing.sweep_runs import DIED, RUNS_OF_A_CHUNK, Outcome, Planned, dask_task, in_processes, plan
 from kubesim.testing.sweep_sources import check_same_files, digests_of, source_files
 
 TEST = """
@@ -58,7 +59,7 @@ def dies(folder: Path, runs: Sequence[Planned]) -> list[Outcome]:
 
 def test_a_worker_that_dies_loses_no_result(tmp_path: Path) -> None:
     """Its runs are repeated. Only a run that kills every worker counts as failed."""
-    chunks = chunks_of(plan(range(25), {}))
+    chunks = batched(plan(range(25), {}), RUNS_OF_A_CHUNK, strict=False)
     outcomes = [each for some in in_processes(partial(dies, tmp_path), chunks, 2) for each in some]
     assert sorted(each.seed for each in outcomes) == list(range(25))
     assert [(each.seed, each.failure) for each in outcomes if each.failure] == [(5, DIED)]

@@ -45,7 +45,7 @@ def _complete_items(node: Node, items: list[Object] | None) -> list[Object] | No
     if not items:
         return items
     completed = list(map(with_zero_values, repeat(node), items))
-    return items if all(map(is_, completed, items, strict=False)) else completed
+    return items if all(map(is_, completed, items, strict=True)) else completed
 
 
 def _make_plan(node: Node, ancestors: tuple[str, ...] = ()) -> Plan:

@@ -80,7 +80,7 @@ class Unifier:
         return expected.name == given.name == "type" or (
             expected.name == given.name
             and len(expected.params) == len(given.params)
-            and all(map(self._unify, expected.params, given.params, strict=False))
+            and all(map(self._unify, expected.params, given.params, strict=True))
         )
 
     def _bind(self, variable: Type, type_: Type) -> bool:

@@ -128,7 +128,7 @@ def equal(left: Any, right: Any) -> bool:
     if isinstance(left, list | tuple):
         if not isinstance(right, list | tuple) or len(left) != len(right):
             return False
-        return left.has_all(right) if isinstance(left, KeyedList) else all(map(equal, left, right, strict=False))
+        return left.has_all(right) if isinstance(left, KeyedList) else all(map(equal, left, right, strict=True))
     if isinstance(left, Mapping):
         return (
             isinstance(right, Mapping)

@@ -165,7 +165,7 @@ class Converter:
         for index, (old, new) in enumerate(zip(objects, converted, strict=True)):
             if problem := _validate_converted_object(old, _as_object(new), api_version):
                 raise InternalError(f"{subject} returned invalid object at index {index}: {problem}")
-        return list(map(_restore_object_meta, objects, converted, strict=False))
+        return list(map(_restore_object_meta, objects, converted, strict=True))
 
 
 class _ConvertedStream:

@@ -6,6 +6,7 @@ The real server omits kind and apiVersion from the items of a built-in list. Her
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import batched
 from typing import Any
 
 import msgspec
@@ -70,7 +71,7 @@ def encode_rendered_list(
 
 def batches(items: Sequence[Stored]) -> Iterator[Sequence[Stored]]:
     """Splits the items into one batch per chunk."""
-    return (items[start : start + CHUNK_ITEMS] for start in range(0, len(items), CHUNK_ITEMS))
+    return batched(items, CHUNK_ITEMS, strict=False)
 
 
 def indent(first: bytes, more: Iterable[bytes] = ()) -> Iterator[bytes]:

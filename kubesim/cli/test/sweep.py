@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import batched
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -105,7 +106,7 @@ def sweep(
       kubesim sweep tests/test_website.py::test_website --seeds 200 --resume
     """
     from kubesim.testing.sweep_results import as_line
-    from kubesim.testing.sweep_runs import RUNS_OF_A_CHUNK, chunks_of
+    from kubesim.testing.sweep_runs import RUNS_OF_A_CHUNK
 
     if plot is not None:
         check_report_path(plot)
@@ -116,7 +117,7 @@ def sweep(
     planned = {each.key: each for each in runs}
     done = {outcome.key: outcome for outcome in earlier_results(path, target, resume=resume, anew=anew)}
     missing = [each for key, each in planned.items() if key not in done]
-    chunks = chunks_of(iter(missing), 1 if is_experiment else RUNS_OF_A_CHUNK)
+    chunks = batched(missing, 1 if is_experiment else RUNS_OF_A_CHUNK, strict=False)
     with path.open("ab") as file, click.progressbar(length=len(missing), label="runs", file=sys.stderr) as progress:
         for outcome in run_all(target, chunks, jobs, dask):
             file.write(as_line(outcome))

@@ -286,7 +286,7 @@ def _mysql_text(session: Session, statement: str, table: Table) -> str:
         return "".join("\t".join("NULL" if cell is None else str(cell) for cell in row) + "\n" for row in rows)
     widths, lines = _aligned(table, "NULL")
     rule = f"+{'+'.join('-' * (width + 2) for width in widths)}+\n"
-    head = " | ".join(map(str.ljust, table.columns, widths, strict=False))
+    head = " | ".join(map(str.ljust, table.columns, widths, strict=True))
     body = "".join(f"| {line} |\n" for line in lines)
     return f"{rule}| {head} |\n{rule}{body}{rule}" + f"{counted} in set (0.00 sec)\n\n" * tells
 

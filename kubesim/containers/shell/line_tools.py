@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from functools import cache, partial
 from heapq import merge
-from itertools import islice, zip_longest
+from itertools import batched, islice, zip_longest
 from operator import itemgetter
 from random import Random
 from typing import TYPE_CHECKING
@@ -106,7 +106,7 @@ def _sorted(shell: Shell, lines: list[str], keys: list[Key] | list[str], *, is_r
         yield from shell.work.spend(len(runs[-1]) // 2)
     merged = merge(*runs, key=itemgetter(0), reverse=is_reversed)
     found: list[str] = []
-    while batch := list(islice(merged, BATCH_LENGTH)):
+    for batch in batched(merged, BATCH_LENGTH, strict=False):
         found += map(itemgetter(1), batch)
         yield from shell.work.spend(len(batch))
     return found

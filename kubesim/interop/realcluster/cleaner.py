@@ -59,11 +59,8 @@ _FAILED: ContextVar[FailedCleanups] = ContextVar("kubesim_failed_cleanups")
 def collecting_failed_cleanups(kubeconfig: Path | None = None) -> Iterator[FailedCleanups]:
     """Collects the failures of all sessions. The caller must report them, and must not exit with 0."""
     failed = FailedCleanups(kubeconfig)
-    token = _FAILED.set(failed)
-    try:
+    with _FAILED.set(failed):
         yield failed
-    finally:
-        _FAILED.reset(token)
 
 
 class Cleaner:
