@@ -16,9 +16,9 @@ from kubesim.kubelet import NodeConfig
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.goal_shell import run_within, shell_on
 from kubesim.lessons.exercise.trial import attempt_at
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.notebook import Cluster
+from kubesim.scenario import load_scenario
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.serve.browser.journal import Start
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.sim import Tasks, run

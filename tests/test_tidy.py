@@ -134,7 +134,7 @@ def test_every_module_is_used() -> None:
         "kubesim.testing.strategies",
         "kubesim.testing.workloads",
         "kubesim.lessons.exercise.reference",
-        "kubesim.lessons.scenario.reference",
+        "kubesim.scenario.reference",
         "kubesim.cli.coverage.reference",
     }
     for path in FILES:
@@ -148,7 +148,7 @@ def test_every_module_is_used() -> None:
     used.update(f"kubesim.kubectl.{line[4:].partition(':')[0]}" for line in verbs.splitlines() if line[:4] == "  = ")
     for drill in (ROOT.parent / "scenarios" / "drills").glob("*/scenario.yaml"):
         functions = [line.split()[1] for line in drill.read_text("utf-8").splitlines() if " function: " in line]
-        used.update(f"kubesim.lessons.drills.{name.partition('.')[0]}" for name in functions)
+        used.update(f"kubesim.scenario.drills.{name.partition('.')[0]}" for name in functions)
     unused = [name for name in modules() if name not in used and not is_package(name)]
     assert not unused
 

@@ -33,7 +33,7 @@ VERSION = "import sys; print(sys.implementation.name, *sys.version_info[:3])"
 RUN_LESSONS = """
 import os, random
 from kubesim.cli.main import kubesim
-from kubesim.lessons.scenario import library
+from kubesim.scenario import library
 names = list(library())
 random.Random(os.environ["PYTHONHASHSEED"]).shuffle(names)
 for name in names:

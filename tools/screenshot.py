@@ -17,8 +17,8 @@ from pathlib import Path
 import msgspec
 from PIL import Image, ImageChops, ImageOps
 
-from kubesim.lessons.scenario import find_scenario, load_scenario
-from kubesim.lessons.scenario.library import experiments
+from kubesim.scenario import find_scenario, load_scenario
+from kubesim.scenario.library import experiments
 from kubesim.serve.browser.site.drills import HOME_DRILL, HOME_FILE, drill_data, drill_file, home_round
 from kubesim.serve.browser.site.experiments import all_outcomes, page_data
 from kubesim.serve.browser.site.pages import page_files

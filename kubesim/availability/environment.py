@@ -31,9 +31,9 @@ from kubesim.cluster.default_storage import is_waiting_for_a_claim
 from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
 from kubesim.kubectl.manifests import ManifestError
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.defaults import FINDING_ABOUT, settings_of
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario.defaults import FINDING_ABOUT, settings_of
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 from kubesim.system.files import make_private_directory, write_private_files
 

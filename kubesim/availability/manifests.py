@@ -8,7 +8,7 @@ from pathlib import Path
 
 from kubesim.api.stored import Object
 from kubesim.kubectl.manifests import ManifestError, parse_manifests, read_text
-from kubesim.lessons.scenario.defaults import FINDING_ABOUT
+from kubesim.scenario.defaults import FINDING_ABOUT
 from kubesim.system.processes import quote_path
 
 TEST_APP = "| kubesim test app -"

@@ -32,8 +32,8 @@ from kubesim.availability.upgrade_plan import UpgradePlan, plan_upgrade
 from kubesim.availability.upgrade_risks import upgrade_risks
 from kubesim.availability.workloads import RESOURCES
 from kubesim.kubectl import ManifestError
-from kubesim.lessons.scenario import Loaded
 from kubesim.phrases import join_names
+from kubesim.scenario import Loaded
 
 
 class Release:

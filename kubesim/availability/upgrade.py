@@ -29,8 +29,8 @@ from kubesim.availability.upgrade_risks import replica_resets
 from kubesim.history.scenario_writer import write_files
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.errors import FAILURES
-from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.phrases import join_names
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
 UPGRADE = (Disruption(DisruptionKind.UPGRADE),)

@@ -11,7 +11,7 @@ from kubesim.drafts.node_failure_text import RESTART_SECONDS, Outage, body_of, i
 from kubesim.drafts.setup import Draft, Setup
 from kubesim.drafts.tiers import STEP_SECONDS, Tiers
 from kubesim.drafts.trial import check_lesson, installed, send_requests
-from kubesim.lessons.scenario.pod_nodes import PodReference, node_of
+from kubesim.scenario.pod_nodes import PodReference, node_of
 from kubesim.sim import run
 
 NODES_MAX = 6

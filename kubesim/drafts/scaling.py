@@ -18,8 +18,8 @@ from kubesim.drafts.tiers import Tiers
 from kubesim.drafts.trial import check_lesson, loaded_from
 from kubesim.history.scenario_writer import Files
 from kubesim.interop.compose.objects.calls import runs_unknown_server
-from kubesim.lessons.scenario.experiment.outcomes import run_experiment
 from kubesim.phrases import join_names
+from kubesim.scenario.experiment.outcomes import run_experiment
 
 SCALED_MAX = 3
 SLOW_REQUEST = "50ms"  # With a limit of 200m, a Pod answers 4 requests a second.

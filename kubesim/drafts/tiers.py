@@ -24,8 +24,8 @@ from kubesim.drafts.setup import Setup
 from kubesim.drafts.trial import installed, send_requests
 from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import READY
-from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.phrases import join_names
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.why import ClusterHistory, why
 
 START_SECONDS_MAX = 600

@@ -13,11 +13,11 @@ from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import MANIFEST, Setup
 from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import Files, write_files
-from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
-from kubesim.lessons.scenario.live_stops import LiveStops
-from kubesim.lessons.scenario.runner import ScenarioRun
-from kubesim.lessons.scenario.schema import Traffic
-from kubesim.lessons.scenario.traffic import Load, Report
+from kubesim.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
+from kubesim.scenario.live_stops import LiveStops
+from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.schema import Traffic
+from kubesim.scenario.traffic import Load, Report
 from kubesim.sim import SimulationError, run
 
 INSTALLATION = f"  until: 1s\n  steps: [{{kubectl: apply -f {MANIFEST}, stops: []}}]\n"

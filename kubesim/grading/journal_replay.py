@@ -14,7 +14,7 @@ from kubesim.api.stored import Object
 from kubesim.grading.attempts import LOOKS_MAX, WAIT_SECONDS
 from kubesim.lessons.course.catalog import LIBRARY, course_directory, find_course
 from kubesim.lessons.exercise.saved_text import decode_text
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment
 from kubesim.serve.browser.links import MAIN_FILES, files_id, pack_directory, pack_step

@@ -22,9 +22,9 @@ from typing import TYPE_CHECKING
 
 from kubesim.api.consent import RUNS_PYTHON, TRUSTED, Consent
 from kubesim.labs.errors import LabError
-from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.library import NUMBER, files_in, find_file
-from kubesim.lessons.scenario.location import library_folder
+from kubesim.scenario import ScenarioError
+from kubesim.scenario.library import NUMBER, files_in, find_file
+from kubesim.scenario.location import library_folder
 
 if TYPE_CHECKING:
     from kubesim.labs.definition import Lab, Stage

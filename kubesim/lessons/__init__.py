@@ -1,1 +1,1 @@
-"""Teaching material: `scenario` loads and runs scenarios, `exercise` checks exercises and organises courses."""
+"""Teaching material that builds on scenarios: `exercise` checks exercises, and `course` organises courses."""

@@ -6,7 +6,7 @@ python -m kubesim.lessons.glossary > docs/glossary.md
 from __future__ import annotations
 
 from kubesim.api import go_yaml
-from kubesim.lessons.scenario.location import library_folder
+from kubesim.scenario.location import library_folder
 
 
 def read_glossary() -> dict[str, dict[str, str]]:

@@ -7,7 +7,7 @@ from functools import cache
 from hashlib import sha256
 from pathlib import Path
 
-from kubesim.lessons.scenario.location import PACKAGE, library_folder
+from kubesim.scenario.location import PACKAGE, library_folder
 
 LIBRARIES = ("scenarios", "exercises", "courses")
 NOT_BUILD = ("__pycache__", "_docs")  # The manual is part of a wheel, but not of a build.

@@ -12,10 +12,10 @@ from contextlib import redirect_stderr, redirect_stdout
 from tempfile import TemporaryDirectory
 
 from kubesim.cluster import NotReachedError
-from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, find_scenario, load_scenario, run_scenario
-from kubesim.lessons.scenario.experiment.measurements import goal_text
-from kubesim.lessons.scenario.experiment.outcomes import experiment_of, run_experiment
-from kubesim.lessons.scenario.load import RejectedError
+from kubesim.scenario import Loaded, ScenarioError, Verdict, find_scenario, load_scenario, run_scenario
+from kubesim.scenario.experiment.measurements import goal_text
+from kubesim.scenario.experiment.outcomes import experiment_of, run_experiment
+from kubesim.scenario.load import RejectedError
 from kubesim.sim import SimulationError, run
 from kubesim.testing.sweep_runs import Goal, Outcome, Planned
 

@@ -17,10 +17,10 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.flags.configuration import NodeLifecycleConfiguration
 from kubesim.flags.delays import extra_delays
 from kubesim.kubectl import KubectlError
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.nodes import cluster_of
-from kubesim.lessons.scenario.runner import ScenarioRun
 from kubesim.phrases import pluralize
+from kubesim.scenario import Loaded
+from kubesim.scenario.nodes import cluster_of
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.what_if.answer import Answer, Move
 from kubesim.what_if.baseline import (
     describe_powered_off,

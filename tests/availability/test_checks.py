@@ -18,7 +18,7 @@ from kubesim.availability.search import Search, SearchOptions
 from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
 from kubesim.kubelet import NodeConfig
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
 pytestmark = pytest.mark.timeout(600)  # On a busy machine, a search can exceed the default.

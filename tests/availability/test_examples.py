@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from kubesim.api import json_codec
 from kubesim.cli.main import kubesim
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
 # On a busy machine, a search can exceed the default.

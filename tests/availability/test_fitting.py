@@ -13,7 +13,7 @@ from kubesim.availability.assumptions import BEHAVIOR, RejectedError, install, p
 from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.kubectl.manifests import parse_manifests
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
 # On a busy machine, a search can exceed the default.

@@ -13,7 +13,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
 from kubesim.kubectl.manifests import ManifestError, parse_manifests
 from kubesim.kubelet import NodeConfig
-from kubesim.lessons.scenario import load_scenario
+from kubesim.scenario import load_scenario
 from kubesim.sim import run
 
 ZONE = "topology.kubernetes.io/zone"

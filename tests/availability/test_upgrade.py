@@ -16,7 +16,7 @@ from kubesim.availability.upgrade_fixes import for_rejection
 from kubesim.availability.upgrade_plan import missing_prerequisites, plan_upgrade
 from kubesim.cli.main import kubesim
 from kubesim.kubectl.manifests import parse_manifests
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
 # On a busy machine, a search can exceed the default.

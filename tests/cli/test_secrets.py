@@ -26,8 +26,8 @@ from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.fitting import without_skipped_commands
 from kubesim.interop.realcluster.plan import make_plan
 from kubesim.interop.realcluster.session import describe_replay
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.outline import Outline
+from kubesim.scenario import load_scenario
+from kubesim.scenario.outline import Outline
 from kubesim.serve.bridge.publisher import Outbox, Publisher
 from kubesim.serve.bridge.topics import Topics
 from kubesim.serve.control.images import change_registry

@@ -11,12 +11,12 @@ import click
 import pytest
 
 from kubesim.history.recording import read_recording
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.description import describe_experiment
-from kubesim.lessons.scenario.goal import Goal, goal_of
-from kubesim.lessons.scenario.library import LIBRARIES
-from kubesim.lessons.scenario.rounds import run_all_rounds
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.description import describe_experiment
+from kubesim.scenario.goal import Goal, goal_of
+from kubesim.scenario.library import LIBRARIES
+from kubesim.scenario.rounds import run_all_rounds
 from kubesim.serve.profiles.home import progress_folder
 from kubesim.serve.profiles.results import results_in
 from tests.cli.conftest import Call

@@ -14,10 +14,10 @@ import pytest
 from kubesim.grading.journal_replay import OTHER_BUILD
 from kubesim.history.recording import read_recording
 from kubesim.history.recording.outages import OutageReader
-from kubesim.lessons.scenario import load_scenario
 from kubesim.presentation.picture.entries import clock_of
 from kubesim.presentation.picture.overview import Picture
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import load_scenario
 from kubesim.serve.browser.links import unpack
 from kubesim.testing.sweep_results import read_results
 from kubesim.web import data_of

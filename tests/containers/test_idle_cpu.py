@@ -8,8 +8,8 @@ import msgspec
 import pytest
 
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, PROFILES, annotated_behaviours
-from kubesim.lessons.scenario.containers import ContainerBehavior, behaviour
 from kubesim.runtime import PLAUSIBLE, Behaviour, Workload
+from kubesim.scenario.containers import ContainerBehavior, behaviour
 from tests.containers.conftest import Pods
 
 DESCRIPTIONS = {

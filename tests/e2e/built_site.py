@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.cli.teach.site import VISIT
-from kubesim.lessons.scenario.library import library
+from kubesim.scenario.library import library
 from kubesim.serve.browser.site.artifacts import Recording, large_files, record_lessons
 from kubesim.serve.browser.site.files import build_site
 from kubesim.serve.browser.site.steps import PublishedStep

@@ -16,9 +16,9 @@ from kubesim.cli.shared.quiz import Quiz
 from kubesim.lessons.course import CourseProgress, courses, file_of, is_scenario, read_course
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.schema import Mistake, Repair
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.settings import combinations
-from kubesim.lessons.scenario.questions import Question
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.settings import combinations
+from kubesim.scenario.questions import Question
 from kubesim.serve.browser.site.experiments import all_outcomes
 from kubesim.serve.control.client import ask
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError

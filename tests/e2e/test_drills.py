@@ -8,8 +8,8 @@ from threading import Event
 
 import pytest
 
-from kubesim.lessons.scenario import find_scenario, load_scenario
-from kubesim.lessons.scenario.library import drills
+from kubesim.scenario import find_scenario, load_scenario
+from kubesim.scenario.library import drills
 from kubesim.serve.browser.site.drills import drill_data, drill_file, drill_outline
 from kubesim.serve.browser.site.pages import page_files
 from tests.e2e import drill_strategies as student

@@ -8,11 +8,11 @@ from threading import Event
 import msgspec
 import pytest
 
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.charts import CaseCharts, MarkedTimes
-from kubesim.lessons.scenario.experiment.measurements import Result
-from kubesim.lessons.scenario.experiment.outcomes import Outcome
-from kubesim.lessons.scenario.library import experiments
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.charts import CaseCharts, MarkedTimes
+from kubesim.scenario.experiment.measurements import Result
+from kubesim.scenario.experiment.outcomes import Outcome
+from kubesim.scenario.library import experiments
 from kubesim.serve.browser.site.drills import HOME_FILE, home_round
 from kubesim.serve.browser.site.experiments import page_data
 from kubesim.serve.browser.site.pages import page_files

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario.library import library
+from kubesim.scenario.library import library
 from kubesim.web.report import report_of
 from tests.e2e.browser import Browser
 from tests.e2e.lesson_pages import CHECKS, STOP, count_stops

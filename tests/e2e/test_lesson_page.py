@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 import pytest
 from PIL import Image
 
-from kubesim.lessons.scenario import find_scenario
+from kubesim.scenario import find_scenario
 from kubesim.web.report import report_of
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served

@@ -32,8 +32,8 @@ from kubesim.lessons.course import files, is_scenario
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.goal_shell import run_within, ssh
 from kubesim.lessons.exercise.trial import attempt_at
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.scenario import load_scenario
+from kubesim.scenario.nodes import cluster_of
 from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import run
 from kubesim_fidelity.kubectl.comparison import AGE

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from kubesim.lessons.course import CourseProgress, files, overview
-from kubesim.lessons.scenario.library import library
+from kubesim.scenario.library import library
 from kubesim.web.assets import bundle_modules
 
 pytestmark = pytest.mark.e2e

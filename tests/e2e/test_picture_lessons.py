@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario.library import library
+from kubesim.scenario.library import library
 from kubesim.serve.browser.site.pages import first_page_data
 from kubesim.web import live_page
 from kubesim.web.assets import bundle_modules, bundle_styles

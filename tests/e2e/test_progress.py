@@ -12,7 +12,7 @@ from random import Random
 import pytest
 
 from kubesim.lessons.course import Catalog
-from kubesim.lessons.scenario import load_scenario
+from kubesim.scenario import load_scenario
 from kubesim.serve.browser.site.drills import drill_data
 from kubesim.serve.courses.progress import load_progress
 from tests.e2e.browser import Browser

@@ -1,4 +1,4 @@
-"""The drills with rows in a browser. tests/lessons/drills judges their answers."""
+"""The drills with rows in a browser. tests/scenario/drills judges their answers."""
 
 import gzip
 import json
@@ -7,8 +7,8 @@ from functools import cache
 import pytest
 
 from kubesim.lessons.course.outline import DRILLS
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.library import drills
+from kubesim.scenario import load_scenario
+from kubesim.scenario.library import drills
 from kubesim.serve.browser.site.drills import HOME_FILE, drill_data, drill_file, home_round
 from kubesim.serve.browser.site.pages import page_files
 from tests.e2e.experiment_pages import served_pages

@@ -11,9 +11,9 @@ import msgspec
 import pytest
 
 from kubesim.lessons.course import Catalog
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.outcomes import run_experiment
-from kubesim.lessons.scenario.experiment.settings import combinations
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.outcomes import run_experiment
+from kubesim.scenario.experiment.settings import combinations
 from kubesim.serve.browser.links import pack_step
 from kubesim.serve.browser.site.drills import drill_data, drill_file
 from kubesim.serve.browser.site.experiments import page_data

@@ -5,7 +5,7 @@ from pathlib import Path
 from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.recordings import compared
 from kubesim.interop.comparison.simulating import simulate_beside
-from kubesim.lessons.scenario import load_scenario
+from kubesim.scenario import load_scenario
 
 SCALING = Path(__file__).parents[1] / "golden" / "real-runs" / "scaling-into-a-quota"
 

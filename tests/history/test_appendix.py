@@ -11,7 +11,7 @@ import pytest
 
 from kubesim.api.errors import NotFoundError
 from kubesim.history.recording import decode_lines, read_recording
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.serve.control.why import answer_as_data
 from kubesim.serve.control.why_in_run import why_in_run
 from kubesim.sim import run

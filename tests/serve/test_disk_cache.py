@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario import location
+from kubesim.scenario import location
 from kubesim.serve import build, disk_cache
 from kubesim.serve.disk_cache import CacheEntry, cache_home
 

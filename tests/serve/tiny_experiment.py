@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.outcomes import Outcome
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.outcomes import Outcome
 from kubesim.serve.browser.site.experiments import combinations_of
 
 SCENARIO = """\

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from tests.testing.test_plugin import outcomes
 

@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from kubesim.api.resources import JOBS, PODS
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.kubectl import KubectlError
-from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from kubesim.testing import checked_cluster, eventually
 from kubesim.web.run_data import heading_of

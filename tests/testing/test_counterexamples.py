@@ -19,15 +19,15 @@ from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.comparison.simulating import simulate
 from kubesim.kubectl import KubectlError
 from kubesim.kubelet import NodeConfig
-from kubesim.lessons.scenario import load_scenario, run_scenario
-from kubesim.lessons.scenario.counterexample import pytest_command
-from kubesim.lessons.scenario.fingerprint import fingerprint_of
-from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.schema import Counterexample
-from kubesim.lessons.scenario.state_text import describe_state, describe_workload, ranked_workloads
 from kubesim.presentation.stops.counterexample.limits import LIMITS
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import load_scenario, run_scenario
+from kubesim.scenario.counterexample import pytest_command
+from kubesim.scenario.fingerprint import fingerprint_of
+from kubesim.scenario.outline import Outline
+from kubesim.scenario.schema import Counterexample
+from kubesim.scenario.state_text import describe_state, describe_workload, ranked_workloads
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, always, checked_cluster, never
 from kubesim.testing.counterexamples.naming import node_id

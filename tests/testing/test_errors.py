@@ -14,7 +14,7 @@ from kubesim.api.meta import owner_reference
 from kubesim.api.resources import PODS
 from kubesim.client.informer import Informers
 from kubesim.controllers.replica_set import ReplicaSetController
-from kubesim.lessons.scenario import load_scenario
+from kubesim.scenario import load_scenario
 from kubesim.sim import Tasks, run
 from kubesim.testing import ClusterMachine, checked_cluster, eventually, simulate
 from kubesim.testing.errors import MistakeError

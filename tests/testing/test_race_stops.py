@@ -15,7 +15,6 @@ from kubesim.api.resources import CONFIG_MAPS, PODS
 from kubesim.client.informer import Informers
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.history.recording.moments import Write
-from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of
 from kubesim.presentation.figures.late_watches import Difference, LateWatches, difference_of
 from kubesim.presentation.picture.actors import USER_AGENTS
@@ -23,6 +22,7 @@ from kubesim.presentation.stops.counterexample.race_moments import race_moments
 from kubesim.presentation.stops.counterexample.reads import Reads
 from kubesim.presentation.stops.merged_order import MergedOrder
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import Record, Tasks, run
 from kubesim.testing import always
 from kubesim.testing.world import World

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from kubesim.history.recording import read_recording
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.counterexample import pytest_command, reads_of
-from kubesim.lessons.scenario.runner import run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import load_scenario
+from kubesim.scenario.counterexample import pytest_command, reads_of
+from kubesim.scenario.runner import run_scenario
 from kubesim.sim import run
 from tests.stored import STORED
 

@@ -18,7 +18,7 @@ from kubesim.api import json_codec
 from kubesim.cli.shared.recording_file import record_scenario
 from kubesim.history.recording import decode_lines, read_recording
 from kubesim.history.rule_catalog import sources_of_rules
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from kubesim.web import ReportError, data_of, report_of
 from kubesim.web.rule_sources import rule_sources

@@ -15,7 +15,6 @@ from kubesim.cluster import SimCluster
 from kubesim.controllers.reconcile_tracing import RECONCILE
 from kubesim.history.narration.events import What
 from kubesim.history.recording import Change, decode_lines
-from kubesim.lessons.scenario import ScenarioError, load_scenario, run_scenario
 from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import slice_of, total_requests
 from kubesim.presentation.picture.layout import announce_layout
@@ -23,6 +22,7 @@ from kubesim.presentation.picture.overview import Picture, PictureBuilder
 from kubesim.presentation.picture.ownership import OwnershipTree
 from kubesim.presentation.picture.pods import state_of
 from kubesim.presentation.picture.view_model import apply_views
+from kubesim.scenario import ScenarioError, load_scenario, run_scenario
 from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import run
 from kubesim.sim.outages import OutageChange

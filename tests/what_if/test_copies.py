@@ -9,9 +9,9 @@ import pytest
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.interop.importing import assemble, fetch, write_scenario
-from kubesim.lessons.scenario import Loaded, load_scenario
-from kubesim.lessons.scenario.nodes import cluster_of
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import Loaded, load_scenario
+from kubesim.scenario.nodes import cluster_of
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.what_if import ask, crash, drain, scale
 
 TEMPLATE = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "web", "image": "nginx"}]}}

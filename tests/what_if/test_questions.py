@@ -10,7 +10,7 @@ import pytest
 from kubesim.api.resources import PODS
 from kubesim.cli.test.what_if_table import summary
 from kubesim.cluster import SimCluster
-from kubesim.lessons.scenario import Loaded, load_scenario
+from kubesim.scenario import Loaded, load_scenario
 from kubesim.what_if import Answer, Blocked, Capacity, Move, WhatIfError, ask, crash, drain, fit, scale
 
 SCENARIO = """\

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kubesim.api.resources import DEPLOYMENTS, PODS, REPLICA_SETS, SERVICES
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from kubesim.why import RecordingHistory, why
 from tests.counting import counting_calls

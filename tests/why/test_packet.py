@@ -12,8 +12,8 @@ from kubesim.api.stored import Object
 from kubesim.api.urls import Target, split_url
 from kubesim.cluster import SimCluster
 from kubesim.containers.shell.net_tools import parse_url
-from kubesim.lessons.scenario.schema import Traffic
-from kubesim.lessons.scenario.traffic import Load
+from kubesim.scenario.schema import Traffic
+from kubesim.scenario.traffic import Load
 from kubesim.why.packet import PacketTrace, TraceError, target_of, trace_packet
 from kubesim.why.symptom import try_symptom
 

@@ -9,7 +9,7 @@ import pytest
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import find_scenario, load_scenario, run_scenario
+from kubesim.scenario import find_scenario, load_scenario, run_scenario
 from kubesim.sim import run
 from kubesim.why import RecordingHistory, why
 from tests.explained import ask, rules_of, stated

@@ -8,8 +8,8 @@ import pytest
 from kubesim.api.resources import PODS, REPLICA_SETS
 from kubesim.cluster import SimCluster
 from kubesim.history.recording.writer import decode_lines
-from kubesim.lessons.scenario import load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.testing.checks.explanations import Explanations
 from kubesim.why import ClusterHistory, why
 from kubesim.why.statement import is_attempt

@@ -14,8 +14,8 @@ from kubesim.cli.inspect.top.story import Story
 from kubesim.history.narration import words
 from kubesim.history.narration.events import TYPE_OF_STYLE, What, Why
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import find_scenario, load_scenario
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import find_scenario, load_scenario
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.sim import run
 from kubesim.web import data_of

@@ -5,8 +5,8 @@ from __future__ import annotations
 import shlex
 
 from kubesim.interop.comparison.request import RealRuns
-from kubesim.lessons.scenario.counterexample import pytest_command
-from kubesim.lessons.scenario.schema import Counterexample
+from kubesim.scenario.counterexample import pytest_command
+from kubesim.scenario.schema import Counterexample
 
 UNDECIDED = "The state alone does not decide the property, whether a run reaches it or not."
 TRANSIENT = (

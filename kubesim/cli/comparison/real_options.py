@@ -18,7 +18,7 @@ from kubesim.system.interrupts import ignoring_closed_output
 if TYPE_CHECKING:
     from kubesim.interop.realcluster.plan import Plan
     from kubesim.interop.realcluster.session import Session
-    from kubesim.lessons.scenario import Loaded
+    from kubesim.scenario import Loaded
     from kubesim.sim import Simulation
 
 Command = Callable[..., Any]

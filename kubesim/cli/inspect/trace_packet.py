@@ -70,7 +70,7 @@ def in_scenario(name: str, seconds: float | None, body: dict[str, object]) -> di
     """Runs a scenario up to the given time, and traces the packet then."""
     from kubesim.cli.shared.trust import load_with_consent
     from kubesim.cluster import NotReachedError
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
     from kubesim.serve.control.trace_in_run import trace_in_run
     from kubesim.sim import SimulationError
 

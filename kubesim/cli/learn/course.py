@@ -304,7 +304,7 @@ def continue_step(profile: Profile, learned: CourseProgress) -> None:
 @contextmanager
 def as_service_error() -> Iterator[None]:
     """Reports an invalid or unknown course or step as the other errors of these commands."""
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
 
     try:
         yield

@@ -63,8 +63,8 @@ def check_course(directory: Path, *, untrusted: bool) -> Iterator[Report]:
     from kubesim.lessons.course import Catalog
     from kubesim.lessons.course.catalog import FILE
     from kubesim.lessons.course.load import own_files, step_of
-    from kubesim.lessons.scenario import ScenarioError
-    from kubesim.lessons.scenario.documents import read_document
+    from kubesim.scenario import ScenarioError
+    from kubesim.scenario.documents import read_document
 
     own = own_files(directory)
     try:
@@ -91,7 +91,7 @@ def ask_once(catalog: Catalog) -> None:
     """Ends the command if the user does not trust the course. Otherwise each step would ask again."""
     from kubesim.cli.learn.solution_shell import shell_for
     from kubesim.cli.shared.trust import has_terminal, with_course_consent
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
 
     if not has_terminal():
         return
@@ -108,7 +108,7 @@ def valid_exercises(catalog: Catalog) -> Iterator[Exercise]:
     from kubesim.cli.shared.trust import consent_for
     from kubesim.lessons.course import is_scenario
     from kubesim.lessons.exercise import load_exercise
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
 
     for step, file in catalog.own().items():
         if not is_scenario(step):

@@ -16,14 +16,14 @@ from kubesim.flags.extra_config import notices_for
 from kubesim.lessons.course import is_scenario
 from kubesim.lessons.exercise import Exercise, load_exercise
 from kubesim.lessons.exercise.trial import ALREADY_SOLVED, trial, try_repair
-from kubesim.lessons.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
-from kubesim.lessons.scenario.expectations import TrackedExpectation
-from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of, load_case, run_experiment
-from kubesim.lessons.scenario.experiment.settings import combinations
-from kubesim.lessons.scenario.goal import goal_of, weakness_of
-from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
-from kubesim.lessons.scenario.placeholders import unfilled_placeholders
-from kubesim.lessons.scenario.rounds import run_all_rounds
+from kubesim.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
+from kubesim.scenario.expectations import TrackedExpectation
+from kubesim.scenario.experiment.outcomes import Outcome, experiment_of, load_case, run_experiment
+from kubesim.scenario.experiment.settings import combinations
+from kubesim.scenario.goal import goal_of, weakness_of
+from kubesim.scenario.live_stops import LiveStops, describe_omission
+from kubesim.scenario.placeholders import unfilled_placeholders
+from kubesim.scenario.rounds import run_all_rounds
 from kubesim.serve.browser.site.experiments import all_outcomes, warning_about
 from kubesim.serve.browser.site.steps import publish_step
 from kubesim.serve.pinned_packages import SiteError

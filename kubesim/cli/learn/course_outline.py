@@ -12,7 +12,7 @@ from kubesim.cli.shared.prose import print_prose
 from kubesim.cli.shared.service_options import print_json, print_table
 from kubesim.cli.visible import visible
 from kubesim.lessons.course import Catalog, CourseProgress, overview
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.courses.progress import current_catalog, load_progress
 from kubesim.serve.profiles.home import current_course_directory
 

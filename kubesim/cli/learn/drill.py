@@ -11,9 +11,9 @@ import click
 from kubesim.cli.learn.run_progress import StepProgress
 from kubesim.cli.shared.quiz import play_turn, print_solved_turn, read_key
 from kubesim.cli.shared.timeline import Timeline
-from kubesim.lessons.scenario import Loaded, ScenarioError
-from kubesim.lessons.scenario.goal import Attempt, goal_of
-from kubesim.lessons.scenario.rounds import Round, run_round
+from kubesim.scenario import Loaded, ScenarioError
+from kubesim.scenario.goal import Attempt, goal_of
+from kubesim.scenario.rounds import Round, run_round
 from kubesim.sim.chance import Chance, fresh_seed
 
 PASSED = "passed"  # As in page/site/drill_page.js.

@@ -355,7 +355,7 @@ def test_(name: str) -> int:
     from kubesim.cli.shared.trust import consent_for
     from kubesim.cluster import NotReachedError
     from kubesim.lessons.exercise import find_exercise, load_exercise, read_task
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
     from kubesim.sim import SimulationError
 
     try:
@@ -423,7 +423,7 @@ def exercise_named(name: str) -> Exercise | Task:
     """The exercise with that name or path. Raises ServiceError if it does not exist."""
     from kubesim.cli.shared.trust import consent_for
     from kubesim.lessons.exercise import find_exercise
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
     from kubesim.serve.courses.exercise import read_exercise
 
     try:

@@ -15,8 +15,8 @@ from kubesim.cli.visible import visible
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.files import write_given_files
-from kubesim.lessons.scenario.library import NUMBER
 from kubesim.phrases import join_names
+from kubesim.scenario.library import NUMBER
 from kubesim.serve.courses.course import is_unfinished, settings_for
 from kubesim.serve.courses.exercise_cluster import renew, settings_of
 from kubesim.serve.errors import ServiceError

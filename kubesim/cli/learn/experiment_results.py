@@ -9,12 +9,12 @@ import click
 from kubesim.cli.learn.run_progress import mark_run_done
 from kubesim.cli.shared.timeline import Timeline
 from kubesim.cli.visible import visible
-from kubesim.lessons.scenario import Loaded, RunResult, ScenarioError
-from kubesim.lessons.scenario.experiment.measurements import goal_text
-from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of, run_experiment
-from kubesim.lessons.scenario.experiment.schema import Experiment
-from kubesim.lessons.scenario.experiment.settings import shown_settings
-from kubesim.lessons.scenario.parameters import CASE
+from kubesim.scenario import Loaded, RunResult, ScenarioError
+from kubesim.scenario.experiment.measurements import goal_text
+from kubesim.scenario.experiment.outcomes import Outcome, experiment_of, run_experiment
+from kubesim.scenario.experiment.schema import Experiment
+from kubesim.scenario.experiment.settings import shown_settings
+from kubesim.scenario.parameters import CASE
 from kubesim.sim import SimulationError
 from kubesim.system.processes import quote_path
 

@@ -172,7 +172,7 @@ def load_with_consent(path: Path) -> LoadedLab:
 def reporting_errors() -> Iterator[None]:
     """Reports a problem with a lab or a student's directory as bad input."""
     from kubesim.labs.errors import LabError
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
 
     try:
         yield

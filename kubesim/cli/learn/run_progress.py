@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 import click
 
-from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.library import LIBRARIES
+from kubesim.scenario import ScenarioError
+from kubesim.scenario.library import LIBRARIES
 from kubesim.serve.profiles.home import current_course_directory, home_of_environment, mark_step_done, progress_folder
 from kubesim.serve.profiles.results import Result, results_in, save_result
 

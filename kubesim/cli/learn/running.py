@@ -22,24 +22,24 @@ from kubesim.cli.shared.trust import load_with_consent
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.traffic_outages import OutageMerger
-from kubesim.lessons.scenario import (
+from kubesim.scenario import (
     Loaded,
     RunResult,
     ScenarioError,
     Verdict,
     run_scenario,
 )
-from kubesim.lessons.scenario.questions import Question, result_name
-from kubesim.lessons.scenario.staged_run import StepTimeoutError
+from kubesim.scenario.questions import Question, result_name
+from kubesim.scenario.staged_run import StepTimeoutError
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:
     from kubesim.cli.learn.stop_printer import StopPrinter
-    from kubesim.lessons.scenario.commentary import OrderedCommentary
     from kubesim.presentation.stops.storyboard import Stop
     from kubesim.presentation.turns.turn import Turn
+    from kubesim.scenario.commentary import OrderedCommentary
     from kubesim.serve.bridge.run_bus import RunBus
 
 
@@ -49,7 +49,7 @@ def load(scenario: str, overrides: tuple[str, ...], *, untrusted: bool) -> Loade
     try:
         loaded = load_with_consent(scenario, overrides, refuses=untrusted, needs_steps=False)
         if loaded.experiment is not None:
-            from kubesim.lessons.scenario.experiment.outcomes import load_case
+            from kubesim.scenario.experiment.outcomes import load_case
 
             for case in loaded.experiment.cases:
                 load_case(loaded, case)
@@ -99,7 +99,7 @@ class RunPrinter:
                 loaded, self.timeline, self._ask_at, is_paced=options.speed is not None
             )
         elif loaded.scenario.spec.has_stops:
-            from kubesim.lessons.scenario import commentary
+            from kubesim.scenario import commentary
 
             self.commentary = commentary.OrderedCommentary(loaded, self._show, is_paced=options.speed is not None)
         self.timeline.title(loaded.scenario, options.seed)

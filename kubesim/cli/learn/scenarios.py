@@ -12,8 +12,8 @@ from kubesim.cli.shared.built_in_names import directory_argument, note_ignored_d
 from kubesim.cli.shared.completion_items import scenario_names
 from kubesim.cli.shared.service_options import profile_options
 from kubesim.cli.visible import visible
-from kubesim.lessons.scenario import ScenarioError, find_scenario
-from kubesim.lessons.scenario.library import LIBRARIES
+from kubesim.scenario import ScenarioError, find_scenario
+from kubesim.scenario.library import LIBRARIES
 from kubesim.system.processes import quote_path
 
 
@@ -57,7 +57,7 @@ def as_declared(path: Path) -> dict[str, object]:
 def on_a_real_cluster(path: Path) -> dict[str, object]:
     """Whether `kubesim replay` can run a lesson."""
     from kubesim.interop.realcluster.plan import why_not_replayable
-    from kubesim.lessons.scenario import load_scenario
+    from kubesim.scenario import load_scenario
 
     why = why_not_replayable(load_scenario(path, runs_code=False))
     return {"replayable": not why, "onRealCluster": f"no: {why}" if why else "yes"}
@@ -75,8 +75,8 @@ def show(name: str, *, answers: bool) -> None:
       kubesim scenarios show node-failure --answers
     """
     from kubesim.cli.shared.trust import consent_for
-    from kubesim.lessons.scenario import load_scenario
-    from kubesim.lessons.scenario.parameters import as_text
+    from kubesim.scenario import load_scenario
+    from kubesim.scenario.parameters import as_text
 
     try:
         path = find_scenario(name)

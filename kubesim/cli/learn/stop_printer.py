@@ -12,12 +12,12 @@ from kubesim.api.stored import Object
 from kubesim.cli.shared.timeline import Timeline
 from kubesim.cli.visible import visible
 from kubesim.history.narration.events import Line, What
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.live_stops import LiveStops, describe_omission
 from kubesim.presentation.stops.news import is_command_output
 from kubesim.presentation.stops.selection import Omission
 from kubesim.presentation.stops.sentences import escape_markdown
 from kubesim.presentation.stops.storyboard import Stop
+from kubesim.scenario import Loaded
+from kubesim.scenario.live_stops import LiveStops, describe_omission
 
 Ask = Callable[[Stop], None]
 UPDATE_SECONDS = 0.25  # Of virtual time.

@@ -16,7 +16,7 @@ def scenario_names(_context: Any, _parameter: Any, incomplete: str) -> list[Comp
     """The built-in scenarios with this prefix. If there are none, the shell completes file names."""
     from click.shell_completion import CompletionItem
 
-    from kubesim.lessons.scenario.library import all_scenarios
+    from kubesim.scenario.library import all_scenarios
 
     names = [name for name in all_scenarios() if name.startswith(incomplete)]
     return [CompletionItem(name) for name in names] or [CompletionItem(incomplete, type="file")]

@@ -15,8 +15,8 @@ from kubesim.cli.shared.timeline import ACTOR_COLUMN, STYLES, Timeline
 from kubesim.serve.profiles.results import SKIPPED
 
 if TYPE_CHECKING:
-    from kubesim.lessons.scenario.questions import Question
     from kubesim.presentation.turns.turn import Option, Turn
+    from kubesim.scenario.questions import Question
 
 REPLIES = {True: ("✔", "Correct. ", "green"), False: ("✘", "Not quite. ", "yellow"), None: ("→", "", "")}
 CORRECT = "correct"
@@ -87,7 +87,7 @@ class Quiz:
         return keys[key]
 
     def _clear_answer(self, question: Question) -> str:
-        from kubesim.lessons.scenario.typed_answer import ASK_AGAIN, judge_answer
+        from kubesim.scenario.typed_answer import ASK_AGAIN, judge_answer
 
         while judge_answer(given := self._typed(), question.accept) == "unclear":
             self._print(ASK_AGAIN, mark=" ")

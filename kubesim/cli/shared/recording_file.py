@@ -42,7 +42,7 @@ def record_scenario(
     from kubesim.cli.shared.trust import load_with_consent
     from kubesim.cluster import NotReachedError
     from kubesim.history.recording import decode_lines
-    from kubesim.lessons.scenario import ScenarioError, run_scenario
+    from kubesim.scenario import ScenarioError, run_scenario
     from kubesim.sim import SimulationError
     from kubesim.sim import run as run_on_virtual_time
 

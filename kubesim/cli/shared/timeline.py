@@ -17,8 +17,8 @@ from kubesim.sim import Clock
 from kubesim.sim.clock import wall_seconds
 
 if TYPE_CHECKING:  # `why` and `watch` print lines without a simulator.
-    from kubesim.lessons.scenario import RunResult, Scenario, TrackedExpectation, TrafficExpectation
     from kubesim.presentation.stops.sentences import Words
+    from kubesim.scenario import RunResult, Scenario, TrackedExpectation, TrafficExpectation
 
 STYLES = {
     "say": "italic cyan", "step": "bold", "fault": "bold red", "warning": "yellow", "met": "green",
@@ -142,7 +142,7 @@ class Timeline:
 
     def verdicts(self, result: RunResult, wall: float, *, is_changed_lesson: bool = False) -> None:
         """Prints how many expectations were met, and how long the run took."""
-        from kubesim.lessons.scenario import Verdict
+        from kubesim.scenario import Verdict
 
         self.end_progress()
         met = sum(entry.verdict is Verdict.MET for entry in result.judged)

@@ -17,9 +17,9 @@ from kubesim.cli.shared.built_in_names import note_ignored_directory
 from kubesim.cli.shared.script_option import allows_scripts
 from kubesim.cli.visible import visible
 from kubesim.flags.extra_config import notices_for
-from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
-from kubesim.lessons.scenario.location import library_folder
-from kubesim.lessons.scenario.schema import ClusterSpec
+from kubesim.scenario import Loaded, ScenarioError, find_scenario, load_scenario
+from kubesim.scenario.location import library_folder
+from kubesim.scenario.schema import ClusterSpec
 from kubesim.serve.profiles.home import home_of_environment
 
 if TYPE_CHECKING:

@@ -185,8 +185,8 @@ def create_directory(directory: Path) -> None:
 
 def labs_named(names: Sequence[str]) -> list[Path]:
     """The lab.py of each name or directory, or nothing if the names are those of exercises."""
-    from kubesim.lessons.scenario.library import files_in
-    from kubesim.lessons.scenario.location import library_folder
+    from kubesim.scenario.library import files_in
+    from kubesim.scenario.location import library_folder
 
     built_in = files_in(library_folder("labs"), "lab.py")
     paths = [lab_file(name, built_in) for name in names]
@@ -288,7 +288,7 @@ def exercises_named(names: Sequence[str]) -> list[Exercise | Task]:
 def own_course(name: str) -> Catalog | None:
     """The teacher's course that an argument names, if any. Raises ServiceError if it is invalid."""
     from kubesim.lessons.course.catalog import LIBRARY, Catalog, course_directory
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
 
     directory = course_directory(Path(name))
     if directory is None or name in LIBRARY.courses():

@@ -203,8 +203,8 @@ def print_course_line(folder: Path, kind: str) -> None:
     """If the new step is in the directory of a course, says how to add it to the course."""
     from kubesim.lessons.course import Catalog
     from kubesim.lessons.course.catalog import FILE, short_path
-    from kubesim.lessons.scenario import ScenarioError
-    from kubesim.lessons.scenario.library import NUMBER
+    from kubesim.scenario import ScenarioError
+    from kubesim.scenario.library import NUMBER
 
     if not (folder.parent / FILE).is_file():
         return
@@ -317,7 +317,7 @@ def check_is_empty(folder: Path) -> None:
 
 def name_of(folder: Path) -> str:
     """The name of the new scenario or exercise. The directory must be empty, so that nothing is overwritten."""
-    from kubesim.lessons.scenario.library import NUMBER
+    from kubesim.scenario.library import NUMBER
 
     name = NUMBER.sub("", folder.resolve().name)
     if not NAME.fullmatch(name):

@@ -12,7 +12,7 @@ from kubesim.cli.teach.new_templates import COURSE_HEAD
 from kubesim.cli.teach.schema import with_schema
 from kubesim.kubectl.command import unknown
 from kubesim.lessons.course import LIBRARY, is_scenario
-from kubesim.lessons.scenario.location import library_folder
+from kubesim.scenario.location import library_folder
 
 COMMANDS = {
     "lesson": "scenario",

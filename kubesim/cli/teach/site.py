@@ -116,7 +116,7 @@ def choose_directories(folder: Path | None, course: Path | None, *, serve: bool)
 def catalog_of(course: Path | None) -> Catalog:
     """The course in a directory, or the built-in library."""
     from kubesim.lessons.course import LIBRARY, find_course
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
 
     if course is None:
         return LIBRARY
@@ -168,7 +168,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
       kubesim share my-exercise/ --site https://example.com/kubesim/
     """
     from kubesim.lessons.exercise import load_exercise
-    from kubesim.lessons.scenario import ScenarioError, load_scenario
+    from kubesim.scenario import ScenarioError, load_scenario
     from kubesim.serve.browser.journal import OpeningError
     from kubesim.serve.browser.links import MAIN_FILES, pack_directory, unpack
     from kubesim.serve.browser.site.artifacts import shared_stops
@@ -208,7 +208,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 
 def shared_results(path: Path) -> str:
     """Runs every combination of an experiment, and encodes the data of its page for a link."""
-    from kubesim.lessons.scenario import load_scenario
+    from kubesim.scenario import load_scenario
     from kubesim.serve.browser.site.experiments import all_outcomes, page_data, review_outcomes
     from kubesim.serve.browser.site.pages import pack_for_link
 

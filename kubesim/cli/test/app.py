@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from kubesim.availability.nodes import ClusterShape
     from kubesim.availability.releases import Release
     from kubesim.availability.report import Saved
-    from kubesim.lessons.scenario import Loaded
+    from kubesim.scenario import Loaded
 
 NODES_MAX = 100
 DIRECTORY = click.Path(file_okay=False, path_type=Path)
@@ -235,7 +235,7 @@ def bad_input_as_errors() -> Iterator[None]:
     from kubesim.availability.application import ApplicationError
     from kubesim.cluster import NotReachedError
     from kubesim.kubectl import ManifestError
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
     from kubesim.sim import SimulationError
 
     try:

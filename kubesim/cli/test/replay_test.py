@@ -71,7 +71,7 @@ def is_own_test(file: Path, root: Path, source: Path) -> bool:
 def ask_to_run(file: Path, action: str, subject: str) -> None:
     """Ends the command unless the user consents."""
     from kubesim.cli.shared.trust import consent_for
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
 
     try:
         consent_for(file).ask(action, subject)

@@ -66,7 +66,7 @@ def _play(scenario: str, config: str, seed: int | None, overrides: tuple[str, ..
     """Runs the scenario with one configuration, and returns the final placement."""
     from kubesim.cli.shared.trust import load_with_consent
     from kubesim.cluster import NotReachedError, SimCluster
-    from kubesim.lessons.scenario import ScenarioError, find_scenario, run_scenario
+    from kubesim.scenario import ScenarioError, find_scenario, run_scenario
     from kubesim.sim import SimulationError
     from kubesim.sim import run as run_on_virtual_time
 

@@ -23,7 +23,7 @@ from kubesim.extras import install_advice
 from kubesim.phrases import pluralize
 
 if TYPE_CHECKING:
-    from kubesim.lessons.scenario import Loaded
+    from kubesim.scenario import Loaded
     from kubesim.testing.sweep_runs import Chunk, Outcome, Planned
 
 CAUSES_MAX = 10
@@ -138,7 +138,7 @@ def plan_runs(
     target: str, seeds: int | None, first: int | None, vary: Mapping[str, Sequence[str]], *, untrusted: bool
 ) -> tuple[list[Planned], bool]:
     """Returns the runs, and whether the target is an experiment."""
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
     from kubesim.testing.sweep import is_test
     from kubesim.testing.sweep_runs import plan
 
@@ -182,11 +182,11 @@ def load_variants(
     """
     from kubesim.cli.shared.built_in_names import note_ignored_directory
     from kubesim.cli.shared.trust import consent_for
-    from kubesim.lessons.scenario import find_scenario, load_scenario
-    from kubesim.lessons.scenario.documents import kind_of_file
-    from kubesim.lessons.scenario.experiment.settings import settings_in
-    from kubesim.lessons.scenario.load import RejectedError
-    from kubesim.lessons.scenario.parameters import CASE
+    from kubesim.scenario import find_scenario, load_scenario
+    from kubesim.scenario.documents import kind_of_file
+    from kubesim.scenario.experiment.settings import settings_in
+    from kubesim.scenario.load import RejectedError
+    from kubesim.scenario.parameters import CASE
     from kubesim.testing.sweep import overrides_of
     from kubesim.testing.sweep_runs import plan
 
@@ -243,7 +243,7 @@ def changed_file(target: str, results: Path) -> str:
 
 def run_all(target: str, chunks: Iterator[Chunk], jobs: int, dask: str | None) -> Iterator[Outcome]:
     """Yields the outcome of each run as it finishes. A target that cannot run is a usage error."""
-    from kubesim.lessons.scenario import ScenarioError
+    from kubesim.scenario import ScenarioError
     from kubesim.testing.sweep import play
     from kubesim.testing.sweep_runs import in_processes, on_dask
     from kubesim.testing.sweep_sources import source_files

@@ -13,7 +13,7 @@ from kubesim.api import go_yaml
 from kubesim.lessons.course import LIBRARY, is_scenario
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.saved_text import decode_text
-from kubesim.lessons.scenario.library import NUMBER
+from kubesim.scenario.library import NUMBER
 from kubesim.serve.browser.journal import OpeningError, Start
 from kubesim.serve.browser.links import files_of
 

@@ -19,8 +19,8 @@ from kubesim.history.compare.expectation_rows import NOT_COMPARABLE, Row
 from kubesim.history.compare.runs import Item
 from kubesim.interop.realcluster.fitting import with_spec
 from kubesim.interop.realcluster.requirements import images_in
-from kubesim.lessons.scenario import Loaded
 from kubesim.phrases import join_names
+from kubesim.scenario import Loaded
 
 
 def images_with_lacking_behaviour(loaded: Loaded, rows: Iterable[Object]) -> list[str]:

@@ -20,9 +20,9 @@ from kubesim.interop.comparison.times import (
     compare_measurement,
     compare_moments,
 )
-from kubesim.lessons.scenario.expectations import LASTING
-from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.schema import Counterexample, Timing
+from kubesim.scenario.expectations import LASTING
+from kubesim.scenario.outline import Outline
+from kubesim.scenario.schema import Counterexample, Timing
 
 NOT_AT_ONE_INSTANT = "not checked: {} keeps changing on both sides"
 TRANSIENT = "not checked: the state is transient, and these runs do not end at its exact instant"

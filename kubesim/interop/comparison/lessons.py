@@ -24,7 +24,7 @@ from kubesim.interop.comparison.request import RealRuns, connect
 from kubesim.interop.comparison.simulating import SimulationError, compare_with_simulation, predict
 from kubesim.interop.realcluster.batch import Batch, Replayed
 from kubesim.interop.realcluster.interruption import run_until_interrupted
-from kubesim.lessons.scenario import Loaded, library, load_scenario
+from kubesim.scenario import Loaded, library, load_scenario
 from kubesim.sim import Simulation
 
 Progress = Callable[[str], None]

@@ -20,11 +20,11 @@ from kubesim.history.compare.recorded_run import LESSON
 from kubesim.history.compare.settled_state import State, settled_state
 from kubesim.history.recording.scope import APPENDIX, with_appendix
 from kubesim.interop.comparison.series import Series
-from kubesim.lessons.scenario.check import describe_count, parse_check
-from kubesim.lessons.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
-from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.schema import Check, Counterexample, Timing
-from kubesim.lessons.scenario.state_facts import differences, facts_of
+from kubesim.scenario.check import describe_count, parse_check
+from kubesim.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
+from kubesim.scenario.outline import Outline
+from kubesim.scenario.schema import Check, Counterexample, Timing
+from kubesim.scenario.state_facts import differences, facts_of
 from kubesim.sim.clock import VIRTUAL_EPOCH, parse_timestamp
 
 ANCHOR_SECONDS = 1.0  # Lessons open a window this long before the step that it is about.

@@ -20,7 +20,7 @@ from kubesim.interop.comparison.lessons import Progress, ShowTable, lesson_resul
 from kubesim.interop.comparison.recordings import output_directory
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.realcluster.drivers.minikube import machines_of
-from kubesim.lessons.scenario import library, load_scenario
+from kubesim.scenario import library, load_scenario
 from kubesim.system.files import write_private
 
 LESSONS = ("scale-up-and-down", "rolling-update", "node-failure")

@@ -26,7 +26,7 @@ from kubesim.interop.comparison.observing import (
     worlds,
 )
 from kubesim.interop.comparison.series import Series
-from kubesim.lessons.scenario.outline import Outline
+from kubesim.scenario.outline import Outline
 
 READING_COMMANDS = ("get ", "describe ", "logs ", "top ", "events", "wait ", "rollout status ", "rollout history ")
 FactName = tuple[str, str]  # A key of `State`.

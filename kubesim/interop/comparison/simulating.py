@@ -27,9 +27,9 @@ from kubesim.interop.comparison.recordings import (
     save_recording,
 )
 from kubesim.interop.realcluster.fitting import simulated_counterpart, with_spec
-from kubesim.lessons.scenario import Loaded, ScenarioError
-from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import Loaded, ScenarioError
+from kubesim.scenario.outline import Outline
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
 SEEDS_FOR_FREQUENCIES = 6

@@ -14,7 +14,7 @@ from kubesim.history.compare.pair import STEP_BEGINS, Rules, step_findings
 from kubesim.history.compare.settled_state import EXISTS, differing_facts
 from kubesim.interop.comparison.side import FactName, Side
 from kubesim.interop.comparison.times import Moment, compare_moments, lag_at_end_of_step
-from kubesim.lessons.scenario.outline import Outline
+from kubesim.scenario.outline import Outline
 
 NONE = "none"
 EXTRA_PODS_MIN = 3  # Fewer additional Pods in one run are no sign of a loop.

@@ -14,7 +14,7 @@ from kubesim.history.compare.expectation_rows import RowStatus
 from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.container_waits import Stage, Wait, seconds_by_stage
 from kubesim.interop.comparison.side import NodeFailure, Side
-from kubesim.lessons.scenario.schema import Timing
+from kubesim.scenario.schema import Timing
 
 NODE_MONITOR_SECONDS = 6.0  # The node controller checks every 5 s, so the time since a heartbeat varies by that much.
 HEARTBEAT_SECONDS = 10.0

@@ -19,7 +19,7 @@ from kubesim.interop.compose.interpolation import InterpolationError, Variables,
 from kubesim.interop.compose.schema import Project, Service
 from kubesim.interop.compose.short_forms import WINDOWS_PATH
 from kubesim.kubectl.manifests import Manifest, ManifestError, compose, read_text
-from kubesim.lessons.scenario.problems import problems_of
+from kubesim.scenario.problems import problems_of
 
 # Reading one Compose file: interpolate variables, validate fields, expand short forms, and make paths absolute.
 

@@ -23,7 +23,7 @@ from kubesim.interop.comparison.recordings import SUFFIX, compared
 from kubesim.interop.random_comparison.case import Case, smaller_cases
 from kubesim.interop.random_comparison.scenario_files import Evidence, write_case, write_difference
 from kubesim.interop.random_comparison.trials import Plan, plan_case
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario import Loaded, ScenarioError, load_scenario
 
 FIRST_RUN = f"1{SUFFIX}"
 

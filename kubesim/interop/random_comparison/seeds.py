@@ -21,7 +21,7 @@ from kubesim.interop.random_comparison.search import Comparison, Search, Verdict
 from kubesim.interop.realcluster.interruption import run_until_interrupted
 from kubesim.interop.realcluster.progress import DELETING, RESTORING
 from kubesim.interop.realcluster.session import Session
-from kubesim.lessons.scenario import Loaded
+from kubesim.scenario import Loaded
 from kubesim.sim import Simulation
 
 DIRECTORY = Path("kubesim-differences")

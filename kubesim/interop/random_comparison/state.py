@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from kubesim.api.services import SERVICE_NAME
 from kubesim.api.stored import Object, Stored
 from kubesim.interop.random_comparison.case import APP, VERSION
-from kubesim.lessons.scenario.check import MISSING, World, value_at
+from kubesim.scenario.check import MISSING, World, value_at
 
 NAMESPACE = "default"
 

@@ -28,8 +28,8 @@ from kubesim.interop.random_comparison.moments import Moment, common_moments, mo
 from kubesim.interop.random_comparison.state import KINDS, NAMESPACE, state_of
 from kubesim.interop.realcluster.renaming import RenamedTransport
 from kubesim.kubectl import Kubectl, KubectlError
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.nodes import cluster_of, nodes_of
+from kubesim.scenario import Loaded
+from kubesim.scenario.nodes import cluster_of, nodes_of
 from kubesim.sim import Tasks, run
 
 TRIALS = 6

@@ -19,8 +19,8 @@ from kubesim.interop.realcluster.errors import RealClusterError, UnavailableRegi
 from kubesim.interop.realcluster.interruption import run_uninterrupted
 from kubesim.interop.realcluster.session import Options, Session
 from kubesim.interop.realcluster.settling import Predict
-from kubesim.lessons.scenario import Loaded, ScenarioError
 from kubesim.phrases import pluralize
+from kubesim.scenario import Loaded, ScenarioError
 from kubesim.sim import Simulation, Tasks
 
 STAGGER_SECONDS = 7.0  # Most scenarios act on multiples of ten seconds, and a node starts containers one by one.

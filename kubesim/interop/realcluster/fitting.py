@@ -18,10 +18,10 @@ from kubesim.api.quantity import milli, value
 from kubesim.api.quota.amounts import pod_requests, texts
 from kubesim.api.stored import Object
 from kubesim.interop.realcluster.node_repair import node_before
-from kubesim.lessons.boot_addons import ADDONS_SECONDS
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.schema import NodeSpec, Spec
 from kubesim.runtime import HOLLOW_VERSION
+from kubesim.scenario import Loaded
+from kubesim.scenario.boot_addons import ADDONS_SECONDS
+from kubesim.scenario.schema import NodeSpec, Spec
 from kubesim.sim.clock import VIRTUAL_EPOCH
 
 BOOT_SECONDS = 10  # Of a simulated cluster.

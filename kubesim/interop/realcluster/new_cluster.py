@@ -18,8 +18,8 @@ from kubesim.flags.table import FLAGS
 from kubesim.interop.realcluster.drivers import operations
 from kubesim.interop.realcluster.drivers.driver import RUNTIME
 from kubesim.interop.realcluster.requirements import requirements_of
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.nodes import node_names
+from kubesim.scenario import Loaded
+from kubesim.scenario.nodes import node_names
 
 
 class NewCluster(msgspec.Struct, frozen=True):

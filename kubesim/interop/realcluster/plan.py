@@ -41,12 +41,12 @@ from kubesim.interop.realcluster.static_pods import StaticPod, static_pods_of, w
 from kubesim.interop.realcluster.storage import REPLACED_ADDONS
 from kubesim.kubectl import parse_command
 from kubesim.kubectl.command import Command
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.nodes import node_names
-from kubesim.lessons.scenario.pod_nodes import pod_reference
-from kubesim.lessons.scenario.schema import Step
 from kubesim.phrases import pluralize
 from kubesim.presentation.picture.entries import total_requests
+from kubesim.scenario import Loaded
+from kubesim.scenario.nodes import node_names
+from kubesim.scenario.pod_nodes import pod_reference
+from kubesim.scenario.schema import Step
 
 NOT_MARKED = "its author has not marked it replayable"
 LARGE_MILLI_CPU = 1000

@@ -27,7 +27,7 @@ from kubesim.api.wire import APPLY_PATCH, Request, Response, Transport, WatchEve
 from kubesim.interop.realcluster.errors import RefusedWriteError
 from kubesim.interop.realcluster.journal import Journal, name_of
 from kubesim.interop.realcluster.safety import RUN_LABEL
-from kubesim.lessons.scenario.replay import StandIn
+from kubesim.scenario.replay import StandIn
 
 DEFAULT = "default"
 NODE_LEASES = "kube-node-lease"

@@ -18,10 +18,10 @@ from kubesim.kubectl import KubectlError, ManifestError, parse_command
 from kubesim.kubectl.command import Command
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.nodes import node_names
-from kubesim.lessons.scenario.schema import Check
 from kubesim.presentation.picture.entries import total_requests
+from kubesim.scenario import Loaded
+from kubesim.scenario.nodes import node_names
+from kubesim.scenario.schema import Check
 
 IMAGE_IN_PATCH = re.compile(r'"image"\s*:\s*"([^"]+)"')
 SURGE = 1.25  # The default maxSurge of a Deployment.

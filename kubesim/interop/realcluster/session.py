@@ -79,11 +79,11 @@ from kubesim.interop.realcluster.storage import HOST_PATH_VALUES, storage_needed
 from kubesim.interop.realcluster.wanted_images import WantedImages
 from kubesim.kubectl.remote import RemoteConnection, access_of
 from kubesim.kubectl.session import OWN_USER
-from kubesim.lessons.scenario import Loaded, RunResult
-from kubesim.lessons.scenario.expectations import allow_slack
-from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.schema import Fault
-from kubesim.lessons.scenario.staged_run import StagedRun
+from kubesim.scenario import Loaded, RunResult
+from kubesim.scenario.expectations import allow_slack
+from kubesim.scenario.outline import Outline
+from kubesim.scenario.schema import Fault
+from kubesim.scenario.staged_run import StagedRun
 from kubesim.sim import Simulation, Tasks
 from kubesim.sim.blocking_work import off_loop
 

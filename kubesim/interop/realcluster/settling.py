@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from kubesim.api.stored import Object
 from kubesim.client.observer import Observer
 from kubesim.history.compare.settled_state import State, differing_facts, settled_state
-from kubesim.lessons.scenario import Loaded
+from kubesim.scenario import Loaded
 
 QUIET_SECONDS = 15.0  # Longer than the scheduler's maximum back-off, and than a kubelet's period of retries.
 WAIT_SECONDS_MAX = 90.0

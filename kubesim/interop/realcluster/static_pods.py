@@ -11,8 +11,8 @@ from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.interop.realcluster.drivers.driver import STATIC_PODS, Driver, Operation
 from kubesim.interop.realcluster.renaming import DEFAULT
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.scenario import Loaded
+from kubesim.scenario.nodes import nodes_of
 
 
 class StaticPod(NamedTuple):

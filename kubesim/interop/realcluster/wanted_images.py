@@ -12,8 +12,8 @@ from kubesim.history.recording import decode_lines
 from kubesim.interop.realcluster.plan import Plan
 from kubesim.interop.realcluster.pull_failures import pulled_images
 from kubesim.interop.realcluster.requirements import real_image
-from kubesim.lessons.scenario import Loaded, ScenarioError
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import Loaded, ScenarioError
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 from kubesim.sim.blocking_work import off_loop
 

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kubesim.lessons.exercise.library import exercises, practices
-from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.library import LIBRARIES, files_in
-from kubesim.lessons.scenario.location import library_folder
+from kubesim.scenario import ScenarioError
+from kubesim.scenario.library import LIBRARIES, files_in
+from kubesim.scenario.location import library_folder
 from kubesim.system.processes import quote_path
 
 # Lists and shell completion need only names, so the modules that read a course are imported where they are used.

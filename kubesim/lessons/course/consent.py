@@ -13,8 +13,8 @@ from pathlib import Path
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.lessons.course.catalog import FILE
 from kubesim.lessons.exercise import Exercise, load_exercise
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.library import FILE as SCENARIO_FILE
+from kubesim.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario.library import FILE as SCENARIO_FILE
 
 EVERYTHING = "*"  # The user trusts the directory, including its later edits.
 

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from kubesim.api import go_yaml
-from kubesim.lessons.scenario.documents import read_document
-from kubesim.lessons.scenario.errors import ScenarioError
-from kubesim.lessons.scenario.location import library_folder
+from kubesim.scenario.documents import read_document
+from kubesim.scenario.errors import ScenarioError
+from kubesim.scenario.location import library_folder
 
 PLURAL = re.compile(r"(?<=\w{3})(ies|(?<=ss|sh|ch)es|s)$")
 

@@ -11,7 +11,7 @@ import msgspec
 from kubesim.lessons.course.headers import read_header
 from kubesim.lessons.course.progress import CourseProgress
 from kubesim.lessons.glossary import read_glossary
-from kubesim.lessons.scenario.location import library_folder
+from kubesim.scenario.location import library_folder
 
 if TYPE_CHECKING:
     from kubesim.lessons.course.schema import Course

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from kubesim.lessons.course.catalog import LIBRARY, Catalog
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 
 # Steps that an earlier release had near the start of their course, with the step that preceded them there.
 FORMER_PREDECESSORS = {"practice/compose": "practice/image"}

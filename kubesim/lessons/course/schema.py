@@ -6,7 +6,7 @@ import re
 
 from pydantic import Field, field_validator
 
-from kubesim.lessons.scenario.model import Model
+from kubesim.scenario.model import Model
 
 NAME_LENGTH_MAX = 63
 

@@ -11,8 +11,8 @@ from pathlib import Path
 from kubesim.api.consent import READS_OUTSIDE, Consent, is_inside
 from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.lessons.course.consent import validate_step
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.parameters import CASE, PLACEHOLDER, as_text
+from kubesim.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario.parameters import CASE, PLACEHOLDER, as_text
 
 WORD = re.compile(r"[\w./${}-]+")  # Such as a path with placeholders.
 

@@ -15,7 +15,6 @@ from kubesim.api.selectors import parse_label_selector
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.lessons.exercise.schema import Isolated, Peer, Pods
-from kubesim.lessons.scenario.check import World
 from kubesim.proxy.network_policy import (
     INGRESS,
     ConnectionAttempt,
@@ -24,6 +23,7 @@ from kubesim.proxy.network_policy import (
     is_port_allowed,
     isolates,
 )
+from kubesim.scenario.check import World
 
 NAME_LABEL = "kubernetes.io/metadata.name"
 OTHER = "other"  # The name of a new namespace, and the value of a label that may have any value.

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from kubesim.lessons.scenario.library import files_in, find_file, split_step
-from kubesim.lessons.scenario.location import library_folder
+from kubesim.scenario.library import files_in, find_file, split_step
+from kubesim.scenario.location import library_folder
 
 FILE = "exercise.yaml"
 

@@ -15,17 +15,17 @@ from kubesim.history.where import CheckError, Where
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.auth import VERBS
 from kubesim.kubectl.command import resource_named, unknown
-from kubesim.lessons.boot_addons import ADDONS_SECONDS
 from kubesim.lessons.exercise.files import check_of
 from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
 from kubesim.lessons.exercise.schema import Access, ExerciseFile, ExerciseSpec, Unchanged, Value
-from kubesim.lessons.scenario import Loaded, Scenario, ScenarioError
-from kubesim.lessons.scenario.check import parse_check
-from kubesim.lessons.scenario.documents import read_document
-from kubesim.lessons.scenario.load import check_check, check_command, check_contents, check_paths, written_out
-from kubesim.lessons.scenario.model import validated
-from kubesim.lessons.scenario.paths import problem_with
-from kubesim.lessons.scenario.schema import Check, Spec, Step
+from kubesim.scenario import Loaded, Scenario, ScenarioError
+from kubesim.scenario.boot_addons import ADDONS_SECONDS
+from kubesim.scenario.check import parse_check
+from kubesim.scenario.documents import read_document
+from kubesim.scenario.load import check_check, check_command, check_contents, check_paths, written_out
+from kubesim.scenario.model import validated
+from kubesim.scenario.paths import problem_with
+from kubesim.scenario.schema import Check, Spec, Step
 
 PREPARE_SECONDS = 20  # For each command that prepares the cluster.
 KUBELET_SUBRESOURCES = ("checkpoint", "configz", "healthz", "log", "metrics", "pods", "stats")  # Only in RBAC.

@@ -29,8 +29,8 @@ from kubesim.lessons.exercise.load import Exercise
 from kubesim.lessons.exercise.permissions import current_grants, first_violation
 from kubesim.lessons.exercise.schema import Access, Command, File, Goal, Permissions, Request
 from kubesim.lessons.exercise.unchanged import ProtectedObjects
-from kubesim.lessons.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
 from kubesim.proxy.path_log import undrawn_requests
+from kubesim.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
 from kubesim.sim import Clock
 
 COMMAND_SECONDS = 10

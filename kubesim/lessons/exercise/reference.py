@@ -8,8 +8,8 @@ from __future__ import annotations
 import re
 
 from kubesim.lessons.exercise.schema import ExerciseFile
-from kubesim.lessons.scenario.reference import reachable, section
-from kubesim.lessons.scenario.schema import Scenario
+from kubesim.scenario.reference import reachable, section
+from kubesim.scenario.schema import Scenario
 
 BEGIN = """# Exercise files
 

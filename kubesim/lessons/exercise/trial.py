@@ -22,9 +22,9 @@ from kubesim.lessons.exercise.files import resolve_values
 from kubesim.lessons.exercise.load import PREPARE_SECONDS, Exercise, check_solution_files
 from kubesim.lessons.exercise.progress import Progress, Result
 from kubesim.lessons.exercise.schema import Mistake, Repair
-from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.nodes import cluster_of, nodes_of
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import ScenarioError
+from kubesim.scenario.nodes import cluster_of, nodes_of
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import because
 
 if TYPE_CHECKING:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from kubesim.api import json_codec
 from kubesim.cluster import SimCluster
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.live_stops import LiveStops
+from kubesim.scenario import Loaded
+from kubesim.scenario.live_stops import LiveStops
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.mqtt import Connection
 from kubesim.serve.bridge.publisher import Publisher

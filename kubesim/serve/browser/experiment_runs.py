@@ -12,12 +12,12 @@ from kubesim.api import json_codec
 from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario, run_scenario
-from kubesim.lessons.scenario.experiment.measurements import goal_text, result_of
-from kubesim.lessons.scenario.experiment.outcomes import experiment_of
-from kubesim.lessons.scenario.experiment.readings import Readings, Window
-from kubesim.lessons.scenario.load import RejectedError
-from kubesim.lessons.scenario.parameters import as_text
+from kubesim.scenario import Loaded, ScenarioError, load_scenario, run_scenario
+from kubesim.scenario.experiment.measurements import goal_text, result_of
+from kubesim.scenario.experiment.outcomes import experiment_of
+from kubesim.scenario.experiment.readings import Readings, Window
+from kubesim.scenario.load import RejectedError
+from kubesim.scenario.parameters import as_text
 from kubesim.sim import SimulationError, run
 from kubesim.web import data_of
 from kubesim.web.manifests import manifests_of

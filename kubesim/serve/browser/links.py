@@ -20,7 +20,7 @@ from kubesim.lessons.course.catalog import FILE as COURSE_FILE
 from kubesim.lessons.course.shared_files import shared_files
 from kubesim.lessons.course.versions import TEMPORARY_FILE
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.journal import OpeningError
 
 MAIN_FILES = ("exercise.yaml", "scenario.yaml")

@@ -22,7 +22,7 @@ from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
 from kubesim.history.recording import Change
 from kubesim.kubectl.shell.bash import describe_error
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.browser.journal import Journal, OpeningError, Segment, Snapshot, Start, StoredState
 from kubesim.serve.browser.links import files_id
 from kubesim.serve.browser.tab_cluster import TabCluster, file_for

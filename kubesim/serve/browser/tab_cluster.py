@@ -29,9 +29,9 @@ from kubesim.defaults import EARLIER_DEFAULTS, STORAGE_ADDONS, STORAGE_CLASS, ST
 from kubesim.etcd.balancer import current_state, load_state
 from kubesim.kubectl.shell.bash import describe_error
 from kubesim.lessons.course import LIBRARY
-from kubesim.lessons.scenario import Loaded, ScenarioError
-from kubesim.lessons.scenario.load import load_scenario
-from kubesim.lessons.scenario.nodes import node_names
+from kubesim.scenario import Loaded, ScenarioError
+from kubesim.scenario.load import load_scenario
+from kubesim.scenario.nodes import node_names
 from kubesim.serve.browser.generated_values import GeneratedValues
 from kubesim.serve.browser.journal import Input, OpeningError, Segment, Snapshot, Start
 from kubesim.serve.browser.links import published_consent, unpack

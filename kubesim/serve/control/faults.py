@@ -12,9 +12,9 @@ from pydantic import ValidationError
 
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.cluster import SimCluster
-from kubesim.lessons.scenario.faults import inject
-from kubesim.lessons.scenario.problems import words_of
-from kubesim.lessons.scenario.schema import Fault
+from kubesim.scenario.faults import inject
+from kubesim.scenario.problems import words_of
+from kubesim.scenario.schema import Fault
 from kubesim.sim import UnknownTargetError
 
 Body = Mapping[str, Any]

@@ -54,8 +54,8 @@ def change_registry(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, A
     """Applies one change, written as in a scenario: {"publish": "example.com/app:2"}."""
     from pydantic import ValidationError
 
-    from kubesim.lessons.scenario.problems import words_of
-    from kubesim.lessons.scenario.registries import RegistryAction, act
+    from kubesim.scenario.problems import words_of
+    from kubesim.scenario.registries import RegistryAction, act
 
     try:
         action = RegistryAction.model_validate(dict(body))

@@ -17,7 +17,7 @@ from kubesim.serve.control.nodes import new_node
 from kubesim.serve.profiles.profile import Settings
 
 if TYPE_CHECKING:  # Only some clusters run scenarios.
-    from kubesim.lessons.scenario import Loaded
+    from kubesim.scenario import Loaded
 
 Described = Mapping[str, NodeConfig]  # The nodes of a scenario's file, by name.
 
@@ -26,7 +26,7 @@ def described_nodes(loaded: Loaded | None) -> Described:
     """The nodes that a scenario's file describes, by name."""
     if loaded is None:
         return {}
-    from kubesim.lessons.scenario.nodes import nodes_of
+    from kubesim.scenario.nodes import nodes_of
 
     return {node.name: node for node in nodes_of(loaded.scenario, loaded.folder)}
 

@@ -45,12 +45,12 @@ from kubesim.history.scenario_writer import (
 from kubesim.history.stored_past import StoredHistory
 from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.kubelet import NodeConfig, default_nodes
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.defaults import settings_of
-from kubesim.lessons.scenario.earlier_steps import SAVED_TITLE
-from kubesim.lessons.scenario.schema import Fault
 from kubesim.runtime import Registries
 from kubesim.runtime.well_known_tags import absence_of, is_local_image
+from kubesim.scenario import Loaded
+from kubesim.scenario.defaults import settings_of
+from kubesim.scenario.earlier_steps import SAVED_TITLE
+from kubesim.scenario.schema import Fault
 from kubesim.serve.control.images import IMAGE_LOADED
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import Record

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import Loaded
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.serve.control.network import trace_packet_path
 from kubesim.serve.control.why_in_run import run_until
 from kubesim.sim import run

@@ -7,8 +7,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import Loaded
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.serve.control.why import Body, Fields, answer_as_data, inspected_histories, is_about_all
 from kubesim.sim import run

@@ -13,8 +13,8 @@ from urllib.parse import urlsplit
 import msgspec
 
 from kubesim.lessons.course import LIBRARY, Catalog, title_in
-from kubesim.lessons.scenario.nodes import node_names
-from kubesim.lessons.scenario.parameters import CASE
+from kubesim.scenario.nodes import node_names
+from kubesim.scenario.parameters import CASE
 from kubesim.serve.browser.experiment_runs import load_run
 from kubesim.serve.browser.tab_cluster import PLAIN
 from kubesim.serve.control.client import ask

@@ -13,7 +13,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.lessons.course import LIBRARY, Catalog
 from kubesim.lessons.course.consent import validate_step
-from kubesim.lessons.scenario import Loaded, ScenarioError
+from kubesim.scenario import Loaded, ScenarioError
 from kubesim.serve.browser.experiment_runs import load_run
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import published_consent

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kubesim.api.consent import Consent
 from kubesim.lessons.course import Catalog
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.site.artifacts import inspect_recording
 from kubesim.serve.browser.site.drills import drill_data, drill_file
 from kubesim.serve.browser.site.pages import film_page, lesson_files, record_lesson, run_lesson

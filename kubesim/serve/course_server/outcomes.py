@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable, Sequence
 from concurrent.futures import Future
 from threading import Condition, Thread
 
-from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.experiment.outcomes import Outcome
+from kubesim.scenario import ScenarioError
+from kubesim.scenario.experiment.outcomes import Outcome
 from kubesim.serve.browser.site.experiments import Combination, cached_outcomes, outcome_pool, result_in
 from kubesim.system.processes import usable_cpus
 from kubesim.system.worker_pool import WorkerPool

@@ -24,7 +24,7 @@ from urllib.parse import parse_qsl, urlencode
 
 import msgspec
 
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.browser.site.pages import index_page
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.course_server.files import PageFiles

@@ -17,8 +17,8 @@ from kubesim.api.stored import Object
 from kubesim.lessons.course import LIBRARY, Catalog, is_scenario, overview
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.files import write_given_files
-from kubesim.lessons.scenario import ScenarioError, load_scenario
-from kubesim.lessons.scenario.nodes import nodes_of
+from kubesim.scenario import ScenarioError, load_scenario
+from kubesim.scenario.nodes import nodes_of
 from kubesim.serve.checkpoint.reading import read_checkpoint
 from kubesim.serve.control.client import ask
 from kubesim.serve.courses.exercise_cluster import settings_of

@@ -26,8 +26,8 @@ from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.parts import Part
 from kubesim.lessons.exercise.progress import GoalHistory
 from kubesim.lessons.exercise.trial import play_start
-from kubesim.lessons.scenario import Loaded, ScenarioError
-from kubesim.lessons.scenario.check import parse_check
+from kubesim.scenario import Loaded, ScenarioError
+from kubesim.scenario.check import parse_check
 from kubesim.serve.checkpoint.state import Position, SavedExercise
 from kubesim.serve.courses.hints import give_hint, hints_given
 from kubesim.serve.courses.profile_flag import with_profile_flag

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress
 from kubesim.lessons.course.catalog import course_directory
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.courses.done import steps_done
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import (

@@ -12,7 +12,7 @@ from kubesim.lessons.course import Catalog
 from kubesim.lessons.course.catalog import course_directory
 from kubesim.lessons.course.consent import granted_consent
 from kubesim.lessons.course.versions import step_version
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile, Settings
 

@@ -19,7 +19,7 @@ from kubesim.lessons.exercise.files import quoted, read
 from kubesim.lessons.exercise.saved_text import NOT_TEXT
 from kubesim.lessons.exercise.script import ScriptEnvironment, ScriptResult
 from kubesim.lessons.exercise.task import ANSWER, Check, Task
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.courses.hints import forget_hints
 from kubesim.serve.courses.script_environment import check_scripts_can_run, make_place, speed_up_clock
 from kubesim.serve.errors import ServiceError

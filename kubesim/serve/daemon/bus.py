@@ -24,8 +24,8 @@ from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.moments import follow
-from kubesim.lessons.scenario import Loaded, ScenarioError, find_scenario, load_scenario
-from kubesim.lessons.scenario.library import library
+from kubesim.scenario import Loaded, ScenarioError, find_scenario, load_scenario
+from kubesim.scenario.library import library
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.posting import Poster
 from kubesim.serve.bridge.publisher import Publisher, from_thread

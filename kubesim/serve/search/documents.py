@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.lessons.glossary import read_glossary
-from kubesim.lessons.scenario.documents import read_document
-from kubesim.lessons.scenario.errors import ScenarioError
+from kubesim.scenario.documents import read_document
+from kubesim.scenario.errors import ScenarioError
 from kubesim.serve.manual import CONTENTS, DECISIONS, Page, table_of_contents
 
 GLOSSARY = "glossary"

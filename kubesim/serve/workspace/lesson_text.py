@@ -6,7 +6,7 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from kubesim.lessons.scenario.library import NUMBER, experiments
+from kubesim.scenario.library import NUMBER, experiments
 from kubesim.web.markdown import Node, render
 
 RUN_LINE = re.compile(r"^.*kubesim (run|scheduler) (.*\\\n)*.*\n?", re.MULTILINE)

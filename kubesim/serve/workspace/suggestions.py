@@ -9,8 +9,8 @@ from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, PODS, REPLICA_SETS, 
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
 from kubesim.etcd.balancer import Balancer
-from kubesim.lessons.scenario import Loaded
 from kubesim.phrases import format_duration
+from kubesim.scenario import Loaded
 
 INVITATION = """The {kind}'s steps and its traffic have ended, so only you change this cluster. {first}:
 
@@ -51,7 +51,7 @@ def experiment_invitation(loaded: Loaded) -> str:
 
 def experiment_settings(loaded: Loaded) -> str:
     """Markdown that lists the settings and the case of an experiment."""
-    from kubesim.lessons.scenario.experiment.settings import settings_in  # Most scenarios have none.
+    from kubesim.scenario.experiment.settings import settings_in  # Most scenarios have none.
 
     items = []
     for name, setting in settings_in(loaded.parameters).items():

@@ -27,8 +27,8 @@ from kubesim.cluster.earlier_rules import use_earlier_rules
 from kubesim.cluster.reader import UnknownKindError
 from kubesim.defaults import EARLIER_DEFAULTS
 from kubesim.kubectl import KubectlError
-from kubesim.lessons.boot_addons import boot_addons
 from kubesim.runtime import HOLLOW
+from kubesim.scenario.boot_addons import boot_addons
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs

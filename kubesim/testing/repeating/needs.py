@@ -20,9 +20,9 @@ from kubesim.interop.realcluster.safety import check_permissions
 from kubesim.interop.realcluster.session import Session
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubelet import NodeConfig
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.schema import Fault, Scenario
 from kubesim.phrases import pluralize
+from kubesim.scenario import Loaded
+from kubesim.scenario.schema import Fault, Scenario
 from kubesim.sim.latencies import Subject
 from kubesim.testing.counterexamples.scenario import (
     InexpressibleError,

@@ -16,7 +16,7 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.interop.realcluster.drivers import Driver, Operation, operations, undo_of
 from kubesim.interop.realcluster.drivers.driver import UNDOES
 from kubesim.interop.realcluster.renaming import QUESTIONS, WRITES, is_cluster_wide
-from kubesim.lessons.scenario.schema import Fault
+from kubesim.scenario.schema import Fault
 from kubesim.testing.clusters import QUIET_SECONDS
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.repeating.activity import Activity

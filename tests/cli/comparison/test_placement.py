@@ -11,7 +11,7 @@ import pytest
 from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.recordings import compared
 from kubesim.interop.comparison.simulating import compare_with_simulation
-from kubesim.lessons.scenario import load_scenario
+from kubesim.scenario import load_scenario
 from tests.cli.comparison.planting import result, returns
 
 RECORDED = Path(__file__).parents[2] / "golden" / "recorded-scenarios"

@@ -11,7 +11,7 @@ from kubesim.controllers.taint_eviction import TaintEvictionController
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.runs import Report
 from kubesim.interop.comparison.simulating import compare_with_simulation
-from kubesim.lessons.scenario import load_scenario
+from kubesim.scenario import load_scenario
 from tests.cli.comparison.planting import GRACE, flag, result, returns, value
 
 RECORDED = Path(__file__).parents[2] / "golden" / "recorded-scenarios"

@@ -10,9 +10,9 @@ import pytest
 
 from kubesim.cluster import SimCluster
 from kubesim.history.imported import SNAPSHOT_FILE
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.nodes import cluster_of
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import load_scenario
+from kubesim.scenario.nodes import cluster_of
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 from tests.explained import ask, rules_of
 

@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from kubesim.lessons.scenario import library, load_scenario
-from kubesim.lessons.scenario.parameters import as_text
+from kubesim.scenario import library, load_scenario
+from kubesim.scenario.parameters import as_text
 
 # A pattern for the output of each "Try" line with --set. tests/e2e/test_documentation.py runs the other lines.
 EFFECTS = {

@@ -28,7 +28,7 @@ from kubesim.lessons.course import (
     topics,
 )
 from kubesim.lessons.exercise.task import Step, Task
-from kubesim.lessons.scenario.library import experiments
+from kubesim.scenario.library import experiments
 from kubesim.serve.courses.hints import give_hint, hints_given
 from kubesim.serve.courses.profile_flag import default_profiles, with_profile_flag
 from kubesim.serve.courses.progress import load_progress, save_position
@@ -121,7 +121,7 @@ def test_an_experiment_is_done_only_when_a_run_meets_its_goals(
     call: Call, tiny: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     tiny.write_text(tiny.read_text().replace("name: tiny", "name: autoscaling"))
-    module = import_module("kubesim.lessons.scenario.library")
+    module = import_module("kubesim.scenario.library")
     files_in = module.files_in
     monkeypatch.setattr(
         module,

@@ -9,8 +9,8 @@ import pytest
 
 from kubesim.cli.in_tab import attempt
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.placeholders import unfilled_placeholders
+from kubesim.scenario import load_scenario
+from kubesim.scenario.placeholders import unfilled_placeholders
 from kubesim.serve.profiles.home import home_of_environment
 from tests.cli.conftest import Call, Files
 

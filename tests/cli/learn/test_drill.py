@@ -7,7 +7,7 @@ from pathlib import Path
 import click
 import pytest
 
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.scenario import ScenarioError, load_scenario
 from kubesim.serve.profiles.results import FILE, Result, results_in, save_result
 from tests.manual_drill import write_drill
 

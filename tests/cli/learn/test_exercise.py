@@ -17,7 +17,7 @@ from kubesim.lessons.course import files
 from kubesim.lessons.exercise import Result, exercises, find_exercise, load_exercise
 from kubesim.lessons.exercise.library import practices
 from kubesim.lessons.exercise.schema import Value
-from kubesim.lessons.scenario import find_scenario
+from kubesim.scenario import find_scenario
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.sim import SimulationError
 from tests.cli.conftest import Call

@@ -8,14 +8,14 @@ import pytest
 
 from kubesim.cli.learn.experiment_results import example_command, hint_for
 from kubesim.cli.learn.run_progress import StepProgress
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.measurements import Result
-from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
-from kubesim.lessons.scenario.experiment.settings import combinations
-from kubesim.lessons.scenario.library import experiments
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.measurements import Result
+from kubesim.scenario.experiment.outcomes import Outcome, run_experiment
+from kubesim.scenario.experiment.settings import combinations
+from kubesim.scenario.library import experiments
 from kubesim.serve.profiles.home import finished_steps, home_of_environment
 from kubesim.testing.sweep_results import read_results
-from tests.lessons.experiment.small import PEAK, STEPS, write_experiment
+from tests.scenario.experiment.small import PEAK, STEPS, write_experiment
 
 MANUAL = Path(__file__).parents[3] / "docs/experiments.md"
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import click
 import pytest
 
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.scenario import ScenarioError, load_scenario
 from tests.cli.learn.test_drill import press as press
 
 DRILL = """\

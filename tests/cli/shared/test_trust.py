@@ -14,7 +14,7 @@ import pytest
 from kubesim.cli import pre_commit
 from kubesim.cli.shared import trust
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.browser.journal import OpeningError, Start
 from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.browser.tab_cluster import file_for

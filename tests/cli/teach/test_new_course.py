@@ -13,8 +13,8 @@ from kubesim.cli.shared.trust import consent_for
 from kubesim.cli.teach.new_copies import COMMANDS
 from kubesim.lessons.course import LIBRARY, Catalog, is_scenario
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.placeholders import unfilled_placeholders
+from kubesim.scenario import load_scenario
+from kubesim.scenario.placeholders import unfilled_placeholders
 from tests.cli.conftest import Call, Files
 
 

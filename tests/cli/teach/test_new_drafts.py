@@ -12,10 +12,10 @@ from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cli.teach.new import new
 from kubesim.drafts.trial import check_lesson
 from kubesim.history.scenario_writer import SECRETS_NOTICE
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.outcomes import run_experiment
-from kubesim.lessons.scenario.live_stops import LiveStops
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.outcomes import run_experiment
+from kubesim.scenario.live_stops import LiveStops
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
 ROOT = Path(__file__).parents[3]

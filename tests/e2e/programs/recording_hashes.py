@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kubesim.lessons.course import files
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 
 

@@ -20,11 +20,11 @@ from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.comparison.simulating import has_transient_state, simulate
 from kubesim.interop.comparison.verdict import judge_lesson
 from kubesim.interop.realcluster.fitting import with_spec
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.runner import ScenarioRun
-from kubesim.lessons.scenario.schema import Counterexample
-from kubesim.lessons.scenario.staged_run import StagedRun
+from kubesim.scenario import load_scenario
+from kubesim.scenario.outline import Outline
+from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.schema import Counterexample
+from kubesim.scenario.staged_run import StagedRun
 from kubesim.sim import run
 from kubesim.testing.repeating.limits import with_pytest_options
 

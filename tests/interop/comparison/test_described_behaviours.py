@@ -10,8 +10,8 @@ from kubesim.history.compare.lesson_results import LessonResult, is_success, ver
 from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.recordings import SUFFIX, compared, run_directories, save_recording
 from kubesim.interop.comparison.simulating import compare_with_simulation, simulate
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.outline import Outline
+from kubesim.scenario import load_scenario
+from kubesim.scenario.outline import Outline
 
 SCENARIO = """
 apiVersion: kubesim.dev/v1alpha1

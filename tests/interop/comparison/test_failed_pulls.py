@@ -12,8 +12,8 @@ from kubesim.history.compare.runs import Report
 from kubesim.interop.comparison.errors import NoRegistryError
 from kubesim.interop.comparison.recordings import SUFFIX, run_directories, save_recording
 from kubesim.interop.comparison.simulating import compare_with_simulation, predict, simulate
-from kubesim.lessons.scenario import Loaded, load_scenario
-from kubesim.lessons.scenario.outline import Outline
+from kubesim.scenario import Loaded, load_scenario
+from kubesim.scenario.outline import Outline
 
 SCENARIO = """
 apiVersion: kubesim.dev/v1alpha1

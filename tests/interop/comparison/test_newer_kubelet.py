@@ -17,7 +17,7 @@ from kubesim.api.meta import field
 from kubesim.history.compare.pair import Rules
 from kubesim.interop.comparison.recordings import SUFFIX, run_directories, save_recording, shipped_recordings
 from kubesim.interop.comparison.simulating import compare_with_simulation
-from kubesim.lessons.scenario import library, load_scenario
+from kubesim.scenario import library, load_scenario
 
 POLL_SECONDS = 0.5  # The kubelet looks at its queue once a second.
 START_SECONDS = 0.5

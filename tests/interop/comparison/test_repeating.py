@@ -13,7 +13,7 @@ from kubesim.interop.comparison import lessons
 from kubesim.interop.comparison.recordings import shipped_recordings
 from kubesim.interop.comparison.request import RealRuns
 from kubesim.interop.realcluster.batch import Batch
-from kubesim.lessons.scenario import library, load_scenario
+from kubesim.scenario import library, load_scenario
 
 NAME = "sidecar"
 

@@ -10,7 +10,7 @@ from kubesim.history.compare.recorded_run import run_of
 from kubesim.history.compare.runs import compare_runs
 from kubesim.interop.comparison.simulating import with_times_of
 from kubesim.interop.comparison.verdict import judge_lesson
-from kubesim.lessons.scenario import load_scenario
+from kubesim.scenario import load_scenario
 
 READY = {"get": "deployment/web", "where": {"status.readyReplicas": 2}}
 REAL = {"seed": -1, "replay": {"cluster": "minikube"}}

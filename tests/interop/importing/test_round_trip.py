@@ -14,9 +14,9 @@ from kubesim.interop.importing import ImportingError, assemble, fetch, read_obje
 from kubesim.interop.importing.objects import KINDS, listed_resources
 from kubesim.interop.importing.snapshot import record_snapshot
 from kubesim.kubelet import KubeletConfiguration, NodeConfig
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.nodes import cluster_of
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import load_scenario
+from kubesim.scenario.nodes import cluster_of
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.why import RecordingHistory
 from kubesim.why.overview import overview
 

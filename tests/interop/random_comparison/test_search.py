@@ -33,12 +33,12 @@ from kubesim.interop.random_comparison.search import Search, Verdict
 from kubesim.interop.random_comparison.state import Fact, Measure, check_of, state_of
 from kubesim.interop.random_comparison.strategies import generate_case
 from kubesim.interop.random_comparison.trials import Plan, plan_case
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.check import parse_check
-from kubesim.lessons.scenario.nodes import cluster_of
-from kubesim.lessons.scenario.outline import Outline
-from kubesim.lessons.scenario.runner import ScenarioRun
-from kubesim.lessons.scenario.schema import Check
+from kubesim.scenario import load_scenario
+from kubesim.scenario.check import parse_check
+from kubesim.scenario.nodes import cluster_of
+from kubesim.scenario.outline import Outline
+from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.schema import Check
 from kubesim.sim import run
 
 NAMES = ("node-1", "node-2")

@@ -14,7 +14,7 @@ from kubesim.interop.realcluster.drivers import CommandFailedError, Operation, c
 from kubesim.interop.realcluster.drivers.driver import KUBELET, LINK, NODE, run_command
 from kubesim.interop.realcluster.drivers.programs import program_needed
 from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.lessons.scenario.schema import Fault
+from kubesim.scenario.schema import Fault
 from kubesim.sim import Simulation
 from kubesim.sim.real_time import run_in_wall_time
 

@@ -29,8 +29,8 @@ from kubesim.interop.realcluster.requirements import requirements_of
 from kubesim.interop.realcluster.session import describe_replay
 from kubesim.interop.realcluster.static_pods import StaticPod, mirror_names, why_impossible
 from kubesim.interop.realcluster.wanted_images import WantedImages
-from kubesim.lessons.scenario import Loaded, library, load_scenario, run_scenario
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import Loaded, library, load_scenario, run_scenario
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 
 CONTROL_PLANE = "node-role.kubernetes.io/control-plane"

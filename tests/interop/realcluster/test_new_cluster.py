@@ -11,7 +11,7 @@ from kubesim.client.kubeconfig import access_of, load
 from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.new_cluster import NewCluster, new_cluster_for
 from kubesim.interop.realcluster.safety import check_context
-from kubesim.lessons.scenario import library, load_scenario
+from kubesim.scenario import library, load_scenario
 
 DOCS = Path(__file__).parents[3] / "docs"
 GRACE = "controller-manager.node-monitor-grace-period"

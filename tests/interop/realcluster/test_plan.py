@@ -10,8 +10,8 @@ from kubesim.client.kubeconfig import Access
 from kubesim.interop.realcluster.drivers import choose
 from kubesim.interop.realcluster.plan import Plan, PlannedStep, check_command, make_plan, why_not_replayable
 from kubesim.kubectl import parse_command
-from kubesim.lessons.scenario import library, load_scenario
-from kubesim.lessons.scenario.nodes import node_names
+from kubesim.scenario import library, load_scenario
+from kubesim.scenario.nodes import node_names
 
 REPLAYABLE = [name for name, path in library().items() if load_scenario(path).scenario.spec.replayable]
 

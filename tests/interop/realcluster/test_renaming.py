@@ -13,7 +13,7 @@ from kubesim.api.wire import Options, Request, Response
 from kubesim.client.client import Client
 from kubesim.interop.realcluster.fitting import node_map
 from kubesim.interop.realcluster.renaming import RenamedTransport, Renaming, Substitutions
-from kubesim.lessons.scenario.replay import StandIn
+from kubesim.scenario.replay import StandIn
 
 NODES_OF = {"node-1": "minikube", "node-2": "minikube-m02"}
 OURS = "kubesim-x-abc12"

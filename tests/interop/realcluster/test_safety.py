@@ -32,7 +32,7 @@ from kubesim.interop.realcluster.safety import (
     kind_of,
     run_namespace,
 )
-from kubesim.lessons.scenario import ScenarioError, library, load_scenario
+from kubesim.scenario import ScenarioError, library, load_scenario
 
 NEAR = "https://127.0.0.1:6443"
 

@@ -14,7 +14,7 @@ from kubesim.history.recording import Change
 from kubesim.history.scenario_writer import ScenarioWriter, UserAction, image_changes, node_commands, only_replicas
 from kubesim.history.where import Where
 from kubesim.interop.realcluster.scenario_draft import draft, is_root
-from kubesim.lessons.scenario import load_scenario
+from kubesim.scenario import load_scenario
 from tests.rows import assert_for_each
 
 OWNER = {"kind": "ReplicaSet", "name": "web-1", "uid": "u", "apiVersion": "apps/v1", "controller": True}

@@ -37,7 +37,7 @@ from kubesim.interop.realcluster.plan import Plan
 from kubesim.interop.realcluster.safety import OWNER_ANNOTATION, RUN_LABEL, UNDO_ANNOTATION
 from kubesim.interop.realcluster.scenario_draft import draft
 from kubesim.interop.realcluster.session import Options, Session
-from kubesim.lessons.scenario import Loaded, load_scenario
+from kubesim.scenario import Loaded, load_scenario
 from kubesim.sim import Simulation, run
 
 SPEED = 20.0

@@ -10,7 +10,7 @@ import pytest
 
 from kubesim.lessons.exercise import Task, find_exercise, read_task
 from kubesim.lessons.exercise.formats import index_json
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 
 FOREIGN = Path(__file__).parent / "foreign"
 

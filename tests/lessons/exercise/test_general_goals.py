@@ -10,7 +10,7 @@ from kubesim.lessons.exercise import Progress, Result, load_exercise
 from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.trial import Attempt, attempt_at
 from kubesim.lessons.exercise.unchanged import first_difference
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 
 TEXT = """\
 apiVersion: kubesim.dev/v1alpha1

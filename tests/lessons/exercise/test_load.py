@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.lessons.exercise.load import load_exercise
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from tests.rows import assert_for_each
 
 EXERCISE = """\

@@ -10,7 +10,7 @@ import pytest
 from kubesim.lessons.course import file_of, files
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.parts import parse_parts, printed_text
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 
 TEXT = """## Create a Pod
 

@@ -15,8 +15,8 @@ from kubesim.lessons.exercise import Exercise, Progress, load_exercise
 from kubesim.lessons.exercise.files import contains_text, judge, read, write_given_files
 from kubesim.lessons.exercise.schema import File
 from kubesim.lessons.exercise.trial import play_start, trial
-from kubesim.lessons.scenario import ScenarioError
-from kubesim.lessons.scenario.nodes import cluster_of
+from kubesim.scenario import ScenarioError
+from kubesim.scenario.nodes import cluster_of
 
 TEXT = """\
 apiVersion: kubesim.dev/v1alpha1

@@ -5,9 +5,9 @@ import json
 import pytest
 
 from kubesim.api.dependency_records import REFERENCED_OBJECTS
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.dependencies import DependenciesFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 

@@ -7,13 +7,13 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from kubesim.lessons.scenario import find_scenario, load_scenario
-from kubesim.lessons.scenario.library import library
-from kubesim.lessons.scenario.live_stops import LiveStops
 from kubesim.presentation.figures.catalog import FIGURES
 from kubesim.presentation.figures.drawn_parts import drawn_parts
 from kubesim.presentation.figures.whole_cluster.calls import COMPONENTS
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario, load_scenario
+from kubesim.scenario.library import library
+from kubesim.scenario.live_stops import LiveStops
 from tests.e2e.conftest import require
 from tests.presentation.stops.lessons import final_state, lesson_rows, lesson_stops, rows_of
 

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import pytest
 
 from kubesim.api.node_records import NODE_RECORDS
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.kubelet.container_history import ContainerHistory
 from kubesim.presentation.figures.kubelet.job_lanes import _scheduled_times
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
 

@@ -1,9 +1,9 @@
 """The figure of list and watch, and the stops of the lesson informer-cache."""
 
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.client_cache import ClientCache
 from kubesim.presentation.figures.list_and_watch import PODS_MAX, ListAndWatchFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario
 from tests.presentation.figures.scripted import READY, Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 

@@ -2,10 +2,10 @@ import shutil
 
 import pytest
 
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.node_failure import NodeFailureFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario
 from kubesim.sim.outages import OutageChange
 from tests.presentation.figures.scripted import READY, Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of

@@ -7,12 +7,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.raft import MESSAGE, RaftFigure
 from kubesim.presentation.picture.etcd import MEMBERS
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario
 from kubesim.sim import Record
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 

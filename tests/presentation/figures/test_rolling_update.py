@@ -5,11 +5,11 @@ import shutil
 import pytest
 
 from kubesim.history.moment_order import MomentOrder
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.rolling_update import RollingUpdateFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario
 from tests.presentation.figures.scripted import Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 

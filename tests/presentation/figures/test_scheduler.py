@@ -7,11 +7,11 @@ import pytest
 import yaml
 
 from kubesim.history.recording import ATTEMPT
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.scheduler import SchedulerFigure
 from kubesim.presentation.figures.scheduling_rules import REQUIRED, format_range, required_labels
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario
 from tests.presentation.figures.scripted import Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 

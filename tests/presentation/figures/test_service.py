@@ -6,11 +6,11 @@ from itertools import pairwise
 
 import pytest
 
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.service import ServiceFigure
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.proxy.reporter import CLIENT_PACKETS_MAX
+from kubesim.scenario import find_scenario
 from kubesim.sim.outages import OutageChange
 from tests.presentation.figures.scripted import Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of

@@ -6,7 +6,6 @@ from itertools import pairwise
 import pytest
 
 from kubesim.addons.catalogue import SYSTEM_NAMESPACES
-from kubesim.lessons.scenario import library
 from kubesim.presentation.figures import object_facts
 from kubesim.presentation.figures.control_plane import ControlPlane, Link, Server
 from kubesim.presentation.figures.figure import Focus
@@ -14,6 +13,7 @@ from kubesim.presentation.figures.targets import find_target
 from kubesim.presentation.figures.timers import timer_of
 from kubesim.presentation.picture.entries import ADD_ON_NAMESPACES
 from kubesim.presentation.picture.pods import NAMED_COLOURS
+from kubesim.scenario import library
 from kubesim.sim.outages import OutageChange
 from tests.presentation.figures.scripted import Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops

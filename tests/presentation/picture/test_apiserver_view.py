@@ -1,7 +1,7 @@
 """The API server's part of the view model."""
 
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.picture.view_model import ViewModel
+from kubesim.scenario import find_scenario
 from kubesim.sim.outages import OutageChange
 from kubesim.web.run_data import data_of
 from tests.presentation.picture.views import steps_of

@@ -7,8 +7,8 @@ from io import BytesIO
 import pytest
 
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import find_scenario, load_scenario, run_scenario
 from kubesim.presentation.picture.field_changes import field_changes
+from kubesim.scenario import find_scenario, load_scenario, run_scenario
 from kubesim.serve.dashboard.feed import Feed
 from kubesim.sim import run
 from kubesim.web.run_data import data_of

@@ -8,8 +8,8 @@ from tempfile import TemporaryDirectory
 
 from kubesim.history.recording import decode_lines
 from kubesim.lessons.course import read_course
-from kubesim.lessons.scenario import find_scenario, library, load_scenario, run_scenario
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario, library, load_scenario, run_scenario
 from kubesim.sim import run
 from tests.shared_recordings import shared_recording
 

@@ -10,8 +10,8 @@ import pytest
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.recording import read_recording
 from kubesim.history.recording.moments import recorded
-from kubesim.lessons.scenario import find_scenario
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import find_scenario
 from tests.presentation.stops.lessons import rows_of
 from tests.presentation.stops.rows import decision, end, line, said, step, streamed, write
 

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario import find_scenario, load_scenario
-from kubesim.lessons.scenario.library import library
 from kubesim.presentation.figures.catalog import FIGURES
+from kubesim.scenario import find_scenario, load_scenario
+from kubesim.scenario.library import library
 from tests.presentation.stops.lessons import COURSE, lesson_stops
 from tests.tiers import full_cases
 

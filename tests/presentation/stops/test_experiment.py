@@ -8,14 +8,14 @@ import pytest
 
 from kubesim.history.moment_order import Moment
 from kubesim.history.narration.events import Line
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.outcomes import experiment_of
-from kubesim.lessons.scenario.experiment.outline import outline_of
-from kubesim.lessons.scenario.traffic import OVERLOADED
 from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops
 from kubesim.presentation.stops.experiment_text import plain_spec
 from kubesim.presentation.stops.news import News, Rank
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.outcomes import experiment_of
+from kubesim.scenario.experiment.outline import outline_of
+from kubesim.scenario.traffic import OVERLOADED
 from tests.presentation.stops.rows import decision, end, step, write
 
 

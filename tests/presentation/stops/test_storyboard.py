@@ -2,9 +2,9 @@
 
 import pytest
 
-from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
 from kubesim.presentation.stops.listing import list_moments
 from kubesim.presentation.stops.storyboard import Storyboard, stops_of
+from kubesim.scenario import ScenarioError, find_scenario, load_scenario
 from tests.presentation.stops.lessons import rows_of
 from tests.presentation.stops.rows import end, line, record, said, step, stop, streamed, write
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from kubesim.lessons.scenario import ScenarioError, find_scenario, load_scenario
-from kubesim.lessons.scenario.rounds import run_round
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import ScenarioError, find_scenario, load_scenario
+from kubesim.scenario.rounds import run_round
 from kubesim.web import data_of
 from tests.manual_drill import write_drill
 from tests.presentation.stops.lessons import rows_of

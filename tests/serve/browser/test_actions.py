@@ -15,8 +15,8 @@ import pytest
 from kubesim.cluster import SimCluster
 from kubesim.grading.journal_replay import replay
 from kubesim.history.narration.words import SEPARATE_CONTROL_PLANE
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.runner import ScenarioRun
+from kubesim.scenario import load_scenario
+from kubesim.scenario.runner import ScenarioRun
 from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.serve.control.action_runner import PAUSED
 from kubesim.serve.control.actions import actions_on, requests_of

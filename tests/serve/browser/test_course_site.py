@@ -12,7 +12,7 @@ from click.testing import CliRunner
 from kubesim.cli.main import kubesim
 from kubesim.cli.teach.site import choose_directories, print_phase
 from kubesim.lessons.course import LIBRARY, Catalog
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.links import files_of
 from kubesim.serve.browser.site.experiments import combinations_of, compute_outcome
 from kubesim.serve.browser.site.files import SiteHandler, check_destination, step_files

@@ -13,8 +13,8 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.cli.main import kubesim
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment.outcomes import Outcome
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment.outcomes import Outcome
 from kubesim.serve.browser.site.experiments import (
     all_outcomes,
     cached_outcomes,

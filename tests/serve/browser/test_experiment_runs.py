@@ -8,7 +8,7 @@ from collections.abc import Callable
 import pytest
 
 from kubesim.grading.journal_replay import decode_journal, replay
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.browser.experiment_runs import record_run
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import pack_directory

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.lessons.course import file_of
-from kubesim.lessons.scenario.library import library
+from kubesim.scenario.library import library
 from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.courses.exercise import unwrap_paragraphs
 from kubesim.serve.workspace.lesson_text import lesson_text

@@ -10,8 +10,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from kubesim.lessons.scenario import load_scenario
-from kubesim.lessons.scenario.experiment import outcomes
+from kubesim.scenario import load_scenario
+from kubesim.scenario.experiment import outcomes
 from kubesim.serve.browser.experiment_runs import record_run
 from kubesim.serve.browser.site import published_runs
 from kubesim.serve.browser.site.experiments import Combination, combinations_of, compute_outcome

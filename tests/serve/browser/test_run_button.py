@@ -14,7 +14,7 @@ import pytest
 from kubesim.kubectl.shell import Console
 from kubesim.lessons.course import courses, file_of, read_course
 from kubesim.lessons.exercise import load_exercise
-from kubesim.lessons.scenario.library import library
+from kubesim.scenario.library import library
 from kubesim.serve.courses.course import settings_for
 from kubesim.serve.profiles.profile import Settings
 from kubesim.serve.workspace.instructions import SANDBOX

@@ -17,8 +17,8 @@ from click.testing import CliRunner
 
 from kubesim.cli.in_tab import HERE
 from kubesim.cli.main import ALIASES, COMMANDS, kubesim
-from kubesim.lessons.scenario import find_scenario
-from kubesim.lessons.scenario.location import PACKAGE
+from kubesim.scenario import find_scenario
+from kubesim.scenario.location import PACKAGE
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import unpack
 from kubesim.serve.browser.site.bundle import is_shipped

@@ -17,7 +17,7 @@ from click.testing import CliRunner
 from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
 from kubesim.lessons.course import file_of
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.serve.browser.journal import OpeningError, Segment, StoredState
 from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.browser.tab import RESTARTED

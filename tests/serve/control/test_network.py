@@ -12,7 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.scenario import ScenarioError, load_scenario
 from kubesim.serve.control.trace_in_run import trace_in_run
 from kubesim.serve.daemon.control_api import PREFIX, Control
 

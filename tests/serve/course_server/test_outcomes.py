@@ -8,7 +8,7 @@ from threading import Event
 
 import pytest
 
-from kubesim.lessons.scenario import ScenarioError, load_scenario
+from kubesim.scenario import ScenarioError, load_scenario
 from kubesim.serve.browser.site.experiments import Combination, combinations_of
 from kubesim.serve.course_server.outcomes import Backlog, OutcomeWorkers, neighbours_of
 from tests.e2e.visitor import patiently

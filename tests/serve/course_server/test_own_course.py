@@ -21,7 +21,7 @@ from kubesim.api.errors import BadRequestError
 from kubesim.cli.shared import trust
 from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.lessons.course import LIBRARY, Catalog
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.browser.site.experiments import version_of
 from kubesim.serve.course_server import experiment_recordings
 from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError

@@ -13,7 +13,7 @@ import pytest
 
 from kubesim.lessons.course import Catalog
 from kubesim.lessons.course.consent import EVERYTHING
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 from kubesim.serve.course_server import files, lesson_recordings
 from kubesim.serve.course_server.manual import LocalManual
 from kubesim.serve.disk_cache import cache_home

@@ -15,7 +15,7 @@ import pytest
 from kubesim.api.resources import LEASES, NODES
 from kubesim.cluster import SimCluster
 from kubesim.etcd.storage import Storage
-from kubesim.lessons.scenario import find_scenario
+from kubesim.scenario import find_scenario
 from kubesim.serve.checkpoint.restart import Restart
 from kubesim.serve.checkpoint.state import Checkpoint
 from kubesim.serve.daemon import serve

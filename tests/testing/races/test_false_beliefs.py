@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from tests.tiers import full_cases
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from tests.e2e.conftest import Served
 

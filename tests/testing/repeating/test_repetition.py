@@ -9,7 +9,7 @@ import pytest
 from kubesim.interop.realcluster.drivers import Driver
 from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
 from kubesim.interop.realcluster.session import Options
-from kubesim.lessons.scenario import load_scenario, run_scenario
+from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from kubesim.testing.repeating import repetition
 from kubesim.testing.repeating.examples import Example, Recorded

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.interop.realcluster.drivers.programs import host_environment, real_minikube_needed
-from kubesim.lessons.scenario.schema import Fault
+from kubesim.scenario.schema import Fault
 from kubesim.system.processes import detached, find_program, split_command
 
 OUTPUT_SHOWN = 300

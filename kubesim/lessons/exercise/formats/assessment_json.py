@@ -18,8 +18,8 @@ from pathlib import Path
 from kubesim.api.consent import is_inside
 from kubesim.lessons.exercise.formats.fields import Fields, json_file, name_of, plain_name
 from kubesim.lessons.exercise.task import Check, Step, Task
-from kubesim.lessons.scenario import ScenarioError
 from kubesim.phrases import pluralize
+from kubesim.scenario import ScenarioError
 
 FILE = "assessment.json"
 ANSWER_HEADING = re.compile(r"^(#+ *Question +(\w+)[^\n]*\n)", re.MULTILINE | re.IGNORECASE)

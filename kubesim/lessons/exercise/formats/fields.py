@@ -10,7 +10,7 @@ from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.api.files import read_file
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 
 OTHER_THAN_NAMES = re.compile(r"[^a-z0-9]+")
 

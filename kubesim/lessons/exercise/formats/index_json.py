@@ -21,7 +21,7 @@ from pathlib import Path
 from kubesim.api.consent import is_inside
 from kubesim.lessons.exercise.formats.fields import Fields, json_file, name_of
 from kubesim.lessons.exercise.task import Check, Step, Task
-from kubesim.lessons.scenario import ScenarioError
+from kubesim.scenario import ScenarioError
 
 FILE = "index.json"
 SCRIPTS = ("background", "courseData", "foreground", "code")

@@ -15,10 +15,10 @@ import msgspec
 
 from kubesim.cluster import NotReachedError
 from kubesim.history.recording import decode_lines
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.live_stops import describe_omission
 from kubesim.presentation.stops.selection import Omission
 from kubesim.presentation.stops.storyboard import storyboard_of
+from kubesim.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario.live_stops import describe_omission
 from kubesim.serve.browser.site.bundle import LOADER, bundle
 from kubesim.serve.browser.site.drills import drill_data, drill_file
 from kubesim.serve.browser.site.pages import STOP_FIELDS, pack_for_link, run_lesson

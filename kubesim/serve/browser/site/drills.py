@@ -8,11 +8,11 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.lessons.course.headers import level_titles, title_in
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.goal import goal_of
-from kubesim.lessons.scenario.levels import Level
-from kubesim.lessons.scenario.library import drills
-from kubesim.lessons.scenario.rounds import Round, run_all_rounds, run_round
+from kubesim.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario.goal import goal_of
+from kubesim.scenario.levels import Level
+from kubesim.scenario.library import drills
+from kubesim.scenario.rounds import Round, run_all_rounds, run_round
 from kubesim.web.markdown import render, render_inline
 
 HOME_DRILL = "scheduler"

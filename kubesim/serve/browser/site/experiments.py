@@ -14,11 +14,11 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
 from kubesim.lessons.course.shared_files import shared_files
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.lessons.scenario.experiment.description import describe_experiment
-from kubesim.lessons.scenario.experiment.outcomes import Outcome, run_experiment
-from kubesim.lessons.scenario.experiment.readings import Readings
-from kubesim.lessons.scenario.experiment.settings import combinations, initial_settings, is_offered
+from kubesim.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario.experiment.description import describe_experiment
+from kubesim.scenario.experiment.outcomes import Outcome, run_experiment
+from kubesim.scenario.experiment.readings import Readings
+from kubesim.scenario.experiment.settings import combinations, initial_settings, is_offered
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import published_consent
 from kubesim.serve.disk_cache import CacheEntry, installation

@@ -7,7 +7,7 @@ import re
 from importlib import metadata
 from pathlib import Path
 
-from kubesim.lessons.scenario.location import PACKAGE
+from kubesim.scenario.location import PACKAGE
 from kubesim.serve.pinned_packages import NPM, PYODIDE, PYTHON, WHEELS, Files
 
 LICENSES = Path(__file__).parent / "licenses"  # Pyodide's npm package has no license files.

@@ -10,11 +10,11 @@ import gzip
 from collections.abc import Collection
 from typing import NamedTuple
 
-from kubesim.lessons.scenario import Loaded
-from kubesim.lessons.scenario.experiment.outcomes import Outcome, experiment_of, load_case
-from kubesim.lessons.scenario.experiment.settings import initial_settings
-from kubesim.lessons.scenario.load import RejectedError
-from kubesim.lessons.scenario.parameters import CASE
+from kubesim.scenario import Loaded
+from kubesim.scenario.experiment.outcomes import Outcome, experiment_of, load_case
+from kubesim.scenario.experiment.settings import initial_settings
+from kubesim.scenario.load import RejectedError
+from kubesim.scenario.parameters import CASE
 from kubesim.serve.browser.experiment_runs import record_case
 from kubesim.serve.browser.site.experiments import (
     Combination,

@@ -18,7 +18,7 @@ from kubesim.lessons.course import Catalog
 from kubesim.lessons.course.consent import validate_step
 from kubesim.lessons.exercise import Exercise
 from kubesim.lessons.exercise.trial import attempt_at
-from kubesim.lessons.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.browser.links import binary_files, pack_step, published_consent, refuse, unpack
 from kubesim.serve.pinned_packages import SiteError

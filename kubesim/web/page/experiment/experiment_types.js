@@ -1,5 +1,5 @@
 // @ts-check
-// The data of an experiment's page, as kubesim/lessons/scenario/experiment computes it.
+// The data of an experiment's page, as kubesim/scenario/experiment computes it.
 
 /** @import { Prose } from "../shared/prose.js" */
 

@@ -1,0 +1,36 @@
+"""Scenarios: reads a scenario file, runs it on a simulated cluster, narrates the run and checks the expectations."""
+
+from typing import TYPE_CHECKING
+
+from kubesim.by_need import by_need
+from kubesim.scenario.errors import ScenarioError
+from kubesim.scenario.library import find_scenario, library
+
+if TYPE_CHECKING:
+    from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
+    from kubesim.scenario.load import Loaded, load_scenario
+    from kubesim.scenario.runner import run_scenario
+    from kubesim.scenario.schema import Scenario
+    from kubesim.scenario.staged_run import RunResult
+else:
+    __getattr__ = by_need(__name__, {
+        "expectations": "TrackedExpectation TrafficExpectation Verdict",
+        "load": "Loaded load_scenario",
+        "runner": "run_scenario",
+        "schema": "Scenario",
+        "staged_run": "RunResult",
+    })  # fmt: skip
+
+__all__ = [
+    "TrafficExpectation",
+    "TrackedExpectation",
+    "Loaded",
+    "RunResult",
+    "Scenario",
+    "ScenarioError",
+    "Verdict",
+    "find_scenario",
+    "library",
+    "load_scenario",
+    "run_scenario",
+]
