@@ -10,7 +10,7 @@ from kubesim.availability.environment import Environment
 from kubesim.availability.nodes import ClusterShape
 from kubesim.cli.cluster.start import with_new_defaults
 from kubesim.cluster import ADMIN, SimCluster
-from kubesim.interop.realcluster.components import Node
+from kubesim.compare.real_cluster.components import Node
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubelet import NodeConfig
 from kubesim.lessons.exercise import load_exercise

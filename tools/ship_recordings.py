@@ -13,8 +13,8 @@ from pathlib import Path
 
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
+from kubesim.compare.scenarios.recordings import SUFFIX, recording_name
 from kubesim.history.compare.recorded_run import LESSON, REPLAY, checked_lines
-from kubesim.interop.comparison.recordings import SUFFIX, recording_name
 
 DIRECTORY = Path(__file__).parents[1] / "kubesim_fidelity" / "lessons"
 MACHINE_FIELDS = ("machineID", "systemUUID", "bootID", "kernelVersion")

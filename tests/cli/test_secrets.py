@@ -19,13 +19,13 @@ from kubesim.api import yaml_writer
 from kubesim.api.resources import SECRETS
 from kubesim.client.kubeconfig import Access
 from kubesim.cluster import SimCluster
+from kubesim.compare.real_cluster.drivers import choose
+from kubesim.compare.real_cluster.fitting import without_skipped_commands
+from kubesim.compare.real_cluster.plan import make_plan
+from kubesim.compare.real_cluster.session import describe_replay
 from kubesim.history.recording import RecordingWriter, read_recording
 from kubesim.history.recording.moments import follow
 from kubesim.history.scenario_writer import SECRETS_NOTICE, scenario_named, write_files
-from kubesim.interop.realcluster.drivers import choose
-from kubesim.interop.realcluster.fitting import without_skipped_commands
-from kubesim.interop.realcluster.plan import make_plan
-from kubesim.interop.realcluster.session import describe_replay
 from kubesim.scenario import load_scenario
 from kubesim.scenario.outline import Outline
 from kubesim.serve.bridge.publisher import Outbox, Publisher

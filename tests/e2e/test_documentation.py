@@ -49,7 +49,7 @@ PLACEHOLDER = re.compile(r"[A-Z][A-Z_]*(=[A-Z])?|.*[…·].*|.*\b(HOST|NAME|FILE
 ELSEWHERE = ("--context", "--speed", "--mqtt", "kubesim site", "kubesim share", "kubesim course open")
 WITHOUT_A_SERVED_CLUSTER = ("run", "scenarios", "version", "completion")
 QUESTIONS = ("trace-packet", "what-if", "exercise", "auth")
-NEEDS_A_REAL_CLUSTER = ("kubesim.interop.realcluster.session",)
+NEEDS_A_REAL_CLUSTER = ("kubesim.compare.real_cluster.session",)
 OF_THE_READER = ("WebsiteController", "my-tool")  # A snippet that uses them is only read, and its imports are tried.
 # By tests/cli/teach/test_new.py, test_new_drafts.py, test_go_operators.py, test_teacher.py and test_tutorial_pages.py.
 FOLLOWED_IN_ORDER = (

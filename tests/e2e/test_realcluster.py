@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 from kubesim.history.recording import ordered_outcome, read_recording
+from tests.compare.real_cluster.conftest import install_stand_ins
 from tests.e2e.conftest import Served
-from tests.interop.realcluster.conftest import install_stand_ins
 
 pytestmark = pytest.mark.e2e
 

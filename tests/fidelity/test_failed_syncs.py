@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
+from kubesim.compare.scenarios.recordings import compared
+from kubesim.compare.scenarios.simulating import simulate_beside
 from kubesim.history.compare.pair import Rules
-from kubesim.interop.comparison.recordings import compared
-from kubesim.interop.comparison.simulating import simulate_beside
 from kubesim.scenario import load_scenario
 
 SCALING = Path(__file__).parents[1] / "golden" / "real-runs" / "scaling-into-a-quota"

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kubesim.api.resources import PODS
-from kubesim.interop.realcluster.drivers.driver import operations
+from kubesim.compare.real_cluster.drivers.driver import operations
 from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.load import load_scenario
 from kubesim.scenario.runner import ScenarioRun

@@ -13,10 +13,10 @@ from hypothesis.stateful import invariant, rule
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Stored
 from kubesim.cli.comparison.counterexample import advice_for
+from kubesim.compare.scenarios.observing import observe_counterexample
+from kubesim.compare.scenarios.request import RealRuns
+from kubesim.compare.scenarios.simulating import simulate
 from kubesim.history.recording import decode_lines, read_recording
-from kubesim.interop.comparison.observing import observe_counterexample
-from kubesim.interop.comparison.request import RealRuns
-from kubesim.interop.comparison.simulating import simulate
 from kubesim.kubectl import KubectlError
 from kubesim.kubelet import NodeConfig
 from kubesim.presentation.stops.counterexample.limits import LIMITS

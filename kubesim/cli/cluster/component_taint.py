@@ -11,8 +11,8 @@ from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.resources import NODES
 from kubesim.client.client import Client
 from kubesim.client.kubeconfig import Access
-from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.interop.realcluster.safety import check_context
+from kubesim.compare.real_cluster.errors import RealClusterError
+from kubesim.compare.real_cluster.safety import check_context
 
 TAINT = {"key": "kubesim.dev/simulated", "value": "true", "effect": "NoSchedule"}
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 
-from kubesim.interop.comparison.request import RealRuns
+from kubesim.compare.scenarios.request import RealRuns
 from kubesim.scenario.counterexample import pytest_command
 from kubesim.scenario.schema import Counterexample
 

@@ -19,16 +19,16 @@ from kubesim.cli.inspect.report import write_page
 from kubesim.cli.main import FAILED, NO_VERDICT
 from kubesim.cli.shared.output_files import check_can_write
 from kubesim.cli.shared.service_options import print_json
+from kubesim.compare.scenarios.errors import ComparisonError
+from kubesim.compare.scenarios.lessons import LessonComparison, comparable_lessons, lesson_results
+from kubesim.compare.scenarios.recordings import output_directory
+from kubesim.compare.scenarios.request import RealRuns
+from kubesim.compare.scenarios.selftest import run_selftest
+from kubesim.compare.scenarios.simulating import has_transient_state
 from kubesim.history.compare.expectation_rows import NOT_COMPARABLE
 from kubesim.history.compare.lesson_results import MARKS, LessonResult, is_success, verdict_of
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.runs import Report, not_compared
-from kubesim.interop.comparison.errors import ComparisonError
-from kubesim.interop.comparison.lessons import LessonComparison, comparable_lessons, lesson_results
-from kubesim.interop.comparison.recordings import output_directory
-from kubesim.interop.comparison.request import RealRuns
-from kubesim.interop.comparison.selftest import run_selftest
-from kubesim.interop.comparison.simulating import has_transient_state
 
 API_VERSION = "kubesim.dev/lessons-comparison/v1"
 

@@ -12,12 +12,12 @@ import click
 from kubesim.cli.comparison.real_options import print_message
 from kubesim.cli.main import FAILED
 from kubesim.cli.shared.service_options import print_json
+from kubesim.compare.random_scenarios.search import Verdict
+from kubesim.compare.random_scenarios.seeds import compare_seeds
+from kubesim.compare.scenarios.request import RealRuns
 from kubesim.extras import install_advice
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import AGAINST_KUBESIM
-from kubesim.interop.comparison.request import RealRuns
-from kubesim.interop.random_comparison.search import Verdict
-from kubesim.interop.random_comparison.seeds import compare_seeds
 from kubesim.sim.clock import wall_now
 from kubesim.system.processes import quote_path
 

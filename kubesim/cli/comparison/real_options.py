@@ -16,8 +16,8 @@ from kubesim.cli.visible import visible
 from kubesim.system.interrupts import ignoring_closed_output
 
 if TYPE_CHECKING:
-    from kubesim.interop.realcluster.plan import Plan
-    from kubesim.interop.realcluster.session import Session
+    from kubesim.compare.real_cluster.plan import Plan
+    from kubesim.compare.real_cluster.session import Session
     from kubesim.scenario import Loaded
     from kubesim.sim import Simulation
 
@@ -33,7 +33,7 @@ def real_options(command: Command) -> Command:
         *args: Any, driver: str, allowed: tuple[str, ...], allow_disruption: bool, skip_impossible: bool,
         any_version: bool, slack: float, **rest: Any,
     ) -> Any:  # fmt: skip
-        from kubesim.interop.realcluster.session import Options
+        from kubesim.compare.real_cluster.session import Options
 
         options = Options(
             driver=driver, allowed_contexts=allowed, allow_disruption=allow_disruption,
@@ -58,7 +58,7 @@ def real_options(command: Command) -> Command:
 
 def until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, int]]) -> int:
     """Runs in real time, and returns the exit code of `main`, or that for Ctrl-C."""
-    from kubesim.interop.realcluster.interruption import InterruptedRunError, run_until_interrupted
+    from kubesim.compare.real_cluster.interruption import InterruptedRunError, run_until_interrupted
 
     try:
         with reporting_failed_cleanups():
@@ -70,7 +70,7 @@ def until_interrupted(main: Callable[[Simulation], Coroutine[Any, Any, int]]) ->
 @contextmanager
 def reporting_failed_cleanups() -> Iterator[None]:
     """Ends a command with the commands that finish its cleanup, and with an error, if that has failed."""
-    from kubesim.interop.realcluster.cleaner import collecting_failed_cleanups
+    from kubesim.compare.real_cluster.cleaner import collecting_failed_cleanups
 
     context = click.get_current_context(silent=True)
     given = context.params if context is not None else {}
@@ -104,7 +104,7 @@ def plan_lines(session: Session, plan: Plan, loaded: Loaded) -> Iterator[str]:
     """Describes what a run would do."""
     import shlex
 
-    from kubesim.interop.realcluster.requirements import real_image
+    from kubesim.compare.real_cluster.requirements import real_image
 
     title = loaded.scenario.spec.title
     yield f"{title}, on context {session.access.context} ({session.access.server}, {session.version.text})"

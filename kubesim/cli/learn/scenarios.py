@@ -56,7 +56,7 @@ def as_declared(path: Path) -> dict[str, object]:
 
 def on_a_real_cluster(path: Path) -> dict[str, object]:
     """Whether `kubesim replay` can run a lesson."""
-    from kubesim.interop.realcluster.plan import why_not_replayable
+    from kubesim.compare.real_cluster.plan import why_not_replayable
     from kubesim.scenario import load_scenario
 
     why = why_not_replayable(load_scenario(path, runs_code=False))

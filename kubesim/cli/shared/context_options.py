@@ -26,7 +26,7 @@ def kubeconfig_options(command: Command) -> Command:
     @functools.wraps(command)
     def wrapper(*args: Any, kubeconfig_file: Path | None, context: str, **options: Any) -> Any:
         from kubesim.client.kubeconfig import KubeconfigError, access_of, load
-        from kubesim.interop.realcluster.errors import RealClusterError
+        from kubesim.compare.real_cluster.errors import RealClusterError
 
         try:
             return command(*args, access=access_of(load(kubeconfig_file), context), **options)

@@ -17,8 +17,8 @@ from kubesim.api.wire import Transport
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
-from kubesim.interop.realcluster.cluster_time import get_server_version, skew_warning
-from kubesim.interop.realcluster.reporting_transport import ReportingTransport, Tell
+from kubesim.compare.real_cluster.cluster_time import get_server_version, skew_warning
+from kubesim.compare.real_cluster.reporting_transport import ReportingTransport, Tell
 from kubesim.serve.daemon.log import Log
 from kubesim.serve.daemon.supervisor import Supervisor
 from kubesim.sim import Host, Simulation

@@ -12,8 +12,8 @@ from kubesim.api.meta import field
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
 from kubesim.client.observer import Change, Observer, is_heartbeat
-from kubesim.interop.realcluster.pull_failures import PULL_ERRORS
-from kubesim.interop.realcluster.requirements import images_in
+from kubesim.compare.real_cluster.pull_failures import PULL_ERRORS
+from kubesim.compare.real_cluster.requirements import images_in
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.testing.repeating.verdict import REACTION_SECONDS, Ending
 from kubesim.testing.repeating.visibility import is_cached

@@ -13,13 +13,13 @@ import pytest
 from kubesim.api.http_requests import HttpRequest
 from kubesim.api.resources import LEASES, NAMESPACES, Resource
 from kubesim.api.wire import Request
-from kubesim.interop.realcluster.drivers import Driver, Operation, undo_of
-from kubesim.interop.realcluster.drivers.driver import UNDOES
-from kubesim.interop.realcluster.errors import THE_SCENARIO, THIS_SCENARIO
-from kubesim.interop.realcluster.journal import name_of
-from kubesim.interop.realcluster.plan import unplanned_word
-from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES, WRITES, is_cluster_wide
-from kubesim.interop.realcluster.stage import OF_THE_API_SERVICE
+from kubesim.compare.real_cluster.drivers import Driver, Operation, undo_of
+from kubesim.compare.real_cluster.drivers.driver import UNDOES
+from kubesim.compare.real_cluster.errors import THE_SCENARIO, THIS_SCENARIO
+from kubesim.compare.real_cluster.journal import name_of
+from kubesim.compare.real_cluster.plan import unplanned_word
+from kubesim.compare.real_cluster.renaming import DEFAULT, NODE_LEASES, WRITES, is_cluster_wide
+from kubesim.compare.real_cluster.stage import OF_THE_API_SERVICE
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.command import Command
 from kubesim.testing.repeating.visibility import API_SERVICE, API_SERVICE_LISTS, watched_namespace

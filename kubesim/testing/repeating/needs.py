@@ -11,13 +11,13 @@ from kubesim.api.meta import field
 from kubesim.api.quantity import milli
 from kubesim.api.resources import NODES, Resource
 from kubesim.api.stored import Object
-from kubesim.interop.realcluster.drivers import Operation
-from kubesim.interop.realcluster.drivers.driver import CONTROL_PLANE
-from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.interop.realcluster.new_cluster import NewCluster
-from kubesim.interop.realcluster.plan import LARGE_MILLI_CPU, NOT_MARKED, Plan, why_not_replayable
-from kubesim.interop.realcluster.safety import check_permissions
-from kubesim.interop.realcluster.session import Session
+from kubesim.compare.real_cluster.drivers import Operation
+from kubesim.compare.real_cluster.drivers.driver import CONTROL_PLANE
+from kubesim.compare.real_cluster.errors import RealClusterError
+from kubesim.compare.real_cluster.new_cluster import NewCluster
+from kubesim.compare.real_cluster.plan import LARGE_MILLI_CPU, NOT_MARKED, Plan, why_not_replayable
+from kubesim.compare.real_cluster.safety import check_permissions
+from kubesim.compare.real_cluster.session import Session
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubelet import NodeConfig
 from kubesim.phrases import pluralize

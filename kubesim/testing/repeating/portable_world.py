@@ -13,9 +13,9 @@ from kubesim.api.http_requests import HttpRequest
 from kubesim.api.resources import NAMESPACES
 from kubesim.api.wire import Request
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.interop.realcluster.drivers import Driver, Operation, operations, undo_of
-from kubesim.interop.realcluster.drivers.driver import UNDOES
-from kubesim.interop.realcluster.renaming import QUESTIONS, WRITES, is_cluster_wide
+from kubesim.compare.real_cluster.drivers import Driver, Operation, operations, undo_of
+from kubesim.compare.real_cluster.drivers.driver import UNDOES
+from kubesim.compare.real_cluster.renaming import QUESTIONS, WRITES, is_cluster_wide
 from kubesim.scenario.schema import Fault
 from kubesim.testing.clusters import QUIET_SECONDS
 from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope

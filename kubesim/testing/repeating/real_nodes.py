@@ -11,8 +11,8 @@ from kubesim.api.quota.amounts import pod_requests, texts
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
 from kubesim.client.client import Client
-from kubesim.interop.realcluster.fitting import node_map
-from kubesim.interop.realcluster.preparation import PAUSE_IMAGE, bound_pod
+from kubesim.compare.real_cluster.fitting import node_map
+from kubesim.compare.real_cluster.preparation import PAUSE_IMAGE, bound_pod
 from kubesim.kubelet import NodeConfig, default_nodes
 
 SCORED = ("cpu", "memory")

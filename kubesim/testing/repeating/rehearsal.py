@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from kubesim.api.resources import Resource
 from kubesim.cluster.reader import ClusterReader
-from kubesim.interop.realcluster.drivers import Driver
+from kubesim.compare.real_cluster.drivers import Driver
 from kubesim.phrases import join_names
 from kubesim.sim.latencies import Subject
 from kubesim.testing.races.report import describe_delay, may_be_slow

@@ -10,9 +10,9 @@ from typing import Any, NamedTuple
 import pytest
 
 from kubesim.client.kubeconfig import Access
-from kubesim.interop.realcluster.drivers import Driver
-from kubesim.interop.realcluster.errors import RealClusterError
-from kubesim.interop.realcluster.session import Options
+from kubesim.compare.real_cluster.drivers import Driver
+from kubesim.compare.real_cluster.errors import RealClusterError
+from kubesim.compare.real_cluster.session import Options
 from kubesim.phrases import format_duration, pluralize
 from kubesim.private_names.hypothesis import OutOfChoicesError
 from kubesim.sim.clock import wall_seconds

@@ -9,8 +9,8 @@ from kubesim.api.meta import field
 from kubesim.api.resources import LEASES, NAMESPACES, Resource
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Request
-from kubesim.interop.realcluster.renaming import DEFAULT, NODE_LEASES
-from kubesim.interop.realcluster.stage import OF_THE_API_SERVICE
+from kubesim.compare.real_cluster.renaming import DEFAULT, NODE_LEASES
+from kubesim.compare.real_cluster.stage import OF_THE_API_SERVICE
 
 API_SERVICE = f"{DEFAULT}/kubernetes"
 API_SERVICE_LISTS = tuple(f"/namespaces/{DEFAULT}/{resource.plural}" for resource in OF_THE_API_SERVICE)

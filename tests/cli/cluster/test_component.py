@@ -112,7 +112,7 @@ def test_a_node_is_tainted_outside_a_test_cluster(
     options: str, keys: list[str], call: Call, file: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     node = Mock()
-    monkeypatch.setattr("kubesim.interop.realcluster.components.Node", node)
+    monkeypatch.setattr("kubesim.compare.real_cluster.components.Node", node)
     monkeypatch.setattr(component, "run", lambda _name, _access, install, **_: install(Mock(), Mock(), Mock(), print))
     call("component", "kubelet", "--kubeconfig", file, *options.split())
     assert [taint["key"] for taint in node.call_args.args[2].taints] == keys

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.compare.scenarios.recordings import compared
+from kubesim.compare.scenarios.simulating import compare_with_simulation
 from kubesim.history.compare.pair import Rules
-from kubesim.interop.comparison.recordings import compared
-from kubesim.interop.comparison.simulating import compare_with_simulation
 from kubesim.scenario import load_scenario
 from tests.cli.comparison.planting import result, returns
 

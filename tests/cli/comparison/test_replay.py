@@ -103,7 +103,7 @@ def ctrl_c_while_connecting(monkeypatch: pytest.MonkeyPatch) -> None:
         await asyncio.sleep(5)
         raise AssertionError("Ctrl-C was ignored")
 
-    monkeypatch.setattr("kubesim.interop.realcluster.namespace_recording.get_server_version", connect)
+    monkeypatch.setattr("kubesim.compare.real_cluster.namespace_recording.get_server_version", connect)
 
 
 @pytest.mark.usefixtures("ctrl_c_while_connecting")
@@ -124,7 +124,7 @@ def test_replace_overwrites_a_draft(call: Call, file: str, files: Files, monkeyp
     async def attach(*_: object, **__: object) -> SimpleNamespace:
         return SimpleNamespace(lines=[{"t": 0.0, "end": True}])
 
-    monkeypatch.setattr("kubesim.interop.realcluster.namespace_recording.attach", attach)
+    monkeypatch.setattr("kubesim.compare.real_cluster.namespace_recording.attach", attach)
     command = ("record", "--attach", "--replace", "-o", str(files.folder / "a.jsonl"), "--kubeconfig", file)
     assert "--replace requires --draft" in call(*command).err
     assert call(*command, "--draft", str(files.folder)).code == 0

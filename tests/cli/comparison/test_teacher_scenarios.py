@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from kubesim.compare.scenarios.simulating import compare_with_simulation
 from kubesim.controllers.taint_eviction import TaintEvictionController
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.runs import Report
-from kubesim.interop.comparison.simulating import compare_with_simulation
 from kubesim.scenario import load_scenario
 from tests.cli.comparison.planting import GRACE, flag, result, returns, value
 

@@ -9,12 +9,12 @@ from msgspec import structs
 
 from kubesim.api.stored import Object
 from kubesim.cli.shared.recording_file import record_scenario
+from kubesim.compare.real_cluster.renaming import Renaming
+from kubesim.compare.scenarios.verdict import judge_lesson
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import delay_of, read_run, run_of
 from kubesim.history.compare.runs import Report, compare_runs
 from kubesim.history.recording import Names
-from kubesim.interop.comparison.verdict import judge_lesson
-from kubesim.interop.realcluster.renaming import Renaming
 
 RUNS = Path(__file__).parents[2] / "golden" / "real-runs"
 

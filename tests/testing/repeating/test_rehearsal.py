@@ -6,9 +6,9 @@ import inspect
 import pytest
 
 from kubesim.api.resources import CONFIG_MAPS, LEASES, PODS, SERVICES
-from kubesim.interop.realcluster.drivers import Driver
-from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
-from kubesim.interop.realcluster.errors import RealClusterError
+from kubesim.compare.real_cluster.drivers import Driver
+from kubesim.compare.real_cluster.drivers.choosing import CONTAINERS
+from kubesim.compare.real_cluster.errors import RealClusterError
 from kubesim.kubectl import KubectlError
 from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.testing import always, eventually

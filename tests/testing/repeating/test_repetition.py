@@ -6,9 +6,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from kubesim.interop.realcluster.drivers import Driver
-from kubesim.interop.realcluster.drivers.choosing import CONTAINERS
-from kubesim.interop.realcluster.session import Options
+from kubesim.compare.real_cluster.drivers import Driver
+from kubesim.compare.real_cluster.drivers.choosing import CONTAINERS
+from kubesim.compare.real_cluster.session import Options
 from kubesim.scenario import load_scenario, run_scenario
 from kubesim.sim import run
 from kubesim.testing.repeating import repetition
