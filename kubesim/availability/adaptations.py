@@ -16,7 +16,7 @@ from kubesim.apiserver.pod_security.baseline import APP_ARMOR_ANNOTATION
 from kubesim.availability.demands import MALFORMED
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
 from kubesim.availability.selection import listing
-from kubesim.interop.importing.world import pod_specs
+from kubesim.importing.cluster.world import pod_specs
 from kubesim.kubelet.admission import SAFE_SYSCTLS
 
 READINESS_GATES = "These readiness gates are true as soon as the containers are ready: {}."

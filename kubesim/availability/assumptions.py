@@ -37,7 +37,7 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.cluster.default_storage import is_waiting_for_a_claim
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, HEALTHY_STARTUP_SECONDS
 from kubesim.defaults import STORAGE_ADDONS
-from kubesim.interop.importing.world import key_of, pod_specs
+from kubesim.importing.cluster.world import key_of, pod_specs
 from kubesim.kubectl.errors import FAILURES
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME

@@ -15,7 +15,7 @@ from kubesim.api.views import Container, NodeSelector, NodeSelectorRequirement, 
 from kubesim.api.views.base import read
 from kubesim.api.views.core_affinity import Affinity, PodAffinityTerm, TopologySpreadConstraint
 from kubesim.api.views.core_container import ResourceRequirements
-from kubesim.interop.importing.world import pod_specs
+from kubesim.importing.cluster.world import pod_specs
 from kubesim.kubelet.admission import host_ports, ports_conflict
 
 HOSTNAME = "kubernetes.io/hostname"

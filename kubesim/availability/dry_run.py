@@ -11,7 +11,7 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import Options
 from kubesim.availability.demands import MALFORMED
 from kubesim.client.client import Client
-from kubesim.interop.importing.objects import resource_of
+from kubesim.importing.cluster.objects import resource_of
 
 DRY_RUN = Options(dry_run=True, field_validation="Strict")
 POD_NAME = "kubesim-dry-run"

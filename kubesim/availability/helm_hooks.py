@@ -12,7 +12,7 @@ from contextlib import suppress
 from kubesim.api.stored import Object
 from kubesim.api.volume_match import annotations_of
 from kubesim.availability.demands import MALFORMED
-from kubesim.interop.importing.world import key_of
+from kubesim.importing.cluster.world import key_of
 
 HOOK = "helm.sh/hook"
 WEIGHT = "helm.sh/hook-weight"

@@ -32,7 +32,7 @@ from kubesim.availability.helm_hooks import (
     runs_to_completion,
     with_keys_of,
 )
-from kubesim.interop.importing.world import pod_specs
+from kubesim.importing.cluster.world import pod_specs
 from kubesim.phrases import join_names
 
 ANNOTATIONS = "metadata.annotations"

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kubesim.api.image_names import is_valid_image
 from kubesim.api.stored import Object
 from kubesim.availability.findings import FindingKind, Fix, Mistake, subject_of
-from kubesim.interop.importing.world import pod_specs
+from kubesim.importing.cluster.world import pod_specs
 from kubesim.runtime import Registries
 from kubesim.runtime.well_known_tags import is_known_repository, is_mistaken_well_known_image
 

@@ -9,7 +9,7 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.availability.demands import JOB_KINDS, MALFORMED, autoscaled_pods, stated_pods
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
-from kubesim.interop.importing.world import pod_specs
+from kubesim.importing.cluster.world import pod_specs
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.kubelet.container.hooks import total_sleep_seconds
 

@@ -18,7 +18,7 @@ from kubesim.api.volume_match import annotations_of
 from kubesim.availability.secret_names import misspelt_secrets
 from kubesim.availability.selection import listing
 from kubesim.controllers.volume.provisioner import ZONAL
-from kubesim.interop.importing.world import Key, key_of, missing_namespaces, pod_specs, secrets_of
+from kubesim.importing.cluster.world import Key, key_of, missing_namespaces, pod_specs, secrets_of
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 LEGACY_CLASS = "volume.beta.kubernetes.io/storage-class"

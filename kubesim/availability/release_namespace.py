@@ -9,7 +9,7 @@ from kubesim.api import json_codec
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.availability.workloads import RESOURCES
-from kubesim.interop.importing.objects import resource_of
+from kubesim.importing.cluster.objects import resource_of
 
 MONITORING_GROUPS = ("monitoring.coreos.com/", "grafana.integreatly.org/")
 

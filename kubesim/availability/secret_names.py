@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from kubesim.api.meta import field
 from kubesim.api.pod_references import pod_references
 from kubesim.api.stored import Object
-from kubesim.interop.importing.world import key_of, pod_specs, secrets_of
+from kubesim.importing.cluster.world import key_of, pod_specs, secrets_of
 
 SEPARATOR = re.compile(r"[-.]")
 WORD_LENGTH_MIN = 5  # In a shorter word, such as `ro` or `mtls`, one letter changes the meaning.

@@ -19,7 +19,7 @@ from kubesim.availability.helm_hooks import (
     runs_in,
 )
 from kubesim.availability.release_namespace import in_namespace, lacks_namespace, placed_in, release_namespace
-from kubesim.interop.importing.objects import resource_of
+from kubesim.importing.cluster.objects import resource_of
 
 BUILT_IN_GROUPS = {row.api_version.rpartition("/")[0] for row in RESOURCES} | {"extensions"}
 # They affect only what programs may do and how traffic reaches a Service.

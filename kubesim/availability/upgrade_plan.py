@@ -28,7 +28,7 @@ from kubesim.availability.providers import is_provided_by
 from kubesim.availability.secret_names import is_typo, names_outside_pods, required_secrets
 from kubesim.availability.untested import may_cause_pods
 from kubesim.availability.workloads import RESOURCES
-from kubesim.interop.importing.world import pod_specs
+from kubesim.importing.cluster.world import pod_specs
 
 # Annotation → a part of the value with which Helm, Argo CD or Flux delete an object before they create it again.
 RECREATED = {

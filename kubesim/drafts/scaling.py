@@ -17,7 +17,7 @@ from kubesim.drafts.setup import MANIFEST, Draft, Setup, format_time
 from kubesim.drafts.tiers import Tiers
 from kubesim.drafts.trial import check_lesson, loaded_from
 from kubesim.history.scenario_writer import Files
-from kubesim.interop.compose.objects.calls import runs_unknown_server
+from kubesim.importing.compose.objects.calls import runs_unknown_server
 from kubesim.phrases import join_names
 from kubesim.scenario.experiment.outcomes import run_experiment
 

@@ -16,8 +16,8 @@ from kubesim.availability.webhooks import KINDS as WEBHOOK_KINDS
 from kubesim.cluster.default_storage import STORED_CLASS
 from kubesim.drafts.errors import DraftError
 from kubesim.history.scenario_writer import Files
-from kubesim.interop.compose.objects.conversion import ManifestDumper
-from kubesim.interop.importing.world import key_of
+from kubesim.importing.cluster.world import key_of
+from kubesim.importing.compose.objects.conversion import ManifestDumper
 from kubesim.kubectl.manifests import ManifestError
 
 MANIFEST = "app.yaml"

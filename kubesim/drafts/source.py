@@ -10,8 +10,8 @@ from typing import NamedTuple
 from kubesim.api.stored import Object
 from kubesim.availability.manifests import read_application
 from kubesim.drafts.errors import DraftError
-from kubesim.interop.compose import ComposeError, convert, default_files, load_project
-from kubesim.interop.compose.project import DEFAULT_FILES
+from kubesim.importing.compose import ComposeError, convert, default_files, load_project
+from kubesim.importing.compose.project import DEFAULT_FILES
 from kubesim.kubectl.manifests import ManifestError, read_text
 
 COMPOSE_KEY = re.compile(r"""^["']?(services|include)["']?\s*:""", re.MULTILINE)

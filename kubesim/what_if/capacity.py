@@ -29,7 +29,7 @@ from kubesim.controllers.daemon_set.nodes import (
     node_should_run_daemon_pod,
     replace_node_name_affinity,
 )
-from kubesim.interop.importing.objects import resource_of
+from kubesim.importing.cluster.objects import resource_of
 from kubesim.kubectl.command import KubectlError
 from kubesim.what_if.answer import Capacity
 from kubesim.what_if.baseline import pods_not_running

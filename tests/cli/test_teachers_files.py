@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from kubesim.cli.learn.run import run
 from kubesim.cluster import SimCluster
-from kubesim.interop.compose import convert, load_project
+from kubesim.importing.compose import convert, load_project
 from kubesim.testing.sweep import play
 from kubesim.testing.sweep_runs import Planned
 

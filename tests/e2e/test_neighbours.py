@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from tests.interop.compose.test_as_compose import CASES, written
+from tests.importing.compose.test_as_compose import CASES, written
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("programs")]
 TWO_CRASH = """

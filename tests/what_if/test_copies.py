@@ -8,7 +8,7 @@ import pytest
 
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.interop.importing import assemble, fetch, write_scenario
+from kubesim.importing.cluster import assemble, fetch, write_scenario
 from kubesim.scenario import Loaded, load_scenario
 from kubesim.scenario.nodes import cluster_of
 from kubesim.scenario.runner import ScenarioRun

@@ -14,7 +14,7 @@ from kubesim.cli.visible import visible
 from kubesim.serve.profiles.profile import Profile
 
 if TYPE_CHECKING:
-    from kubesim.interop.compose import Conversion
+    from kubesim.importing.compose import Conversion
 
 FILE = click.Path(dir_okay=False, path_type=Path)
 Command = Callable[..., Any]
@@ -89,8 +89,8 @@ def up(
 
 def convert_files(files: tuple[Path, ...], env_files: tuple[Path, ...], chosen: tuple[str, ...]) -> Conversion:
     """Converts the given files, or the Compose file in the current directory, to objects."""
-    from kubesim.interop.compose import ComposeError, convert, default_files, load_project
-    from kubesim.interop.compose.project import default_environment
+    from kubesim.importing.compose import ComposeError, convert, default_files, load_project
+    from kubesim.importing.compose.project import default_environment
 
     try:
         environment = os.environ if files or env_files else default_environment(Path(), os.environ)

@@ -20,8 +20,8 @@ from kubesim.cli.main import FAILED
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import access_of, load
-from kubesim.interop.compose import Conversion
-from kubesim.interop.compose.objects.project_files import needs_server_side_apply
+from kubesim.importing.compose import Conversion
+from kubesim.importing.compose.objects.project_files import needs_server_side_apply
 from kubesim.kubectl import Kubectl
 from kubesim.serve.courses.profile_flag import with_profile_flag
 from kubesim.serve.errors import ServiceError

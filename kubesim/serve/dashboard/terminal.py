@@ -25,8 +25,8 @@ from kubesim.api.errors import BadRequestError
 from kubesim.api.session import STDIN, Frame, session_pair
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.interop.compose import ComposeError, Conversion, convert, load_project
-from kubesim.interop.compose.project import Loader
+from kubesim.importing.compose import ComposeError, Conversion, convert, load_project
+from kubesim.importing.compose.project import Loader
 from kubesim.kubectl import Kubectl, ManifestError, compose
 from kubesim.kubectl.shell import Console, queued_commands
 from kubesim.serve.courses.exercise import ServedExercise

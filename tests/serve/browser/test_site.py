@@ -46,7 +46,7 @@ assert "summary" in page.ask("do/why", object="node/node-2", namespace="default"
 print(*set(sys.modules) - compiled)
 page.tab.close()
 from kubesim.cli import in_tab, main
-import kubesim.kubectl as verbs, kubesim.interop.compose, kubesim.serve.control.saved_scenario
+import kubesim.kubectl as verbs, kubesim.importing.compose, kubesim.serve.control.saved_scenario
 import kubesim.serve.browser.experiment_runs, kubesim.web.lesson_data
 for command in set(in_tab.HERE) - main.ALIASES.keys():
     importlib.import_module(main.COMMANDS[command.split()[0]].partition(":")[0])

@@ -13,7 +13,7 @@ from kubesim.api.errors import BadRequestError
 from kubesim.api.traffic import PROGRAM_REQUEST
 from kubesim.cli.main import kubesim
 from kubesim.cluster import SimCluster
-from kubesim.interop.compose import ComposeError, convert, load_project
+from kubesim.importing.compose import ComposeError, convert, load_project
 from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.serve import host_shell
 from kubesim.serve.agent_tools import AgentTools
