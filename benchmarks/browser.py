@@ -42,7 +42,7 @@ def browser() -> list[Figure]:
 
 
 def visits(site: Path, profile: Path) -> Iterator[Figure]:
-    from kubesim.serve.browser.site.files import SiteHandler
+    from kubesim.site.builder.files import SiteHandler
     from tests.e2e.browser import Browser
     from tests.e2e.visitor import FRAME, READY, SCREEN, Student, serving
 
@@ -80,7 +80,7 @@ def visits(site: Path, profile: Path) -> Iterator[Figure]:
 
 def take_over_after_watching(site: Path, profile: Path) -> Figure:
     """The CPU time after the click, on a first visit in which the page had time to finish its background work."""
-    from kubesim.serve.browser.site.files import SiteHandler
+    from kubesim.site.builder.files import SiteHandler
     from tests.e2e.browser import Browser
     from tests.e2e.visitor import FRAME, READY, serving
 

@@ -28,7 +28,7 @@ MEGABYTES_MAX = 450
 
 
 def course_steps(site: Path, profiles: Path) -> Iterator[Figure]:
-    from kubesim.serve.browser.site.files import SiteHandler
+    from kubesim.site.builder.files import SiteHandler
     from tests.e2e.visitor import serving
 
     with serving(site, SiteHandler) as (root, sent):

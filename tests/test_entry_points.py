@@ -19,13 +19,13 @@ from kubesim.lessons.exercise.trial import attempt_at
 from kubesim.notebook import Cluster
 from kubesim.scenario import load_scenario
 from kubesim.scenario.runner import ScenarioRun
-from kubesim.serve.browser.journal import Start
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.sim import Tasks, run
+from kubesim.site.browser.journal import Start
 from kubesim.testing import simulate
 from kubesim.testing.world import World
-from tests.serve.browser.page import Page
 from tests.serve.daemon.service import serve
+from tests.site.browser.page import Page
 
 SCRIPT = """\
 waiting() { kubectl get pod $1 -o jsonpath='{..waiting.reason}' | grep -q Image && echo fails || echo runs; }

@@ -19,9 +19,9 @@ from PIL import Image, ImageChops, ImageOps
 
 from kubesim.scenario import find_scenario, load_scenario
 from kubesim.scenario.library import experiments
-from kubesim.serve.browser.site.drills import HOME_DRILL, HOME_FILE, drill_data, drill_file, home_round
-from kubesim.serve.browser.site.experiments import all_outcomes, page_data
-from kubesim.serve.browser.site.pages import page_files
+from kubesim.site.builder.drills import HOME_DRILL, HOME_FILE, drill_data, drill_file, home_round
+from kubesim.site.builder.experiments import all_outcomes, page_data
+from kubesim.site.builder.pages import page_files
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
 from tests.e2e.experiment_pages import choose, open_experiment, served_pages

@@ -1,7 +1,7 @@
 """`kubesim` in the terminal of the browser version: the commands that query a running cluster.
 
 These commands call `ask` and block for the response, which the browser's single thread cannot do. So the first request
-without a stored response aborts the command, and `kubesim.serve.browser.terminal` runs it again with that response.
+without a stored response aborts the command, and `kubesim.site.browser.terminal` runs it again with that response.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ import click
 
 from kubesim.api.stored import Object
 from kubesim.cli.main import BAD_INPUT, kubesim
-from kubesim.serve.browser import opening, tab
-from kubesim.serve.browser.journal import Attempt
 from kubesim.serve.control.client import IN_PROCESS
 from kubesim.serve.profiles.profile import DEFAULT_NAME, Profile, Settings
+from kubesim.site.browser import opening, tab
+from kubesim.site.browser.journal import Attempt
 
 HERE = (
     "why", "explain-schedule", "trace-packet", "proxy", "etcd get", "node", "component stop", "component start", "ssh",

@@ -10,7 +10,7 @@ from rich.console import Console, ConsoleOptions, RenderResult
 from rich.markdown import Markdown, TableElement
 from rich.table import Table
 
-from kubesim.serve.manual import Page, Target
+from kubesim.site.manual import Page, Target
 
 WIDTH_MAX = 120
 

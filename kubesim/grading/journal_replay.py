@@ -15,13 +15,13 @@ from kubesim.grading.attempts import LOOKS_MAX, WAIT_SECONDS
 from kubesim.lessons.course.catalog import LIBRARY, course_directory, find_course
 from kubesim.lessons.exercise.saved_text import decode_text
 from kubesim.scenario import ScenarioError
-from kubesim.serve.browser.generated_values import GeneratedValues
-from kubesim.serve.browser.journal import Journal, OpeningError, Segment
-from kubesim.serve.browser.links import MAIN_FILES, files_id, pack_directory, pack_step
-from kubesim.serve.browser.replay import not_a_download, parse_journal, replay_segments
-from kubesim.serve.browser.tab_cluster import TabCluster
 from kubesim.serve.build import build_id
 from kubesim.sim import NANOSECONDS_PER_SECOND
+from kubesim.site.browser.generated_values import GeneratedValues
+from kubesim.site.browser.journal import Journal, OpeningError, Segment
+from kubesim.site.browser.links import MAIN_FILES, files_id, pack_directory, pack_step
+from kubesim.site.browser.replay import not_a_download, parse_journal, replay_segments
+from kubesim.site.browser.tab_cluster import TabCluster
 
 OTHER_BUILD = "recorded by another build of kubesim, so the result comes from replaying its commands"
 OTHER_FILES = "recorded with another version of the step's files, so the result comes from replaying its commands"

@@ -1,5 +1,5 @@
-"""Long-running clusters: `daemon` runs one in a background process, and `browser` in a web page.
+"""Long-running clusters: `daemon` runs one in a background process.
 
-Both use `control` for commands, `courses` for exercises and `dashboard` for the picture. `profiles` has the files of
-a cluster, and `bridge` publishes a cluster over MQTT.
+It shares `control` for commands, `courses` for exercises and `dashboard` for the picture with `kubesim.site.browser`.
+`profiles` has the files of a cluster, and `bridge` publishes a cluster over MQTT.
 """

@@ -12,7 +12,7 @@ from kubesim.scenario.location import PACKAGE, library_folder
 LIBRARIES = ("scenarios", "exercises", "courses")
 NOT_BUILD = ("__pycache__", "_docs")  # The manual is part of a wheel, but not of a build.
 PAGE = "page"  # The directory of the scripts and styles, which do not affect a run.
-STAMP = "kubesim/serve/browser/build-id"  # Exists only in a site, which has byte code in place of most source files.
+STAMP = "kubesim/site/browser/build-id"  # Exists only in a site, which has byte code in place of most source files.
 
 
 @cache

@@ -11,9 +11,9 @@ import pytest
 
 from kubesim.cli.teach.site import VISIT
 from kubesim.scenario.library import library
-from kubesim.serve.browser.site.artifacts import Recording, large_files, record_lessons
-from kubesim.serve.browser.site.files import build_site
-from kubesim.serve.browser.site.steps import PublishedStep
+from kubesim.site.builder.artifacts import Recording, large_files, record_lessons
+from kubesim.site.builder.files import build_site
+from kubesim.site.builder.steps import PublishedStep
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import locked, require
 from tests.e2e.visitor import Student, serving

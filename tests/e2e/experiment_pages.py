@@ -11,7 +11,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 from urllib.parse import urlsplit
 
-from kubesim.serve.browser.site.pages import index_page
+from kubesim.site.builder.pages import index_page
 from tests.e2e.browser import Browser
 
 PROGRESS = "import(new URL('progress.js', document.querySelector('script[type=module]').src))"

@@ -19,12 +19,12 @@ from kubesim.lessons.exercise.schema import Mistake, Repair
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.settings import combinations
 from kubesim.scenario.questions import Question
-from kubesim.serve.browser.site.experiments import all_outcomes
 from kubesim.serve.control.client import ask
-from kubesim.serve.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from kubesim.serve.courses.progress import loaded_step, save_position
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
+from kubesim.site.builder.experiments import all_outcomes
+from kubesim.site.course_server.cluster import ClusterRequest, CourseCluster, WorkInProgressError
 from tests.cli.conftest import Call
 from tests.cli.conftest import call as call
 from tests.e2e.conftest import Served

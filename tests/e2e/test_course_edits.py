@@ -13,7 +13,7 @@ from tests.e2e.conftest import Served
 from tests.e2e.live_pages import local_course
 from tests.e2e.picture_pages import serious_violations
 from tests.e2e.visitor import FRAME, READY, Student
-from tests.serve.course_server.test_own_course import edit
+from tests.site.course_server.test_own_course import edit
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600), pytest.mark.full("browser")]
 

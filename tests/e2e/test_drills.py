@@ -10,8 +10,8 @@ import pytest
 
 from kubesim.scenario import find_scenario, load_scenario
 from kubesim.scenario.library import drills
-from kubesim.serve.browser.site.drills import drill_data, drill_file, drill_outline
-from kubesim.serve.browser.site.pages import page_files
+from kubesim.site.builder.drills import drill_data, drill_file, drill_outline
+from kubesim.site.builder.pages import page_files
 from tests.e2e import drill_strategies as student
 from tests.e2e.experiment_pages import DONE, served_pages
 from tests.e2e.lesson_pages import CHECKS

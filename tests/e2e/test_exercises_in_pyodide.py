@@ -13,7 +13,7 @@ import pytest
 
 from kubesim.lessons.course import file_of, files
 from kubesim.lessons.exercise import load_exercise
-from kubesim.serve.browser.site.bundle import in_node
+from kubesim.site.builder.bundle import in_node
 from tests.e2e.built_site import packed_bundle
 from tests.e2e.programs import exercise_commands
 

@@ -13,10 +13,10 @@ from kubesim.scenario.experiment.charts import CaseCharts, MarkedTimes
 from kubesim.scenario.experiment.measurements import Result
 from kubesim.scenario.experiment.outcomes import Outcome
 from kubesim.scenario.library import experiments
-from kubesim.serve.browser.site.drills import HOME_FILE, home_round
-from kubesim.serve.browser.site.experiments import page_data
-from kubesim.serve.browser.site.pages import page_files
 from kubesim.serve.pinned_packages import Files
+from kubesim.site.builder.drills import HOME_FILE, home_round
+from kubesim.site.builder.experiments import page_data
+from kubesim.site.builder.pages import page_files
 from kubesim.web.report import pack_data
 from tests.e2e.browser import Browser
 from tests.e2e.experiment_pages import DONE, PROGRESS, choose, open_experiment, served_pages

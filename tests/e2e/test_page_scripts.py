@@ -9,9 +9,9 @@ import pytest
 
 from kubesim.containers.program import LineEditing
 from kubesim.containers.terminal import LineEditor
-from kubesim.serve.browser.site.bundle import write
-from kubesim.serve.browser.site.pages import index_page, page_files
 from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
+from kubesim.site.builder.bundle import write
+from kubesim.site.builder.pages import index_page, page_files
 from kubesim.web.report import live_page
 from tests.e2e.browser import Browser
 from tests.e2e.experiment_pages import DONE

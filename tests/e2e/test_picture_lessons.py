@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.scenario.library import library
-from kubesim.serve.browser.site.pages import first_page_data
+from kubesim.site.builder.pages import first_page_data
 from kubesim.web import live_page
 from kubesim.web.assets import bundle_modules, bundle_styles
 from kubesim.web.report import file_of

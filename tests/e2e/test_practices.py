@@ -12,16 +12,16 @@ import pytest
 import yaml
 
 from kubesim.lessons.course import files
-from kubesim.serve.browser.links import pack_directory
 from kubesim.serve.dashboard.editor_library import editor_files, terminal_files
+from kubesim.site.browser.links import pack_directory
 from kubesim.web import part_of
 from kubesim.web.assets import PAGE, STYLE, WORKSPACE_STYLE
 from kubesim.web.report import workspace_page
 from tests.e2e.browser import WAIT_SECONDS_MAX, Browser
 from tests.e2e.visitor import EDITOR, READY, SCREEN, serving
-from tests.serve.browser.conftest import visit as visit
-from tests.serve.browser.page import Page
-from tests.serve.browser.practice_outputs import EDITS, FILE_EDITS, OUTPUTS
+from tests.site.browser.conftest import visit as visit
+from tests.site.browser.page import Page
+from tests.site.browser.practice_outputs import EDITS, FILE_EDITS, OUTPUTS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 

@@ -13,8 +13,8 @@ import pytest
 
 from kubesim.lessons.course import Catalog
 from kubesim.scenario import load_scenario
-from kubesim.serve.browser.site.drills import drill_data
 from kubesim.serve.courses.progress import load_progress
+from kubesim.site.builder.drills import drill_data
 from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
 from tests.e2e.experiment_pages import DONE, choose

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.lessons.course import files
-from kubesim.serve.browser.site.bundle import in_node
+from kubesim.site.builder.bundle import in_node
 from tests.e2e.built_site import packed_bundle, recordings
 from tests.e2e.programs import recording_hashes
 

@@ -9,8 +9,8 @@ import pytest
 from kubesim.lessons.course.outline import DRILLS
 from kubesim.scenario import load_scenario
 from kubesim.scenario.library import drills
-from kubesim.serve.browser.site.drills import HOME_FILE, drill_data, drill_file, home_round
-from kubesim.serve.browser.site.pages import page_files
+from kubesim.site.builder.drills import HOME_FILE, drill_data, drill_file, home_round
+from kubesim.site.builder.pages import page_files
 from tests.e2e.experiment_pages import served_pages
 from tests.e2e.picture_pages import serious_violations
 

@@ -13,9 +13,9 @@ import pytest
 
 from kubesim.cli.teach.site import VISIT
 from kubesim.lessons.course import file_of
-from kubesim.serve.browser.site.bundle import write
-from kubesim.serve.browser.site.files import SiteHandler, build_site
 from kubesim.serve.pinned_packages import npm_package
+from kubesim.site.builder.bundle import write
+from kubesim.site.builder.files import SiteHandler, build_site
 from tests.e2e.browser import Browser
 from tests.e2e.built_site import address as address
 from tests.e2e.built_site import site as site
@@ -23,7 +23,7 @@ from tests.e2e.built_site import student as student
 from tests.e2e.conftest import Served
 from tests.e2e.experiment_pages import DONE
 from tests.e2e.visitor import EDITOR, FRAME, MOMENT, READY, SCREEN, Firefox, Student, patiently, serving
-from tests.serve.browser.page import EXPERIMENT
+from tests.site.browser.page import EXPERIMENT
 from tests.tiers import full_cases
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]

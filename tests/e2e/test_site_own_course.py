@@ -12,13 +12,13 @@ import pytest
 from kubesim.cli.teach.site import VISIT
 from kubesim.grading.journal_replay import decode_journal, replay
 from kubesim.lessons.course import Catalog
-from kubesim.serve.browser.site.files import build_site
+from kubesim.site.builder.files import build_site
 from tests.e2e.browser import Browser
 from tests.e2e.built_site import packed_bundle
 from tests.e2e.built_site import student as student
 from tests.e2e.picture_pages import serious_violations
 from tests.e2e.visitor import FRAME, READY, Student, patiently, serving
-from tests.serve.browser.own_course import edit, write_course
+from tests.site.browser.own_course import edit, write_course
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("browser")]
 

@@ -14,17 +14,17 @@ from kubesim.lessons.course import Catalog
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.outcomes import run_experiment
 from kubesim.scenario.experiment.settings import combinations
-from kubesim.serve.browser.links import pack_step
-from kubesim.serve.browser.site.drills import drill_data, drill_file
-from kubesim.serve.browser.site.experiments import page_data
-from kubesim.serve.browser.site.pages import index_page, lesson_files, page_files, record_lesson
+from kubesim.site.browser.links import pack_step
+from kubesim.site.builder.drills import drill_data, drill_file
+from kubesim.site.builder.experiments import page_data
+from kubesim.site.builder.pages import index_page, lesson_files, page_files, record_lesson
 from tests.e2e.browser import Browser
 from tests.e2e.experiment_pages import DONE, choose, open_experiment
 from tests.e2e.test_practices import OpenPractice
 from tests.e2e.test_practices import address as address
 from tests.e2e.visitor import Student, serving
-from tests.serve.browser.conftest import visit as visit
-from tests.serve.browser.page import Page
+from tests.site.browser.conftest import visit as visit
+from tests.site.browser.page import Page
 from tests.stored import STORED
 
 pytestmark = pytest.mark.e2e

@@ -13,7 +13,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from kubesim.serve.browser.site.files import server_of
+from kubesim.site.builder.files import server_of
 from tests.e2e.browser import Browser
 
 PATIENCE_SECONDS = 240  # Only a failure takes so long.

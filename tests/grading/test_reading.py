@@ -22,7 +22,7 @@ from kubesim.lessons.exercise.saved_text import NOT_TEXT
 from kubesim.lessons.exercise.schema import File, Goal
 
 Files = Mapping[str, bytes]
-STORED = Path(__file__).parents[1] / "serve" / "browser" / "stored"
+STORED = Path(__file__).parents[1] / "site" / "browser" / "stored"
 DOWNLOAD = (STORED / "wrong-port.tab.json").read_bytes()
 SCRIPT = b"kubectl expose deploy api --port=80\n"
 MANIFEST = b"apiVersion: v1\nkind: Service\n"

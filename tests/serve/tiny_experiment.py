@@ -8,7 +8,7 @@ import pytest
 
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.outcomes import Outcome
-from kubesim.serve.browser.site.experiments import combinations_of
+from kubesim.site.builder.experiments import combinations_of
 
 SCENARIO = """\
 apiVersion: kubesim.dev/v1alpha1

@@ -24,10 +24,10 @@ from kubesim.scenario.goal import goal_of, weakness_of
 from kubesim.scenario.live_stops import LiveStops, describe_omission
 from kubesim.scenario.placeholders import unfilled_placeholders
 from kubesim.scenario.rounds import run_all_rounds
-from kubesim.serve.browser.site.experiments import all_outcomes, warning_about
-from kubesim.serve.browser.site.steps import publish_step
 from kubesim.serve.pinned_packages import SiteError
 from kubesim.sim import SimulationError, run
+from kubesim.site.builder.experiments import all_outcomes, warning_about
+from kubesim.site.builder.steps import publish_step
 
 SOLUTION_FIELDS = ("solution", "script", "files")
 

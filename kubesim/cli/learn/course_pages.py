@@ -18,14 +18,14 @@ import msgspec
 
 from kubesim.cli.learn.exercise_cluster import replace_cluster, resume_cluster
 from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress
-from kubesim.serve.course_server.cluster import CourseCluster
-from kubesim.serve.course_server.files import PageFiles
-from kubesim.serve.course_server.server import CourseServer, step_query
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import kubeconfig
 from kubesim.serve.profiles.home import words_in
 from kubesim.serve.profiles.profile import Profile, Settings, write_atomically
 from kubesim.sim.blocking_work import kill_pool, process_pool
+from kubesim.site.course_server.cluster import CourseCluster
+from kubesim.site.course_server.files import PageFiles
+from kubesim.site.course_server.server import CourseServer, step_query
 from kubesim.system.processes import detached
 
 PORT_FILE = "course_port.txt"

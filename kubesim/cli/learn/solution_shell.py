@@ -15,10 +15,10 @@ from kubesim.cluster.control_plane_pods import ControlPlanePods
 from kubesim.kubectl.shell import StudentShell
 from kubesim.lessons.exercise import Exercise
 from kubesim.lessons.exercise.trial import ShellFactory
-from kubesim.serve.browser.tab_cluster import STUDENT
-from kubesim.serve.browser.terminal import Workspace
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.sim import Mode, SimLoop
+from kubesim.site.browser.tab_cluster import STUDENT
+from kubesim.site.browser.terminal import Workspace
 
 BEFORE_COMMAND = r"^|[;&|(){!]|=\S*\s|=`|\b(?:if|then|elif|else|while|until|do|time|(?:timeout|xargs)\b.*?)\s"
 COMMAND = re.compile(rf"(?:{BEFORE_COMMAND})\s*(kubesim +(?!ssh\b)[\w-]+)", re.MULTILINE)

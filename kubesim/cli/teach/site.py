@@ -68,8 +68,8 @@ def site(folder: Path | None, course: Path | None, port: int, *, serve: bool, cd
       kubesim site public/
       kubesim site public/ --course my-course/
     """
-    from kubesim.serve.browser.site.files import CDN, build_site, server_of
     from kubesim.serve.pinned_packages import SiteError, cache_folder
+    from kubesim.site.builder.files import CDN, build_site, server_of
 
     folder, course = choose_directories(folder, course, serve=serve)
     catalog = catalog_of(course)
@@ -97,7 +97,7 @@ def site(folder: Path | None, course: Path | None, port: int, *, serve: bool, cd
 def choose_directories(folder: Path | None, course: Path | None, *, serve: bool) -> tuple[Path | None, Path | None]:
     """The site's directory, or None for the cache, and the course. A site is never written among a course's files."""
     from kubesim.lessons.course.catalog import course_directory
-    from kubesim.serve.browser.site.files import is_site
+    from kubesim.site.builder.files import is_site
 
     if course is not None:
         course = course_directory(course) or course
@@ -169,11 +169,11 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
     """
     from kubesim.lessons.exercise import load_exercise
     from kubesim.scenario import ScenarioError, load_scenario
-    from kubesim.serve.browser.journal import OpeningError
-    from kubesim.serve.browser.links import MAIN_FILES, pack_directory, unpack
-    from kubesim.serve.browser.site.artifacts import shared_stops
-    from kubesim.serve.browser.site.pages import has_stops
-    from kubesim.serve.browser.site.steps import check_setup, warn_about_binary_files
+    from kubesim.site.browser.journal import OpeningError
+    from kubesim.site.browser.links import MAIN_FILES, pack_directory, unpack
+    from kubesim.site.builder.artifacts import shared_stops
+    from kubesim.site.builder.pages import has_stops
+    from kubesim.site.builder.steps import check_setup, warn_about_binary_files
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
     if folder.is_file() and folder.suffix == ".json":
@@ -209,8 +209,8 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
 def shared_results(path: Path) -> str:
     """Runs every combination of an experiment, and encodes the data of its page for a link."""
     from kubesim.scenario import load_scenario
-    from kubesim.serve.browser.site.experiments import all_outcomes, page_data, review_outcomes
-    from kubesim.serve.browser.site.pages import pack_for_link
+    from kubesim.site.builder.experiments import all_outcomes, page_data, review_outcomes
+    from kubesim.site.builder.pages import pack_for_link
 
     try:
         outcomes = all_outcomes(path, show_progress if sys.stderr.isatty() else partial(click.echo, err=True))
@@ -226,7 +226,7 @@ def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
     """Replays a student's download: prints the terminal, the goals, and whether the final state matches."""
     from kubesim.cli.learn.exercise import print_goals
     from kubesim.grading.journal_replay import read_journal, replay
-    from kubesim.serve.browser.journal import OpeningError
+    from kubesim.site.browser.journal import OpeningError
 
     try:
         ended = replay(read_journal(path, shared))

@@ -10,8 +10,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from kubesim.cli.in_tab import attempt
-from kubesim.serve.browser.journal import Start
-from kubesim.serve.browser.tab import Tab
+from kubesim.site.browser.journal import Start
+from kubesim.site.browser.tab import Tab
 
 TYPED = """kubectl create deployment tried --image=nginx -o yaml | kubectl apply -f -; kubectl get all -o wide
 kubectl describe deployment tried; kubesim clock

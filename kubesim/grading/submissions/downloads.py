@@ -17,8 +17,8 @@ import msgspec
 from kubesim.api.files import encoding_of
 from kubesim.api.stored import Object
 from kubesim.grading.submissions.names import DOWNLOAD_SUFFIX
-from kubesim.serve.browser.journal import OpeningError
 from kubesim.serve.errors import ServiceError
+from kubesim.site.browser.journal import OpeningError
 
 JOURNAL_FIELD = re.compile(r'\A\s*\{\s*"format"\s*:\s*\d+\s*,\s*"start"\s*:')
 HEAD_BYTES = 400

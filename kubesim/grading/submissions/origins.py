@@ -14,8 +14,8 @@ from kubesim.lessons.course import LIBRARY, is_scenario
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.saved_text import decode_text
 from kubesim.scenario.library import NUMBER
-from kubesim.serve.browser.journal import OpeningError, Start
-from kubesim.serve.browser.links import files_of
+from kubesim.site.browser.journal import OpeningError, Start
+from kubesim.site.browser.links import files_of
 
 NOT_GRADED = "belongs to another exercise"
 # What a damaged file or link raises. The replay reports the damage.

@@ -15,13 +15,13 @@ from kubesim.cli import pre_commit
 from kubesim.cli.shared import trust
 from kubesim.lessons.exercise import load_exercise
 from kubesim.scenario import ScenarioError
-from kubesim.serve.browser.journal import OpeningError, Start
-from kubesim.serve.browser.links import pack_directory
-from kubesim.serve.browser.tab_cluster import file_for
 from kubesim.serve.courses.exercise_cluster import settings_of
 from kubesim.serve.daemon.serve import Service
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
+from kubesim.site.browser.journal import OpeningError, Start
+from kubesim.site.browser.links import pack_directory
+from kubesim.site.browser.tab_cluster import file_for
 from tests.cli.cluster.test_component import KUBECONFIG
 from tests.cli.conftest import Call, Files
 from tests.serve.daemon.test_host_webhooks import webhook

@@ -11,10 +11,10 @@ import pytest
 from kubesim.cli.teach.grade import course_names, exercises_named
 from kubesim.grading.journal_replay import OTHER_FILES
 from kubesim.grading.submissions.origins import DownloadMatcher
-from kubesim.serve.browser.journal import Start
-from kubesim.serve.browser.links import pack_step
+from kubesim.site.browser.journal import Start
+from kubesim.site.browser.links import pack_step
 from tests.cli.conftest import Call, Files
-from tests.serve.browser.page import Page
+from tests.site.browser.page import Page
 
 OWN = "too-few-replicas"
 SHADOW = "impatient-probe"  # It has the name of a built-in exercise, and the metadata.name of OWN.

@@ -13,8 +13,8 @@ from kubesim.lessons.course import file_of
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.files import resolve_values
 from kubesim.lessons.exercise.trial import COMMAND_SECONDS, LOOKS_AT_A_REPAIR
-from kubesim.serve.browser.journal import Start
-from kubesim.serve.browser.tab import PASSED_SECONDS_MAX, Tab
+from kubesim.site.browser.journal import Start
+from kubesim.site.browser.tab import PASSED_SECONDS_MAX, Tab
 
 HINT_SECONDS = 20  # Then the student presses Ctrl-C.
 SOLUTION_SECONDS = 300

@@ -19,7 +19,6 @@ from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.files import resolve_values, write_given_files
 from kubesim.lessons.exercise.goal_shell import run_within
 from kubesim.lessons.exercise.trial import COMMAND_SECONDS, PATIENCE_SECONDS, solve
-from kubesim.serve.browser.terminal import Workspace
 from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.serve.courses.course import settings_for
 from kubesim.serve.courses.exercise_cluster import settings_of
@@ -27,6 +26,7 @@ from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import Mode, run
 from kubesim.sim.clock import wall_now
+from kubesim.site.browser.terminal import Workspace
 from kubesim.system.processes import Signal
 from tests.serve.daemon.service import Running, serve
 from tests.stored import unpack_state

@@ -12,7 +12,7 @@ import { GoalAttempt } from "./drill_goal.js";
 
 /** @typedef {{question: Prose, answer: Prose, turns: Turn[]}} Round */
 /** @typedef {{title: string, about: Prose, rule: Prose, goal: Goal, example: Round | null, rounds: Round[]}} Level */
-/** @typedef {{title: string, levels: (Level | {title: string})[]}} Drill See kubesim/serve/browser/site/drills.py. */
+/** @typedef {{title: string, levels: (Level | {title: string})[]}} Drill See kubesim/site/builder/drills.py. */
 /**
  * @typedef {object} SavedRound What continues a streak. The tries are repeated, so a reload undoes no mistake.
  * @property {Goal} goal Another one means that the level was edited.

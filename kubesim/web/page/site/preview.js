@@ -1,5 +1,5 @@
 // @ts-check
-// What a practice, an exercise or the sandbox shows while Python starts (serve/browser/site/previews.py). A student
+// What a practice, an exercise or the sandbox shows while Python starts (site/builder/previews.py). A student
 // who returns sees the task as it was left, and no figure until the cluster is restored.
 
 import { fetched, fileOf, KEY, link, listed, SITE } from "./link.js";

@@ -1,9 +1,9 @@
 // @ts-check
-// Finds the best results of a query. It mirrors serve/search/ranking.py, which explains each function.
+// Finds the best results of a query. It mirrors site/search/ranking.py, which explains each function.
 
 /** @typedef {{kind: string, target: string, title: string, summary: string, pageTitle: string}} Result */
 /**
- * @typedef {object} Index See serve/search/index.py.
+ * @typedef {object} Index See site/search/index.py.
  * @property {Result[]} results
  * @property {Record<string, Record<number, number>>} weights
  * @property {Record<string, string[]>} synonyms

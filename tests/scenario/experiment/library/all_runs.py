@@ -13,7 +13,7 @@ from kubesim.scenario.experiment.charts import layout_of
 from kubesim.scenario.experiment.outcomes import load_case, run_experiment
 from kubesim.scenario.experiment.settings import combinations, initial_settings, is_offered, settings_in
 from kubesim.scenario.library import experiments
-from kubesim.serve.browser.site.pages import run_lesson
+from kubesim.site.builder.pages import run_lesson
 
 SOLUTIONS_MAX = 3
 OTHER_SEEDS = (2, 3, 4)

@@ -1,0 +1,39 @@
+"""What the browser version of earlier releases has stored, and its downloads. Never regenerate them."""
+
+from __future__ import annotations
+
+import gzip
+import re
+
+import pytest
+
+from kubesim.grading.journal_replay import OTHER_BUILD, read_journal, replay
+from tests.site.browser.test_replay import Visit
+from tests.stored import STORED
+
+
+@pytest.mark.parametrize("from_snapshot", [False, True])
+def test_a_stored_sandbox_keeps_its_objects_and_the_pods_of_kube_proxy(
+    visit: Visit, monkeypatch: pytest.MonkeyPatch, from_snapshot: bool
+) -> None:
+    if from_snapshot:
+        monkeypatch.setattr("kubesim.site.browser.tab.REPLAYED_REVISIONS_MAX", 0)
+    page = visit(kept=gzip.decompress((STORED / "0.5.0/sandbox.kept.gz").read_bytes()))
+    page.wait(5)
+    assert page.type("kubectl get configmap mine -o name") == "configmap/mine"
+    pods = page.type("kubectl get pods -n kube-system -l k8s-app=kube-proxy -o name").split()
+    assert pods == page.type("cat proxies").split()
+    assert pods == ["pod/kube-proxy-d4csq", "pod/kube-proxy-hz9q5", "pod/kube-proxy-vldp9"]
+
+
+def test_the_stored_download_of_a_sandbox_replays_with_the_pods_of_kube_proxy() -> None:
+    replayed = replay(read_journal(STORED / "0.5.0/sandbox.tab.json", None))
+    assert len(re.findall("pod/kube-proxy-", replayed.terminal)) == 3
+    assert "configmap/mine created" in replayed.terminal
+    assert replayed.notes() in ([], [OTHER_BUILD])
+
+
+def test_a_stored_download_with_storage_an_egress_policy_and_many_pods_reaches_the_same_state() -> None:
+    replayed = replay(read_journal(STORED / "0.6.0/claim-without-a-volume.tab.json", None))
+    assert "standard (default)" in replayed.terminal
+    assert replayed.is_same
