@@ -6,8 +6,6 @@ import asyncio
 
 import pytest
 
-from kubesim.availability.environment import Environment
-from kubesim.availability.nodes import ClusterShape
 from kubesim.cli.cluster.start import with_new_defaults
 from kubesim.cluster import ADMIN, SimCluster
 from kubesim.compare.real_cluster.components import Node
@@ -23,6 +21,8 @@ from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.sim import Tasks, run
 from kubesim.site.browser.journal import Start
 from kubesim.testing import simulate
+from kubesim.testing.applications.installing.nodes import ClusterShape
+from kubesim.testing.applications.searching.environment import Environment
 from kubesim.testing.world import World
 from tests.serve.daemon.service import serve
 from tests.site.browser.page import Page

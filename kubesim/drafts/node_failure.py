@@ -5,7 +5,6 @@ from __future__ import annotations
 from functools import partial
 from typing import NamedTuple
 
-from kubesim.availability.workloads import Workload, pods_by_workload
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.node_failure_text import RESTART_SECONDS, Outage, body_of, introduction_of
 from kubesim.drafts.setup import Draft, Setup
@@ -13,6 +12,7 @@ from kubesim.drafts.tiers import STEP_SECONDS, Tiers
 from kubesim.drafts.trial import check_lesson, installed, send_requests
 from kubesim.scenario.pod_nodes import PodReference, node_of
 from kubesim.sim import run
+from kubesim.testing.applications.model.workloads import Workload, pods_by_workload
 
 NODES_MAX = 6
 SEEDS = (1, 2, 3)

@@ -8,13 +8,13 @@ import re
 from string import Template
 from typing import NamedTuple
 
-from kubesim.availability.workloads import Workload
 from kubesim.drafts.setup import MANIFEST, format_time
 from kubesim.drafts.tiers import STEP_SECONDS, Tiers
 from kubesim.drafts.trial import REQUESTS_PER_SECOND
 from kubesim.history.scenario_writer import READY
 from kubesim.phrases import join_names, pluralize
 from kubesim.presentation.stops.sentences import escape_markdown
+from kubesim.testing.applications.model.workloads import Workload
 
 RESTART_SECONDS = 420
 DETECTION_SECONDS = 40  # The earliest time at which a failure is detected.

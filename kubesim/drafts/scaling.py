@@ -9,8 +9,6 @@ from string import Template
 
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
-from kubesim.availability.application import is_tested
-from kubesim.availability.workloads import Workload, containers_of, pod_template
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import MANIFEST, Draft, Setup, format_time
@@ -20,6 +18,8 @@ from kubesim.history.scenario_writer import Files
 from kubesim.importing.compose.objects.calls import runs_unknown_server
 from kubesim.phrases import join_names
 from kubesim.scenario.experiment.outcomes import run_experiment
+from kubesim.testing.applications.model.workloads import Workload, containers_of, pod_template
+from kubesim.testing.applications.searching.application import is_tested
 
 SCALED_MAX = 3
 SLOW_REQUEST = "50ms"  # With a limit of 200m, a Pod answers 4 requests a second.

@@ -10,15 +10,15 @@ from kubesim.api.manifest import without
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import UNLIMITED_WIDTH, dump_all
-from kubesim.availability.assumptions import INSTALL_ORDER, PROGRAMS_WORK, plan_installation
-from kubesim.availability.nodes import ClusterShape, fit_nodes
-from kubesim.availability.webhooks import KINDS as WEBHOOK_KINDS
 from kubesim.cluster.default_storage import STORED_CLASS
 from kubesim.drafts.errors import DraftError
 from kubesim.history.scenario_writer import Files
 from kubesim.importing.cluster.world import key_of
 from kubesim.importing.compose.objects.conversion import ManifestDumper
 from kubesim.kubectl.manifests import ManifestError
+from kubesim.testing.applications.installing.assumptions import INSTALL_ORDER, PROGRAMS_WORK, plan_installation
+from kubesim.testing.applications.installing.nodes import ClusterShape, fit_nodes
+from kubesim.testing.applications.installing.webhooks import KINDS as WEBHOOK_KINDS
 
 MANIFEST = "app.yaml"
 EXISTING = (

@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubesim.api.stored import Object
-from kubesim.availability.manifests import read_application
 from kubesim.drafts.errors import DraftError
 from kubesim.importing.compose import ComposeError, convert, default_files, load_project
 from kubesim.importing.compose.project import DEFAULT_FILES
 from kubesim.kubectl.manifests import ManifestError, read_text
+from kubesim.testing.applications.installing.manifests import read_application
 
 COMPOSE_KEY = re.compile(r"""^["']?(services|include)["']?\s*:""", re.MULTILINE)
 

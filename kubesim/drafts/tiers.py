@@ -15,8 +15,6 @@ from kubesim.api.meta import field
 from kubesim.api.resources import SERVICES
 from kubesim.api.services import selector_of, selects
 from kubesim.api.stored import Object, Stored
-from kubesim.availability.application import is_tested
-from kubesim.availability.workloads import Workload, current, is_complete, labels_of, pod_template, workloads_of
 from kubesim.cluster import SimCluster
 from kubesim.containers.known_images import stores_data
 from kubesim.drafts.errors import DraftError
@@ -26,6 +24,15 @@ from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import READY
 from kubesim.phrases import join_names
 from kubesim.scenario.runner import ScenarioRun
+from kubesim.testing.applications.model.workloads import (
+    Workload,
+    current,
+    is_complete,
+    labels_of,
+    pod_template,
+    workloads_of,
+)
+from kubesim.testing.applications.searching.application import is_tested
 from kubesim.why import ClusterHistory, why
 
 START_SECONDS_MAX = 600

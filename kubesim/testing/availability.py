@@ -17,14 +17,14 @@ from pathlib import Path
 import msgspec
 
 from kubesim.api.stored import Object
-from kubesim.availability.application import Application, find_workloads
-from kubesim.availability.assumptions import BEHAVIOR, install
-from kubesim.availability.findings import Disruption, DisruptionKind, Finding, describe_sequence
-from kubesim.availability.manifests import read_application
-from kubesim.availability.monitor import Outage, OutageMonitor, answering_pods
-from kubesim.availability.placement import placement_of
-from kubesim.availability.trial import Trial
 from kubesim.cluster import SimCluster
+from kubesim.testing.applications.installing.assumptions import BEHAVIOR, install
+from kubesim.testing.applications.installing.manifests import read_application
+from kubesim.testing.applications.model.findings import Disruption, DisruptionKind, Finding, describe_sequence
+from kubesim.testing.applications.model.monitor import Outage, OutageMonitor, answering_pods
+from kubesim.testing.applications.searching.application import Application, find_workloads
+from kubesim.testing.applications.searching.placement import placement_of
+from kubesim.testing.applications.searching.trial import Trial
 from kubesim.testing.awaits import must_be_awaited
 from kubesim.testing.conditions import current_scope, must_be_decided, present
 from kubesim.testing.errors import BrokenInvariantError, MistakeError

@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
 from kubesim.api.stored import Object
-from kubesim.availability.findings import Disruption
 from kubesim.sim import Faults
+from kubesim.testing.applications.model.findings import Disruption
 from kubesim.testing.availability import crash, drain, rollout, zone_loss
 
 NAMES = st.from_regex(r"[a-z]([a-z0-9]{0,6}[a-z0-9])?", fullmatch=True)

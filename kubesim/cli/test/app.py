@@ -21,11 +21,11 @@ from kubesim.cli.shared.service_options import Duration
 from kubesim.cli.visible import visible
 
 if TYPE_CHECKING:
-    from kubesim.availability.findings import Report
-    from kubesim.availability.nodes import ClusterShape
-    from kubesim.availability.releases import Release
-    from kubesim.availability.report import Saved
     from kubesim.scenario import Loaded
+    from kubesim.testing.applications.installing.nodes import ClusterShape
+    from kubesim.testing.applications.model.findings import Report
+    from kubesim.testing.applications.releases import Release
+    from kubesim.testing.applications.reporting.report import Saved
 
 NODES_MAX = 100
 DIRECTORY = click.Path(file_okay=False, path_type=Path)
@@ -152,11 +152,16 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
       helm template CHART | kubesim test app - --quorum etcd
       kubesim test app new.yaml --from old.yaml --baseline baseline.yaml
     """
-    from kubesim.availability.acceptance import Review, read_annotations, unannotated_mistakes, untested_entries
-    from kubesim.availability.baseline import describe_additions, read_baseline, write_baseline
-    from kubesim.availability.manifests import read_application
-    from kubesim.availability.releases import Release
-    from kubesim.availability.search import SearchOptions
+    from kubesim.testing.applications.installing.manifests import read_application
+    from kubesim.testing.applications.releases import Release
+    from kubesim.testing.applications.reporting.acceptance import (
+        Review,
+        read_annotations,
+        unannotated_mistakes,
+        untested_entries,
+    )
+    from kubesim.testing.applications.reporting.baseline import describe_additions, read_baseline, write_baseline
+    from kubesim.testing.applications.searching.search import SearchOptions
 
     check_usage(files, on, options)
     limits = SearchOptions(
@@ -191,7 +196,7 @@ def app(files: tuple[Path, ...], on: str | None, seed: int | None, save_to: Path
 
 def save_or_warn(report: Report, release: Release, directory: Path) -> list[Saved]:
     """Saves the findings. If that fails, they are still reported."""
-    from kubesim.availability.report import save_findings
+    from kubesim.testing.applications.reporting.report import save_findings
 
     try:
         return save_findings(report, release.save, directory)
@@ -215,8 +220,8 @@ def check_usage(files: Sequence[Path], on: str | None, options: dict[str, Any]) 
 
 def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Loaded:
     """The scenario of --on, or else the shape of a new cluster."""
-    from kubesim.availability.nodes import ClusterShape
     from kubesim.cli.shared.trust import load_with_consent
+    from kubesim.testing.applications.installing.nodes import ClusterShape
 
     given = {name: options[name] for name in ("nodes", "zones", "cpu", "memory") if options[name] is not None}
     if on is not None and given:
@@ -232,11 +237,11 @@ def choose_cluster(on: str | None, options: dict[str, Any]) -> ClusterShape | Lo
 @contextmanager
 def bad_input_as_errors() -> Iterator[None]:
     """Ends the command with exit code 2 if the application, the cluster or a path is unusable."""
-    from kubesim.availability.application import ApplicationError
     from kubesim.cluster import NotReachedError
     from kubesim.kubectl import ManifestError
     from kubesim.scenario import ScenarioError
     from kubesim.sim import SimulationError
+    from kubesim.testing.applications.searching.application import ApplicationError
 
     try:
         yield
@@ -273,8 +278,8 @@ class Progress:
 
 def print_report(report: Report, saved: Sequence[Saved], options: dict[str, Any]) -> None:
     """Prints the report in the requested format, and writes the JUnit file."""
-    from kubesim.availability.junit import as_junit
-    from kubesim.availability.report import as_data, as_text
+    from kubesim.testing.applications.reporting.junit import as_junit
+    from kubesim.testing.applications.reporting.report import as_data, as_text
 
     output = options["output"]
     if output == "text":

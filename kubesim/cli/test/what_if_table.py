@@ -9,7 +9,7 @@ import click
 from kubesim.cli.shared.service_options import print_table
 from kubesim.cli.visible import visible
 from kubesim.phrases import pluralize
-from kubesim.what_if import Answer, Capacity, Move, NotRunning
+from kubesim.testing.what_if import Answer, Capacity, Move, NotRunning
 
 NONE = "-"
 HEADS = ("POD", "FROM", "SUCCESSOR", "TO", "STATE", "AFTER")

@@ -25,7 +25,6 @@ STANDARD = f"lib/python{PYTHON}"
 # Whole subsystems that the browser version never imports.
 LEFT_OUT = (
     "kubesim/_labs/",
-    "kubesim/availability/",
     "kubesim/etcd/grpc/",
     "kubesim/grading/",
     "kubesim/labs/",
@@ -34,7 +33,6 @@ LEFT_OUT = (
     "kubesim/site/course_server/",
     "kubesim/testing/",
     "kubesim/web/page/",
-    "kubesim/what_if/",
     "pydantic/v1/",
     "yaml/_yaml.",  # PyYAML's C extension, which is compiled for Linux.
     "_yaml/",

@@ -7,14 +7,14 @@ import re
 
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import find_resource
-from kubesim.availability.inspection import fix_for
-from kubesim.availability.workloads import Workload
 from kubesim.kubectl import KubectlError
 from kubesim.scenario.boot_addons import boot_addons
 from kubesim.scenario.failed_requests import explain_failed_request
 from kubesim.scenario.registries import RegistryAction, act
 from kubesim.serve.control.why import explain_object
-from kubesim.what_if.baseline import pods_not_running
+from kubesim.testing.applications.model.workloads import Workload
+from kubesim.testing.applications.searching.inspection import fix_for
+from kubesim.testing.what_if.baseline import pods_not_running
 from kubesim.why import ClusterHistory, why
 from tests.why.generated.application import ADDONS
 

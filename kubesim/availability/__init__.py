@@ -1,1 +1,0 @@
-"""`kubesim test app`: searches for disruptions that an application does not survive."""

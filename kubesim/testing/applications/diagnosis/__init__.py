@@ -1,0 +1,1 @@
+"""Finds risky settings, and the field to change."""

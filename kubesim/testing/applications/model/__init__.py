@@ -1,0 +1,1 @@
+"""An application's workloads, disruptions and outages, and the findings about them."""

@@ -1,0 +1,1 @@
+"""Selects the findings to report, and presents them as text, JSON and JUnit XML."""

@@ -1,0 +1,1 @@
+"""Runs disruptions and upgrades, and turns what they show into findings."""
