@@ -43,8 +43,8 @@ def browser() -> list[Figure]:
 
 def visits(site: Path, profile: Path) -> Iterator[Figure]:
     from kubesim.site.builder.files import SiteHandler
-    from tests.e2e.browser import Browser
-    from tests.e2e.visitor import FRAME, READY, SCREEN, Student, serving
+    from tests.e2e.support.browser import Browser
+    from tests.e2e.support.visitor import FRAME, READY, SCREEN, Student, serving
 
     ready = WHEN % f"{READY} && {FRAME}.{LIVE_FIGURE}"
     with serving(site, SiteHandler) as (root, sent), closing(Browser(profile)) as chromium:
@@ -81,8 +81,8 @@ def visits(site: Path, profile: Path) -> Iterator[Figure]:
 def take_over_after_watching(site: Path, profile: Path) -> Figure:
     """The CPU time after the click, on a first visit in which the page had time to finish its background work."""
     from kubesim.site.builder.files import SiteHandler
-    from tests.e2e.browser import Browser
-    from tests.e2e.visitor import FRAME, READY, serving
+    from tests.e2e.support.browser import Browser
+    from tests.e2e.support.visitor import FRAME, READY, serving
 
     with serving(site, SiteHandler) as (root, _), closing(Browser(profile)) as chromium:
         chromium.open(f"{root}?lesson=node-failure&t=30")

@@ -29,7 +29,7 @@ MEGABYTES_MAX = 450
 
 def course_steps(site: Path, profiles: Path) -> Iterator[Figure]:
     from kubesim.site.builder.files import SiteHandler
-    from tests.e2e.visitor import serving
+    from tests.e2e.support.visitor import serving
 
     with serving(site, SiteHandler) as (root, sent):
         yield from first_practice(root, profiles / "practice")
@@ -40,8 +40,8 @@ def course_steps(site: Path, profiles: Path) -> Iterator[Figure]:
 
 
 def first_practice(root: str, profile: Path) -> Iterator[Figure]:
-    from tests.e2e.browser import Browser
-    from tests.e2e.visitor import FRAME, READY, Student
+    from tests.e2e.support.browser import Browser
+    from tests.e2e.support.visitor import FRAME, READY, Student
 
     with closing(Browser(profile)) as chromium:
         time.sleep(3)  # The browser's own start is over.
@@ -56,8 +56,8 @@ def first_practice(root: str, profile: Path) -> Iterator[Figure]:
 
 
 def six_practices(root: str, profile: Path, name: str) -> Iterator[Figure]:
-    from tests.e2e.browser import Browser
-    from tests.e2e.visitor import FRAME, READY, Firefox, Student
+    from tests.e2e.support.browser import Browser
+    from tests.e2e.support.visitor import FRAME, READY, Firefox, Student
 
     starts = []
     with closing(Firefox(profile) if name == "Firefox" else Browser(profile)) as browser:
@@ -72,8 +72,8 @@ def six_practices(root: str, profile: Path, name: str) -> Iterator[Figure]:
 
 
 def watched_run(root: str, profile: Path) -> Figure:
-    from tests.e2e.browser import Browser
-    from tests.e2e.visitor import FRAME, Student
+    from tests.e2e.support.browser import Browser
+    from tests.e2e.support.visitor import FRAME, Student
 
     with closing(Browser(profile)) as chromium:
         time.sleep(3)
@@ -84,7 +84,7 @@ def watched_run(root: str, profile: Path) -> Figure:
 
 
 def drill(root: str, sent: list[int], profile: Path) -> Iterator[Figure]:
-    from tests.e2e.browser import Browser
+    from tests.e2e.support.browser import Browser
 
     with closing(Browser(profile)) as chromium:
         time.sleep(3)

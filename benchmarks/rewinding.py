@@ -14,7 +14,7 @@ from benchmarks.measure import Figure
 from benchmarks.user import DEPLOYMENTS, User, deployment, new_user
 
 if TYPE_CHECKING:
-    from tests.e2e.browser import Browser
+    from tests.e2e.support.browser import Browser
 
 NODES = 200
 PODS = 2000
@@ -42,7 +42,7 @@ MOVE = "scrub.value = %f; scrub.dispatchEvent(new Event('input'))"
 
 
 def rewinding() -> list[Figure]:
-    from tests.e2e.browser import Browser
+    from tests.e2e.support.browser import Browser
 
     with (
         new_user() as user,

@@ -22,11 +22,11 @@ from kubesim.scenario.library import experiments
 from kubesim.site.builder.drills import HOME_DRILL, HOME_FILE, drill_data, drill_file, home_round
 from kubesim.site.builder.experiments import all_outcomes, page_data
 from kubesim.site.builder.pages import page_files
-from tests.e2e.browser import Browser
 from tests.e2e.conftest import Served
-from tests.e2e.experiment_pages import choose, open_experiment, served_pages
-from tests.e2e.lesson_pages import MOVING, count_stops, open_lesson, visit_stops
-from tests.e2e.live_pages import open_figure
+from tests.e2e.support.browser import Browser
+from tests.e2e.support.experiment_pages import choose, open_experiment, served_pages
+from tests.e2e.support.lesson_pages import MOVING, count_stops, open_lesson, visit_stops
+from tests.e2e.support.live_pages import open_figure
 from tests.seeding import SEEDED_PROFILE
 
 DOCS = Path(__file__).parents[1] / "docs"

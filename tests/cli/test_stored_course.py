@@ -111,7 +111,7 @@ def test_a_stored_experiment_keeps_its_hidden_setting_its_sum_its_line_and_its_h
 
 
 def test_all_stored_results_are_read(state: Path) -> None:
-    """tests/e2e/test_stored_pages.py checks what they mean for the pages."""
+    """tests/e2e/browser/test_stored_pages.py checks what they mean for the pages."""
     assert set(results_in(progress_folder(state, "class-9"))) == {
         ("drill/free-cpu", "Small Pods", "passed"),
         ("lesson/rollout-steps", "stop 1", "seen"),

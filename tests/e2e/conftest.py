@@ -18,8 +18,8 @@ from typing import NamedTuple, NoReturn
 
 import pytest
 
-from tests.e2e.brokers import Broker, Watcher
-from tests.e2e.browser import Browser
+from tests.e2e.support.brokers import Broker, Watcher
+from tests.e2e.support.browser import Browser
 
 TOOLS = Path(__file__).parents[2] / "tools"
 SECONDS_MAX = 60

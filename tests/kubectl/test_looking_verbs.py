@@ -1,6 +1,6 @@
 """`describe` and the verbs that connect to containers, in process and in virtual time.
 
-tests/e2e/test_both_kubectls.py compares their output with that of the real kubectl.
+tests/e2e/programs/test_both_kubectls.py compares their output with that of the real kubectl.
 """
 
 from __future__ import annotations

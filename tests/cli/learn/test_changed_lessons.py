@@ -8,7 +8,7 @@ import pytest
 from kubesim.scenario import library, load_scenario
 from kubesim.scenario.parameters import as_text
 
-# A pattern for the output of each "Try" line with --set. tests/e2e/test_documentation.py runs the other lines.
+# A pattern for the output of each "Try" line with --set. tests/e2e/programs/test_documentation.py runs the other lines.
 EFFECTS = {
     "node-failure toleration=30": r"tolerate the taint for 30 s.* 2:15\S+ Eviction",
     "node-failure grace=20s": r"1:15\S+ Ready=Unknown.*grace period of 20 s",

@@ -13,7 +13,7 @@ from kubesim.lessons.exercise.progress import points_of
 from kubesim.lessons.exercise.trial import trial, try_repair
 from kubesim.sim import run as run_on_virtual_time
 
-# Those that need helm are played with it in tests/e2e/test_course.py.
+# Those that need helm are played with it in tests/e2e/programs/test_course.py.
 BY_THEMSELVES = [name for name, path in exercises().items() if "\n  needs:" not in path.read_text()]
 
 

@@ -1,4 +1,4 @@
-"""The input of the manual's static site. tests/e2e/test_site.py builds the site and searches it."""
+"""The input of the manual's static site. tests/e2e/browser/test_site.py builds the site and searches it."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ import pytest
 from kubesim.scenario import ScenarioError, load_scenario
 from kubesim.site.builder.experiments import Combination, combinations_of
 from kubesim.site.course_server.outcomes import Backlog, OutcomeWorkers, neighbours_of
-from tests.e2e.visitor import patiently
+from tests.e2e.support.visitor import patiently
 from tests.serve.tiny_experiment import tiny as tiny
 
 A, B, C, D = (Combination(Path(), "", key, ()) for key in "abcd")
