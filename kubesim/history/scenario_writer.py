@@ -2,7 +2,7 @@
 
 A change to only the replicas or an image becomes the matching command; any other is applied as a manifest. The caller
 decides which changes came from a user: the trace of a simulated cluster names the writer (`control.saved_scenario`),
-for a real cluster it is inferred (`realcluster.scenario_draft`), and `import` only has the current state.
+for a real cluster it is inferred (`real_cluster.scenario_draft`), and `import` only has the current state.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The check whether a child's clock can be controlled. tests/e2e/programs/test_go_operators.py runs real Go programs."""
+"""The check whether a child's clock can be controlled. tests/e2e runs real Go programs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`kubesim course` and the grouped lists, without a served cluster. tests/e2e/programs/test_course.py runs the courses."""
+"""`kubesim course` and the grouped lists, without a served cluster. tests/e2e runs the courses."""
 
 from __future__ import annotations
 

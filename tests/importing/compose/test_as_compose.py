@@ -1,4 +1,4 @@
-"""File discovery and variable interpolation match Compose. tests/e2e/programs/test_neighbours.py runs the real Compose."""
+"""File discovery and variable interpolation match Compose. tests/e2e runs the real Compose."""
 
 from __future__ import annotations
 
