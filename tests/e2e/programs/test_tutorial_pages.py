@@ -32,4 +32,5 @@ def test_the_readme_shows_the_code_and_the_output_of_its_examples(unstarted):
     shutil.copytree(DOCS.parent / "examples", directory / "examples")
     assert (directory / file).read_text(encoding="utf-8").endswith(code)
     unstarted.environment["PATH"] = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
+    follow(readme[readme.index("This writes such a lesson") : readme.index("## Test")], unstarted, directory)
     follow(sections[excerpt.end() :], unstarted, directory)
