@@ -6,9 +6,10 @@ set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 bin=$root/.venv/bin
-version=3.11  # Later versions call CopyFile2, which Wine 8 lacks.
-home=$root/.venv/windows
-export WINEPREFIX=$home/prefix WINEDEBUG=-all WINEDLLOVERRIDES="mscoree,mshtml="
+version=3.14
+home=$root/.venv/windows-$version
+# Wine's C runtime (ucrtbase) misses what is appended to a file after a read at its end, so Python uses Microsoft's.
+export WINEPREFIX=$home/prefix WINEDEBUG=-all WINEDLLOVERRIDES="mscoree,mshtml=;ucrtbase=native,builtin"
 
 install() {
   if ! command -v wine >/dev/null; then
@@ -22,6 +23,14 @@ install() {
   "$bin/uv" pip install --quiet --python "$bin/python" --only-binary :all: --target "$home/python/Lib/site-packages" \
     --python-platform x86_64-pc-windows-msvc --python-version "$version" --constraints requirements/dev.txt \
     -r pyproject.toml --extra etcd --extra labs --extra testing --extra tui kopf pip pytest-timeout
+  # Wine 8 aborts a process that calls CopyFile2 or queries WMI. Python has a fallback for each when it is missing.
+  cat >"$home/python/Lib/site-packages/sitecustomize.py" <<'EOF'
+import _winapi
+import sys
+
+del _winapi.CopyFile2
+sys.modules["_wmi"] = None
+EOF
   rm -f "$home"/*.whl
   "$bin/python" -m hatchling build -t wheel -d "$home" >/dev/null
 }
