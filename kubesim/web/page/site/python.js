@@ -1,4 +1,4 @@
-// Starts Python with the files of a bundle (site/bundle.py), in a worker or in Node.
+// Starts Python with the files of a bundle (site/builder/bundle.py), in a worker or in Node.
 
 // `memory` is what `makeMemorySnapshot()` of an earlier start gave: then all that was imported there is imported here.
 export async function startPython({ loadPyodide, createModule, bundle, memory, ...addresses }) {
