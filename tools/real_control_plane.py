@@ -8,6 +8,7 @@ import ssl
 import subprocess
 import tempfile
 import time
+import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -75,8 +76,12 @@ def wait_for(plane: ControlPlane, path: str, processes: list[subprocess.Popen[by
     )
     deadline = time.monotonic() + START_SECONDS_MAX
     while time.monotonic() < deadline and all(process.poll() is None for process in processes):
-        with suppress(OSError), opener.open(plane.url + path, timeout=10):
-            return
+        with suppress(OSError):
+            try:
+                opener.open(plane.url + path, timeout=10).close()
+                return
+            except urllib.error.HTTPError as response:
+                response.close()
         time.sleep(0.5)
     log = plane.kubeconfig.with_name("log").read_text()
     raise SystemExit(f"the control plane has not started:\n{log[-1000:]}")

@@ -8,6 +8,7 @@ import signal
 import ssl
 import subprocess
 import time
+import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
@@ -62,7 +63,9 @@ class Started:
                 with urllib.request.urlopen(address, context=self.context) as answer:
                     assert answer.status == 200
                     return
-            except OSError:
+            except OSError as error:
+                if isinstance(error, urllib.error.HTTPError):
+                    error.close()
                 assert time.monotonic() < ends_at, address
                 time.sleep(0.1)
 

@@ -1,7 +1,7 @@
 // @ts-check
 // Opens the workspace on a cluster that runs in the test's process. The test carries the messages in both directions.
 
-import { Workspace } from "../../kubesim/web/page/workspace/workspace.js";
+import { Workspace } from "../../../kubesim/web/page/workspace/workspace.js";
 
 /** @type {object[]} */
 const requests = [];
