@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.lessons.course import file_of
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.home import home_folder
 from kubesim.serve.profiles.profile import Profile, Settings, all_profiles, existing_profile
@@ -35,6 +36,38 @@ def test_settings_are_saved_and_loaded(profile: Profile) -> None:
     assert profile.exists()
     assert profile.settings() == settings
     assert profile.folder.stat().st_mode & 0o777 == 0o700
+
+
+@pytest.mark.parametrize(
+    ("field", "file", "step"),
+    [
+        ("scenario", "_scenarios/04-crash-loop/scenario.yaml", "lesson/crash-loop"),
+        ("exercise", "_exercises/02-service-without-an-answer/exercise.yaml", "exercise/service-without-an-answer"),
+        ("exercise", "_courses/practice/image.yaml", "practice/image"),
+    ],
+)
+def test_a_built_in_file_is_found_after_an_upgrade_has_moved_it(
+    profile: Profile, field: str, file: str, step: str
+) -> None:
+    stored = Settings(**{field: f"/venv/lib/python3.11/site-packages/kubesim/{file}"})
+    current = Settings(**{field: str(file_of(step))})
+    profile.save(stored)
+    assert profile.settings() == current
+    profile.save_exercise(stored)
+    profile.begin_exercise()
+    assert profile.settings() == current
+
+
+@pytest.mark.parametrize(
+    "file",
+    [
+        "/home/ada/kubesim/exercises/02-service-without-an-answer/exercise.yaml",
+        "/venv/lib/python3.11/site-packages/kubesim/_exercises/99-removed/exercise.yaml",
+    ],
+)
+def test_the_path_of_any_other_file_is_kept(profile: Profile, file: str) -> None:
+    profile.save(Settings(exercise=file))
+    assert profile.settings().exercise == file
 
 
 def test_broken_settings_are_reported_and_can_still_be_deleted(profile: Profile) -> None:
