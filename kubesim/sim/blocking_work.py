@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import sys
 from collections.abc import Callable
 from concurrent import futures  # It imports multiprocessing only for a pool; a browser has none.
 from threading import Thread
@@ -25,8 +26,12 @@ async def off_loop[Result](work: Callable[[], Result]) -> Result:
 
 
 def process_pool(workers: int) -> futures.ProcessPoolExecutor:
-    """A process pool whose workers exit with this process, even if it is killed."""
-    return futures.ProcessPoolExecutor(workers, initializer=_end_with_parent)
+    """A process pool whose workers exit with this process, even if it is killed. Use it before starting threads."""
+    from multiprocessing import get_context
+
+    # A forked worker need not import kubesim again. Forking is unsafe on macOS, and missing on Windows.
+    context = get_context("fork" if sys.platform == "linux" else "spawn")
+    return futures.ProcessPoolExecutor(workers, context, initializer=_end_with_parent)
 
 
 def kill_pool(pool: futures.ProcessPoolExecutor) -> None:
