@@ -169,15 +169,13 @@ class StageRunner:
 
 @contextmanager
 def restored_import_state(run: Run) -> Iterator[None]:
-    """Each program restores these when it ends, which is not enough if several programs end in another order."""
+    """Each program restores the path when it ends, which is not enough if several programs end in another order."""
     path = sys.path
-    main = sys.modules["__main__"]
     try:
         yield
     finally:
         run.unload_student_modules()
         sys.path = path
-        sys.modules["__main__"] = main
 
 
 def student_error(error: BaseException | None) -> BaseException | None:

@@ -172,6 +172,14 @@ def test_the_listeners_of_two_python_replicas_do_not_conflict(capsys: pytest.Cap
     assert "1 of 1 families" in capsys.readouterr().out
 
 
+def test_two_replicas_leave_the_main_module_of_the_test_in_place() -> None:
+    """multiprocessing runs that module's file in each new process."""
+    main = sys.modules["__main__"]
+    command = command_of(f"exec({ELECTS!r})")
+    simulate(operator=command, kinds=[DEFINITION], explore=faults.second_replica(), runs=3)(one_site)()
+    assert sys.modules["__main__"] is main
+
+
 async def test_a_paced_cluster_runs_at_real_speed_until_every_program_has_connected(cluster: SimCluster) -> None:
     """At 1000 times real time, the 30 s within which a program must connect would pass in 30 ms."""
     waits = "while not os.path.exists(sys.argv[1]): time.sleep(0.01)"

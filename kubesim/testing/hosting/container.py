@@ -86,6 +86,7 @@ class Container(Threads):
         self._cluster = cluster
         self._client = client
         self._context = copy_context()
+        self._main_module = sys.modules["__main__"]  # Until runpy replaces it with the program.
         self._excepthook = threading.excepthook
         self.at_end.callback(setattr, threading, "excepthook", self._excepthook)
         # Libraries read $KUBECONFIG at import time, so redirect the files it names away from any real cluster.
@@ -180,12 +181,14 @@ class Container(Threads):
             with (
                 swapped(os.environ, **self._variables),
                 swapped(vars(sys), argv=self.arguments, **self.streams),
+                swapped(sys.modules, __main__=self._main_module),
                 swapped(self.main_globals, **self._imported_clocks),
                 self.client_defaults.installed() if self.client_defaults else nullcontext(),
                 self.hidden_modules.installed() if self.hidden_modules else nullcontext(),
                 time_machine.travel(self._cluster.sim.clock.unix_seconds(), tick=False),
             ):
                 yield
+                self._main_module = sys.modules["__main__"]
         finally:
             random.setstate(outer)
 
