@@ -19,9 +19,9 @@ from kubesim.web.assets import PAGE, STYLE, WORKSPACE_STYLE
 from kubesim.web.report import workspace_page
 from tests.e2e.support.browser import WAIT_SECONDS_MAX, Browser
 from tests.e2e.support.visitor import EDITOR, READY, SCREEN, serving
-from tests.site.browser.conftest import visit as visit
 from tests.site.browser.page import Page
 from tests.site.browser.practice_outputs import EDITS, FILE_EDITS, OUTPUTS
+from tests.site.conftest import visit as visit
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full("browser")]
 

@@ -23,8 +23,8 @@ from tests.e2e.browser.test_practices import address as address
 from tests.e2e.support.browser import Browser
 from tests.e2e.support.experiment_pages import DONE, choose, open_experiment
 from tests.e2e.support.visitor import Student, serving
-from tests.site.browser.conftest import visit as visit
 from tests.site.browser.page import Page
+from tests.site.conftest import visit as visit
 from tests.stored import STORED
 
 pytestmark = pytest.mark.e2e

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
+from urllib.error import HTTPError
 from urllib.parse import urljoin
 from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 
@@ -208,12 +209,14 @@ def test_the_server_stops_while_a_lesson_is_being_recorded(course: Path) -> None
         try:
             address = server.stdout.readline()
             browser.open(address).close()
-            pool.submit(browser.open, urljoin(address, "/problems?step=lesson/one"))
+            request = pool.submit(browser.open, urljoin(address, "/problems?step=lesson/one"))
             assert server.stdout.readline() == "running\n"
             server.send_signal(signal.SIGINT)
             assert server.wait(30) == 130
         finally:
             server.kill()
+    if isinstance(response := request.exception(), HTTPError):
+        response.close()
 
 
 def test_a_misspelled_experiment_is_an_error_of_its_step_only(course: Path, pages: PageFiles) -> None:
