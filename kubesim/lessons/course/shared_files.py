@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 from contextlib import suppress
 from itertools import product
 from pathlib import Path
@@ -13,8 +12,6 @@ from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.lessons.course.consent import validate_step
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.scenario.parameters import CASE, PLACEHOLDER, as_text
-
-WORD = re.compile(r"[\w./${}-]+")  # Such as a path with placeholders.
 
 
 def shared_files(file: Path) -> dict[str, Path]:
@@ -40,7 +37,7 @@ def shared_files(file: Path) -> dict[str, Path]:
 
 
 def _settings_of(loaded: Loaded) -> set[tuple[str, ...]]:
-    """The values of `--set` that may select another file.
+    """The values of `--set` that may select another file. A range has only its default.
 
     Loading every combination would be slow, so a parameter is combined only with the case and with those in its word.
     """
@@ -49,6 +46,6 @@ def _settings_of(loaded: Loaded) -> set[tuple[str, ...]]:
         for name, each in loaded.parameters.items()
         if each.values
     }
-    words = WORD.findall(read_text(loaded.path))
+    words = read_text(loaded.path).split()
     groups = {frozenset(choices.keys() & {CASE, *PLACEHOLDER.findall(word)}) for word in words}
     return {settings for names in groups if names for settings in product(*(choices[name] for name in sorted(names)))}

@@ -130,13 +130,27 @@ def loaded_for_run(combination: Combination) -> Iterator[Loaded]:
 
 def compute_outcome(combination: Combination, known: Mapping[str, Readings] | None = None) -> Outcome:
     """Runs the cases of a combination whose readings are not `known`, and stores its outcome."""
+    outside: list[Path] = []
     with loaded_for_run(combination) as loaded:
-        outcome = run_experiment(loaded, combination.settings, known=known)
+
+        def note(action: str, subject: str) -> None:
+            loaded.consent.ask(action, subject)
+            outside.append(loaded.folder / subject)
+
+        watched = loaded._replace(consent=loaded.consent._replace(ask=note))
+        outcome = run_experiment(watched, combination.settings, known=known)
     outcome = msgspec.json.decode(msgspec.json.encode(outcome), type=Outcome)  # As from the cache, in which 3 is 3.0.
-    is_current = version_of(combination.path) == combination.version  # A file may have changed since the request.
-    if is_current and not may_run_installed_plugin(combination.path):
+    if _version_covers(combination, outside):
         combination.cache_entry().store(outcome)
     return outcome
+
+
+def _version_covers(combination: Combination, outside: Iterable[Path]) -> bool:
+    """False if a file has changed since the request, or if the settings select a shared file that the version lacks."""
+    scenario = combination.path
+    shared = {path.resolve() for path in shared_files(scenario).values()}
+    has_all_files = all(path.is_dir() or path.resolve() in shared for path in outside)
+    return has_all_files and version_of(scenario) == combination.version and not may_run_installed_plugin(scenario)
 
 
 def result_in(reply: Reply) -> Any:

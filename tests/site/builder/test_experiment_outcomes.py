@@ -119,3 +119,12 @@ def test_an_edit_of_a_shared_file_that_a_number_selects_gives_no_stale_outcome(t
     assert list(cached_outcomes(combinations_of(load_scenario(tiny)).values())) == ["1"]
     (tmp_path / "2.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: other}\n")
     assert cached_outcomes(combinations_of(load_scenario(tiny)).values()) == {}
+
+
+def test_an_outcome_is_not_stored_if_its_version_lacks_a_file_that_it_has_read(tiny: Path, monkeypatch) -> None:
+    monkeypatch.setattr("kubesim.lessons.course.shared_files._settings_of", lambda _: set())
+    for number in (1, 2):
+        (tiny.parents[1] / f"{number}.yaml").write_text("apiVersion: v1\nkind: Namespace\nmetadata: {name: team}\n")
+    tiny.write_text(SCENARIO.replace("  steps:\n", "  steps:\n    - kubectl: apply -f ../${replicas}.yaml\n"))
+    compute_outcome(combinations_of(load_scenario(tiny))["1"])
+    assert cached_outcomes(combinations_of(load_scenario(tiny)).values()) == {}
