@@ -1,6 +1,6 @@
 """Released commands, options, verdicts and rule identifiers, which scripts rely on.
 
-commands.json has the commands and options in the manual of 0.6.0, and options of minikube that kubesim ignores.
+commands.json has the commands and options in the manual of 0.7.0, and options of minikube that kubesim ignores.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from kubesim.history.rule_catalog import all_rules
 from kubesim.testing.repeating.verdict import Verdict
 from tests.stored import STORED
 
-RELEASED: dict[str, str] = json.loads((STORED / "0.6.0/commands.json").read_text())
+RELEASED: dict[str, str] = json.loads((STORED / "0.7.0/commands.json").read_text())
 PRINT_OPTIONS = """
 def pytest_cmdline_main(config):
     names = "context runs seeds driver allow_context allow_disruption any_version".split()
