@@ -11,8 +11,10 @@ import pytest
 from click.testing import CliRunner
 from hypothesis import strategies as st
 
+from kubesim.api.resources import STORAGE_CLASSES
 from kubesim.cli.test.replay_test import replay_test
 from kubesim.testing import crd, simulate
+from kubesim.testing.conditions import PRESENT
 from kubesim.testing.fault_search.failure_file import DIFFERENCE, REPLAY, FailureFile, read_failure
 from tests.testing import mistakes
 from tests.testing.operators import DEFINITION
@@ -51,9 +53,20 @@ def test_a_file_of_format_2_reproduces_its_failure(replay: Any) -> None:
     assert NOT_REACHED not in str(failed.value)
 
 
-def test_a_file_of_format_3_reproduces_its_failure(replay: Any) -> None:
+@pytest.mark.parametrize(("release", "has_default_storage"), [("0.2.0", False), ("0.7.0", True)])
+def test_a_file_of_format_3_reproduces_its_failure_with_the_defaults_of_its_release(
+    replay: Any, release: str, has_default_storage: bool
+) -> None:
+    seen = set()
+
+    class RetriesAtOnce(mistakes.RetriesAtOnce):
+        def retry(self, key: str) -> None:
+            seen.add(bool(PRESENT.get().all(STORAGE_CLASSES)))
+            super().retry(key)
+
     with pytest.raises(AssertionError, match=r"^retries-at-once retries without backoff"):
-        replay(STORED.parent / "0.2.0/RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=3)
+        replay(STORED.parent / release / "RetriesAtOnce.json", RetriesAtOnce, runs=3)
+    assert seen == {has_default_storage}
 
 
 def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:

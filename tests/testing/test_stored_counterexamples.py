@@ -22,6 +22,8 @@ SCENARIO = STORED / "0.5.0/counterexample/scenario.yaml"
         # Its state needs the defaults of 0.6.0: a PVC stays Pending, nginx:1.161 runs, and 100 Pods appear at once.
         ("0.6.0/counterexample", "Every pod has a node"),
         ("0.6.0/strict-counterexample", "Every pod is running"),
+        # Its state needs a late watch and the defaults of 0.7.0: a PVC is bound, and nginx:1.161 cannot be pulled.
+        ("0.7.0/race", "The Pod with the lowest deletion cost is deleted"),
     ],
 )
 def test_a_stored_counterexample_is_not_marked_as_edited_and_still_breaks_its_property(
@@ -48,3 +50,17 @@ def test_a_stored_recording_explains_the_pods_that_its_test_read() -> None:
     assert any("binds Pod A to node-2" in say for say in earlier)
     assert "disk=ssd" in cause
     assert "This does not hold: **Every pod is scheduled**." in last
+
+
+def test_a_stored_race_keeps_its_delay_and_the_last_revision_that_the_test_read() -> None:
+    counterexample = load_scenario(STORED / "0.7.0/race/scenario.yaml").scenario.spec.counterexample
+    assert (counterexample.delays, counterexample.revision) == (["controller-manager pods"], 407)
+
+
+def test_the_stored_recording_of_a_race_explains_the_stale_cache_and_has_a_masked_secret() -> None:
+    stops, omitted = stops_of(read_recording(STORED / "0.7.0/race.jsonl.gz"), draws=False)
+    assert not omitted
+    first, *_, cause, _ = (stop.words.say for stop in stops)
+    assert "--from-literal=password=REDACTED" in first
+    assert "The cache of the controller manager was stale" in cause
+    assert "The watch event arrived 0.01 s late." in cause
