@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.defaults import Defaults
 from kubesim.grading.journal_replay import OTHER_BUILD
 from kubesim.history.recording import read_recording
 from kubesim.history.recording.outages import OutageReader
@@ -18,6 +19,7 @@ from kubesim.presentation.picture.entries import clock_of
 from kubesim.presentation.picture.overview import Picture
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario
+from kubesim.scenario.defaults import settings_of
 from kubesim.site.browser.links import unpack
 from kubesim.testing.sweep_results import read_results
 from kubesim.web import data_of
@@ -83,6 +85,14 @@ def test_kept_recordings_give_their_stored_comparison(call: Call, monkeypatch: p
     assert found["expectations"][0]["a"] == {"met": None}
 
 
+def test_kept_recordings_keep_what_is_not_comparable(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    """They are some of the files of `--keep`. The one with `withoutBehaviors` must not count as a run of side B."""
+    monkeypatch.chdir(STORED / "0.7.0/comparison")
+    found = json.loads(call("compare", "real", "simulated", "-o", "json").out)
+    assert (found["status"], len(found["b"]), found["differences"]) == ("not comparable", 1, [])
+    assert [each["status"] for each in found["expectations"]] == ["not comparable", "agrees"]
+
+
 def test_a_stored_recording_explains_the_scheduler(call: Call) -> None:
     pods = json.loads(call("explain-schedule", "--trace", RECORDING, "-o", "json").out)
     assert len(pods) == 10
@@ -127,16 +137,28 @@ def test_a_stored_recording_with_decisions_explains_a_crash_loop(call: Call) -> 
     assert "The backoff is reset after the container has run for 10 min." in text
 
 
-def test_a_stored_finding_still_shows_its_outage(call: Call) -> None:
-    done = call("run", str(STORED / "0.2.0/finding"), "--no-ask")
+@pytest.mark.parametrize(("release", "is_strict"), [("0.2.0", False), ("0.7.0", True)])
+def test_a_stored_finding_still_shows_its_outage_with_the_defaults_of_its_release(
+    call: Call, release: str, is_strict: bool
+) -> None:
+    file = STORED / release / "finding/scenario.yaml"
+    done = call("run", str(file), "--no-ask")
     assert (done.code, done.err) == (0, "")
     assert "1 of 1 expectations met" in done.out
+    expected = Defaults(strict_images=is_strict, rate_limits=is_strict, default_storage=False)
+    assert settings_of(load_scenario(file).scenario.spec) == expected
 
 
 def test_a_stored_import_answers_why_and_what_if(call: Call) -> None:
     imported = str(STORED / "0.2.0/imported")
     assert "Deployment web has 2 of 2 replicas" in call("why", "deployment/web", "--scenario", imported).out
     assert "1 never evicted" in call("what-if", "drain", "node-2", "--on", imported).out
+
+
+def test_a_stored_import_keeps_its_powered_off_node_and_its_default_storage(call: Call) -> None:
+    file = STORED / "0.7.0/imported/scenario.yaml"
+    assert "node-2 is down, so no Pod can run there" in call("what-if", "drain", "node-1", "--on", str(file)).out
+    assert settings_of(load_scenario(file).scenario.spec).default_storage
 
 
 def test_a_stored_lab_directory_keeps_its_progress(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -160,11 +182,12 @@ def test_a_stored_recording_keeps_all_its_stops() -> None:
     assert (len(stops), stops[3].words.title) == (10, "One number changes")
 
 
-def test_a_stored_baseline_still_accepts_its_findings(call: Call) -> None:
-    directory = STORED / "0.3.0/baseline"
+@pytest.mark.parametrize(("release", "accepted"), [("0.3.0", "1 finding and 1 warning"), ("0.7.0", "1 untested part")])
+def test_a_stored_baseline_still_accepts_its_entries(call: Call, release: str, accepted: str) -> None:
+    directory = STORED / release / "baseline"
     done = call("test", "app", str(directory / "app.yaml"), "--depth=1", "--baseline", str(directory / "baseline.yaml"))
     assert done.code == 0
-    assert "1 finding and 1 warning, accepted by the baseline" in done.out
+    assert f"{accepted}, accepted by the baseline" in done.out
 
 
 def test_a_stored_recording_keeps_its_outages(call: Call) -> None:
@@ -246,3 +269,32 @@ def test_a_stored_link_contains_its_experiment(tmp_path: Path) -> None:
     assert file.read_bytes() == (STORED / "0.4.0/class-8/drain-budget/scenario.yaml").read_bytes()
     loaded = load_scenario(file)
     assert (list(loaded.parameters), len(loaded.experiment.measurements)) == (["replicas", "budget"], 2)
+
+
+def test_a_stored_link_contains_the_manifest_that_its_course_shares(tmp_path: Path) -> None:
+    link = (STORED / "0.7.0/no-database.link.txt").read_text("utf-8").strip()
+    file = unpack(link.partition("#shared=")[2], tmp_path)
+    course = STORED / "0.7.0/class-10"
+    assert file.read_bytes() == (course / "no-database/exercise.yaml").read_bytes()
+    assert (file.parent.parent / "app.yaml").read_bytes() == (course / "app.yaml").read_bytes()
+
+
+def test_a_stored_course_whose_exercise_applies_a_shared_manifest_passes_its_check(call: Call) -> None:
+    done = call("course", "check", str(STORED / "0.7.0/class-10"))
+    assert (done.code, done.err) == (0, "")
+    assert "✔ exercise/no-database" in done.out
+
+
+def test_a_stored_draft_of_a_lesson_fails_the_node_of_its_database_and_the_requests_that_need_it(call: Call) -> None:
+    """The frontend's requests fail only through the `calls` of two tiers."""
+    done = call("run", str(STORED / "0.7.0/shop"), "--no-ask", "--strict")
+    assert (done.code, done.err) == (0, "")
+    assert "✔ db has no ready Pod after the failure is detected" in done.out
+    assert "✔ at least 1 request from users failed" in done.out
+
+
+def test_a_stored_draft_of_an_experiment_passes_its_load_on_to_the_backend(call: Call) -> None:
+    done = call("run", str(STORED / "0.7.0/rush"), "--no-ask", "--strict")
+    assert (done.code, done.err) == (0, "")
+    assert "At 12 requests a second, backend has 2 ready Pods." in done.out
+    assert "✘ Failed requests" in done.out
