@@ -9,10 +9,40 @@ import pytest
 
 from kubesim.api.resources import EVENTS, PODS
 from kubesim.serve.checkpoint.local_volumes import create_local_directories
+from kubesim.serve.courses.course import is_unfinished
 from kubesim.serve.courses.progress import current_catalog, load_progress, loaded_step
 from kubesim.serve.profiles.profile import Profile
 from tests.serve.daemon.service import serve
 from tests.stored import STORED, unpack_state
+
+
+def test_a_profile_keeps_its_rate_limits_its_chosen_durability_and_the_tag_that_a_pod_has_used(home):
+    """shop:2 was loaded while a Pod ran shop:1 on the second node, so no other tag of that repository exists."""
+    profile = Profile(home / "state", "minikube")
+    unpack_state("0.7.0/minikube-state.tar.gz", profile.home, home)
+    settings = profile.settings()
+    assert (settings.rate_limits, settings.strict_images, settings.syncs_user_writes()) == (True, True, False)
+    script = """kubectl cordon minikube-m02 > /dev/null
+        for tag in 1 2 3; do kubectl run shop-$tag --image=shop:$tag; done > /dev/null
+        sleep 60; kubectl get pods shop-1 shop-2 shop-3 -o jsonpath={..phase}"""
+    assert serve(profile, lambda running: running.type(script)) == "Running Running Pending"
+
+
+def test_a_stopped_exercise_stays_solved_and_keeps_its_late_watch_and_the_calls_of_its_container(home):
+    shutil.copytree(STORED / "0.7.0/class-10", home / "class-10")
+    profile = Profile(home / "state", "exercise")
+    unpack_state("0.7.0/exercise-state.tar.gz", profile.home, home)
+    assert not is_unfinished(profile)
+    assert not profile.settings().exercise_may_run_python
+    request = "kubectl exec client -- wget -qO- http://api"
+
+    async def check(running):
+        assert running.cluster.sim.network.latencies.seconds == {("scheduler", "pods"): 5}
+        assert await running.type(request) == "api"
+        await running.type("kubectl scale deployment/db --replicas=0; sleep 30")
+        assert "502 Bad Gateway" in await running.type(f"! {request} 2>&1")
+
+    serve(profile, check)
 
 
 def test_a_profile_of_the_minikube_environment_keeps_its_node_its_pod_and_its_node_port(home):

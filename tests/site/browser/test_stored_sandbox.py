@@ -8,6 +8,7 @@ import re
 import pytest
 
 from kubesim.grading.journal_replay import OTHER_BUILD, read_journal, replay
+from kubesim.site.browser.links import pack_step
 from tests.site.browser.test_replay import Visit
 from tests.stored import STORED
 
@@ -37,3 +38,21 @@ def test_a_stored_download_with_storage_an_egress_policy_and_many_pods_reaches_t
     replayed = replay(read_journal(STORED / "0.6.0/claim-without-a-volume.tab.json", None))
     assert "standard (default)" in replayed.terminal
     assert replayed.is_same
+
+
+def test_a_stored_download_replays_with_its_rate_limits_and_strict_images() -> None:
+    """It counts the Pods of 60 replicas after half a second."""
+    replayed = replay(read_journal(STORED / "0.7.0/sandbox.tab.json", None))
+    assert "Pods: 41" in replayed.terminal
+    assert "ImagePullBackOff" in replayed.terminal
+    assert replayed.is_same
+
+
+def test_a_stored_exercise_keeps_the_terminal_of_the_download_that_it_was_opened_from(visit: Visit) -> None:
+    """The download had two segments, and only a snapshot has the output of the first one."""
+    kept = gzip.decompress((STORED / "0.7.0/no-database.kept.gz").read_bytes())
+    shared = pack_step(STORED / "0.7.0/class-10/no-database/exercise.yaml")
+    page = visit("exercise/no-database", kept, course="class-10", shared=shared)
+    assert "configmap/first created" in page.screen
+    assert page.type("kubectl get configmap first second -o name") == "configmap/first\nconfigmap/second"
+    assert "502 Bad Gateway" in page.type("kubectl exec client -- wget -qO- http://api")
