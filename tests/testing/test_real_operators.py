@@ -180,6 +180,11 @@ def test_two_replicas_leave_the_main_module_of_the_test_in_place() -> None:
     assert sys.modules["__main__"] is main
 
 
+def test_a_thread_that_starts_with_the_program_has_its_main_module() -> None:
+    starts = "import threading\nthreading.Thread(target=lambda: __import__('__main__').MAPS).start()\n"
+    simulate(operator=command_of(starts + ELECTS), kinds=[DEFINITION], runs=1)(one_site)()
+
+
 async def test_a_paced_cluster_runs_at_real_speed_until_every_program_has_connected(cluster: SimCluster) -> None:
     """At 1000 times real time, the 30 s within which a program must connect would pass in 30 ms."""
     waits = "while not os.path.exists(sys.argv[1]): time.sleep(0.01)"

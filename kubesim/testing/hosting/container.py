@@ -174,6 +174,8 @@ class Container(Threads):
         import time_machine
 
         self.loop.polls_first = True
+        if (caller := running()) and caller.threads is self:  # A new thread's first turn is inside its creator's turn.
+            self._main_module = sys.modules["__main__"]
         chance = self._cluster.sim.chance.stream(f"random/{self._client.name}")
         outer = random.getstate()
         random.seed(chance.getrandbits(64))
