@@ -32,6 +32,12 @@ PIP_OPTIONS = (
     "-q", "-qq", "-r", "-U", "--break-system-packages", "--disable-pip-version-check", "--no-cache-dir", "--quiet",
     "--root-user-action=ignore", "--upgrade", "--user",
 )  # fmt: skip
+# An image's Python may be older or newer than the one that runs kubesim.
+STANDARD_MODULES = sys.stdlib_module_names | {
+    "aifc", "asynchat", "asyncore", "audioop", "cgi", "cgitb", "chunk", "crypt", "distutils", "imghdr", "imp",
+    "lib2to3", "mailcap", "msilib", "nis", "nntplib", "ossaudiodev", "pipes", "profiling", "smtpd", "sndhdr", "spwd",
+    "sre_compile", "sre_constants", "sre_parse", "sunau", "telnetlib", "uu", "xdrlib",
+}  # fmt: skip
 
 
 def code_in(words: Sequence[str]) -> str | None:
@@ -63,7 +69,7 @@ def _lacks(known: KnownImage | None, code: str, files: Files | None = None) -> s
     An official image has only the standard library and what `pip` has installed, so other imports fail.
     """
     module = missing_module(code)
-    is_there = not _is_known(known) or module.partition(".")[0] in sys.stdlib_module_names
+    is_there = not _is_known(known) or module.partition(".")[0] in STANDARD_MODULES
     return module if is_there or (files is not None and files.exists(f"{PACKAGES}/{module.partition('.')[0]}")) else ""
 
 

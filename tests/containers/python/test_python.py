@@ -76,7 +76,9 @@ async def test_a_syntax_warning_does_not_reach_the_user(cluster: SimCluster, rec
     assert list(recwarn) == []
 
 
-@pytest.mark.parametrize("code", ["print([*each for each in [[1]]])", "print({**each for each in [{1: 2}]})"])
+@pytest.mark.parametrize(
+    "code", ["print([*each for each in [[1]]])", "print({**each for each in [{1: 2}]})", "lazy import sys\nsys.exit(3)"]
+)
 def test_syntax_that_only_a_newer_python_parses_is_not_rewritten(code: str) -> None:
     assert instrument(code) == code
 
@@ -111,6 +113,11 @@ async def test_an_endless_or_unsupported_program_keeps_running(cluster: SimClust
     assert "running" in await start(cluster, "web", code)
     log = await cluster.client.logs("web")
     assert log.startswith("kubesim: this Python program cannot be simulated") is ("yield" in code)
+
+
+@pytest.mark.parametrize("module", ["ftplib", "telnetlib", "profiling"])
+async def test_a_standard_module_of_any_python_is_not_reported_as_missing(cluster: SimCluster, module: str) -> None:
+    assert "running" in await start(cluster, "web", f"import {module}")
 
 
 async def test_a_program_from_a_config_map_reports_a_pip_package_that_is_not_simulated(cluster: SimCluster) -> None:
