@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from contextlib import suppress
 from itertools import product
 from pathlib import Path
@@ -12,6 +13,8 @@ from kubesim.kubectl.manifests import ManifestError, read_text
 from kubesim.lessons.course.consent import validate_step
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.scenario.parameters import CASE, PLACEHOLDER, as_text
+
+WORD = re.compile(r"""(?:'[^'\n]*'|"[^"\n]*"|\\ |\S)+""")  # As in a shell, a quoted or escaped space does not end it.
 
 
 def shared_files(file: Path) -> dict[str, Path]:
@@ -46,6 +49,6 @@ def _settings_of(loaded: Loaded) -> set[tuple[str, ...]]:
         for name, each in loaded.parameters.items()
         if each.values
     }
-    words = read_text(loaded.path).split()
+    words = WORD.findall(read_text(loaded.path))
     groups = {frozenset(choices.keys() & {CASE, *PLACEHOLDER.findall(word)}) for word in words}
     return {settings for names in groups if names for settings in product(*(choices[name] for name in sorted(names)))}

@@ -63,11 +63,17 @@ def test_a_parameter_can_select_the_shared_file(course: Path) -> None:
     assert list(shared_files(file)) == ["app.yaml", "unused.yaml"]
 
 
-def test_several_parameters_of_any_type_can_select_the_shared_file_together(course: Path) -> None:
-    names = ["1+false.yaml", "1+true.yaml", "2+false.yaml", "2+true.yaml"]
+@pytest.mark.parametrize(
+    ("separator", "path"),
+    [("+", "../${size}+${safe}.yaml"), (" ", "'../${size} ${safe}.yaml'"), (" ", r"../${size}\ ${safe}.yaml")],
+)
+def test_several_parameters_of_any_type_can_select_the_shared_file_together(
+    course: Path, separator: str, path: str
+) -> None:
+    names = [f"{size}{separator}{safe}.yaml" for size in (1, 2) for safe in ("false", "true")]
     for name in names:
         (course / name).write_text(f"---\n{POD}")
-    file = applying(course, "../${size}+${safe}.yaml")
+    file = applying(course, path)
     size = "size: {title: Size, values: [1, 2], default: 1}"
     safe = "safe: {title: Safe, values: [true, false], default: true}"
     edit(file, "  until:", f"  parameters:\n    {size}\n    {safe}\n  until:")
