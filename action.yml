@@ -12,8 +12,8 @@ inputs:
     description: A comma-separated list of addons to enable.
     default: ""
   python:
-    description: The Python interpreter to use, version 3.14 or later.
-    default: python3
+    description: The Python interpreter to use, version 3.14 or later. By default, the action installs one.
+    default: ""
   manifests:
     description: Files or directories, one per line. If set, the action runs `kubesim test app` on them and starts no cluster.
     default: ""
@@ -42,13 +42,19 @@ outputs:
 runs:
   using: composite
   steps:
+    - id: python
+      if: inputs.python == ''
+      uses: actions/setup-python@v6
+      with:
+        python-version: "3.15"
+        update-environment: false  # The job keeps its own Python.
     - id: start
       shell: bash
       env:  # Passing inputs as variables prevents shell injection.
         NODES: ${{ inputs.nodes }}
         SPEED: ${{ inputs.speed }}
         ADDONS: ${{ inputs.addons }}
-        PYTHON: ${{ inputs.python }}
+        PYTHON: ${{ inputs.python || steps.python.outputs.python-path }}
         MANIFESTS: ${{ inputs.manifests }}
         RENDER: ${{ inputs.render }}
         COMPARE_WITH: ${{ inputs.compare-with }}

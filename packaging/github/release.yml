@@ -12,6 +12,10 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
+      - uses: actions/setup-python@v6
+        with: {python-version-file: .python-version}
+      - uses: actions/setup-node@v6
+        with: {node-version: 26, package-manager-cache: false}
       - run: make test types layers test-ci
       - run: test "v$(.venv/bin/kubesim version --short)" = "$GITHUB_REF_NAME"
       - run: .venv/bin/python -m build --no-isolation

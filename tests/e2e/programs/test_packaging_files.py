@@ -41,7 +41,7 @@ def run_action(runner: Served, temp: Path, given: dict[str, str]) -> Done:
     inputs = {name: each["default"] for name, each in action["inputs"].items()}
     assert given.keys() <= inputs.keys()
     inputs |= {"python": sys.executable, **given}
-    (step,) = action["runs"]["steps"]
+    (step,) = (each for each in action["runs"]["steps"] if "run" in each)
     paths = {name: runner.home / name for name in ("GITHUB_PATH", "GITHUB_ENV", "GITHUB_OUTPUT", "GITHUB_STEP_SUMMARY")}
     paths |= {"RUNNER_TEMP": temp, "GITHUB_ACTION_PATH": ROOT, "HOME": Path.home()}  # pip's settings.
     runner.environment |= {name: str(path) for name, path in paths.items()}
