@@ -327,6 +327,20 @@ def test_a_daemon_set_that_misses_the_availability_of_a_surge_pod_converges_afte
         assert len(machine.cluster.pods()) == 3
 
 
+def test_a_job_whose_pod_loses_its_sandbox_before_it_has_started_completes_after_the_remedy():
+    setup = {"name": "setup", "image": "busybox:1.36", "command": ["true"]}
+    main = {"name": "main", "image": "alpine:3.20", "command": ["true"]}
+    spec = {"initContainers": [setup], "containers": [main], "restartPolicy": "Never", "nodeName": "node-2"}
+    template = {"metadata": {"labels": {GENERATED: "true"}}, "spec": spec}
+    with started() as machine:
+        assert machine.apply(manifest("batch/v1", "Job", "work", spec={"template": template}))
+        while not machine._history.state.all("Pod") or not machine._history.state.all("Pod")[0].has("Initialized"):
+            machine.wait(0.1)
+        recovery.restart(machine, "node-2")
+        machine.wait(600)
+        assert machine.cluster.count("pods", phase="Pending") == 1
+
+
 def test_a_retried_status_may_reach_a_replica_set_that_has_replaced_another(monkeypatch):
     monkeypatch.setattr(WholeClusterMachine, "finish", lambda _: None)
     with started() as machine:

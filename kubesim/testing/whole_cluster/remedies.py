@@ -77,6 +77,7 @@ def workarounds(situation: Situation) -> Iterator[str]:
                 yield f"annotate replicaset {replica_set.name} --overwrite {desired}"
             yield f"patch deployment {deployment.name} {patch(strategy={'type': 'RollingUpdate'})}"
     yield from after_registrations(situation)
+    yield from after_lost_sandboxes(situation)
 
 
 def after_failed_surges(state: State) -> Iterator[str]:
@@ -120,3 +121,19 @@ def has_outlived_node(pod: ApiObject, situation: Situation) -> bool:
     """Whether a Pod's node was missing at some time."""
     lifetime = (state for state in situation.history.since(0) if state.version_of(pod))
     return not all(state.get("Node", pod.node) for state in lifetime)
+
+
+def after_lost_sandboxes(situation: Situation) -> Iterator[str]:
+    """Deletes the Pods with restartPolicy Never that a reboot has interrupted between two steps of their start.
+
+    The kubelet creates no second sandbox for such a Pod. No container has failed, so it stays Pending
+    (kubernetes#118321).
+    """
+    for pod in situation.state.all("Pod"):
+        runtime = situation.cluster.runtimes.get(pod.node)
+        is_pending = pod.is_active and pod.status["phase"] == "Pending"
+        if runtime is None or not is_pending or pod.spec["restartPolicy"] != "Never":
+            continue
+        status = runtime.pod_status(pod.uid)
+        if status.containers and status.is_finished():
+            yield f"delete pod {pod.name} --wait=false"
