@@ -100,7 +100,8 @@ def test_a_seed_gives_the_same_examples():
 
 @pytest.mark.parametrize("number", seeds(5))
 def test_a_failure_shrinks_to_the_latencies_that_matter(number):
-    racing = Property(lambda size, timing: size >= 1 and timing.get(PODS, 0) >= 0.1)
+    """A timing gets one valid example. Without `assume`, one seed in about 150 would miss the failure."""
+    racing = Property(lambda size, timing: assume(size >= 1) and timing.get(PODS, 0) >= 0.1)
     racing.failure(seed(number))
     assert racing.runs[-1] == (1, {PODS: 0.1})
 
