@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import sysconfig
 from importlib import import_module
 
 from benchmarks.catalog import BENCHMARKS, DEFAULT
@@ -21,8 +22,9 @@ class BenchmarkError(Exception):
 
 
 def compile_bytecode(checkout: Checkout) -> None:
-    """An installed kubesim has bytecode. Without it, every import would be measured with its compilation."""
-    subprocess.run([sys.executable, "-m", "compileall", "-qq", checkout.directory / "kubesim"], check=False)
+    """Without bytecode, every import would be measured with its compilation. uv does not compile the dependencies."""
+    directories = [str(checkout.directory / "kubesim"), sysconfig.get_path("purelib")]
+    subprocess.run([sys.executable, "-m", "compileall", "-qq", "-j0", *directories], capture_output=True, check=False)
 
 
 def run_benchmark(name: str, checkout: Checkout, cpu: int | None = None) -> list[Figure]:
