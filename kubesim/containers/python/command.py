@@ -7,7 +7,6 @@ exit is expected, completes. Not supported: the interactive prompt, other module
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Sequence
 from functools import cache
 from importlib.util import find_spec
@@ -16,6 +15,7 @@ from itertools import takewhile
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Program, Sleep, Write
 from kubesim.containers.python.source import missing_module
+from kubesim.containers.python.standard_library import is_standard
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.files import Files
 from kubesim.containers.shell.shell import Shell
@@ -32,12 +32,6 @@ PIP_OPTIONS = (
     "-q", "-qq", "-r", "-U", "--break-system-packages", "--disable-pip-version-check", "--no-cache-dir", "--quiet",
     "--root-user-action=ignore", "--upgrade", "--user",
 )  # fmt: skip
-# An image's Python may be older or newer than the one that runs kubesim.
-STANDARD_MODULES = sys.stdlib_module_names | {
-    "aifc", "asynchat", "asyncore", "audioop", "cgi", "cgitb", "chunk", "crypt", "distutils", "imghdr", "imp",
-    "lib2to3", "mailcap", "msilib", "nis", "nntplib", "ossaudiodev", "pipes", "profiling", "smtpd", "sndhdr", "spwd",
-    "sre_compile", "sre_constants", "sre_parse", "sunau", "telnetlib", "uu", "xdrlib",
-}  # fmt: skip
 
 
 def code_in(words: Sequence[str]) -> str | None:
@@ -69,8 +63,13 @@ def _lacks(known: KnownImage | None, code: str, files: Files | None = None) -> s
     An official image has only the standard library and what `pip` has installed, so other imports fail.
     """
     module = missing_module(code)
-    is_there = not _is_known(known) or module.partition(".")[0] in STANDARD_MODULES
+    is_there = not _is_known(known) or is_standard(module.partition(".")[0], _version_in(known))
     return module if is_there or (files is not None and files.exists(f"{PACKAGES}/{module.partition('.')[0]}")) else ""
+
+
+def _version_in(known: KnownImage | None) -> str:
+    """The version of an image's Python."""
+    return known.version if known and known.name == "python" else VERSION
 
 
 def _is_known(known: KnownImage | None) -> bool:
@@ -107,7 +106,7 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
     """Runs a program."""
     if words and words[0] in ("-V", "--version"):
         known = shell.environment.known
-        yield Write(OUT, f"Python {known.version if known and known.name == 'python' else VERSION}\n".encode())
+        yield Write(OUT, f"Python {_version_in(known)}\n".encode())
         return 0
     if "-m" in words:
         return (yield from _without(shell, "this use of -m is not supported"))

@@ -84,13 +84,11 @@ def _parse(code: str) -> ast.Module | None:
             tree = ast.parse(code)
     except UNPARSABLE:
         return None
-    return None if any(map(_is_newer_syntax, ast.walk(tree))) else tree
+    return None if any(map(_is_unpacking_comprehension, ast.walk(tree))) else tree
 
 
-def _is_newer_syntax(node: ast.AST) -> bool:
-    """`lazy import`, `[*each for each in lists]` or `{**each for each in dicts}`, which only Python 3.15 parses."""
-    if isinstance(node, ast.Import | ast.ImportFrom):
-        return bool(getattr(node, "is_lazy", False))
+def _is_unpacking_comprehension(node: ast.AST) -> bool:
+    """`[*each for each in lists]` or `{**each for each in dicts}`, which only Python 3.15 parses."""
     if isinstance(node, ast.ListComp | ast.SetComp | ast.GeneratorExp):
         return isinstance(node.elt, ast.Starred)
     return isinstance(node, ast.DictComp) and not isinstance(node.value, ast.expr)

@@ -76,9 +76,7 @@ async def test_a_syntax_warning_does_not_reach_the_user(cluster: SimCluster, rec
     assert list(recwarn) == []
 
 
-@pytest.mark.parametrize(
-    "code", ["print([*each for each in [[1]]])", "print({**each for each in [{1: 2}]})", "lazy import sys\nsys.exit(3)"]
-)
+@pytest.mark.parametrize("code", ["print([*each for each in [[1]]])", "print({**each for each in [{1: 2}]})"])
 def test_syntax_that_only_a_newer_python_parses_is_not_rewritten(code: str) -> None:
     assert instrument(code) == code
 
@@ -115,9 +113,16 @@ async def test_an_endless_or_unsupported_program_keeps_running(cluster: SimClust
     assert log.startswith("kubesim: this Python program cannot be simulated") is ("yield" in code)
 
 
-@pytest.mark.parametrize("module", ["ftplib", "telnetlib", "profiling"])
-async def test_a_standard_module_of_any_python_is_not_reported_as_missing(cluster: SimCluster, module: str) -> None:
-    assert "running" in await start(cluster, "web", f"import {module}")
+@pytest.mark.parametrize(
+    ("module", "has_it", "lacks_it"),
+    [("cgi", "3.12-slim", "3.13"), ("imp", "3.11", "3"), ("profiling", "3.15", "slim")],
+)
+async def test_a_standard_module_is_missing_only_in_the_versions_that_lack_it(
+    cluster: SimCluster, module: str, has_it: str, lacks_it: str
+) -> None:
+    assert "running" in await start(cluster, "has", f"import {module}", 60, image=f"python:{has_it}")
+    await start(cluster, "lacks", f"import {module}", 60, image=f"python:{lacks_it}")
+    assert f"No module named '{module}'" in await cluster.client.logs("lacks")
 
 
 async def test_a_program_from_a_config_map_reports_a_pip_package_that_is_not_simulated(cluster: SimCluster) -> None:
