@@ -41,7 +41,7 @@ def unfilled_placeholders(loaded: Loaded) -> Iterator[str]:
     """Yields an error with the file and the line for each one in the YAML files and in the Markdown pages."""
     parameters = read_document(loaded.path, "scenario").object["spec"].get("parameters", {})
     names = list(map(str, parameters))
-    for path, text in _texts_in(loaded.document.object["spec"] | {"parameters": parameters}, ("spec",)):
+    for path, text in texts_in(loaded.document.object["spec"] | {"parameters": parameters}, ("spec",)):
         problems = list(_problems_in_field(path, text, names))
         if loaded.parameters and COMMAND_FIELD.fullmatch(".".join(path)):
             problems += _problems_in_manifests(loaded, text)
@@ -56,10 +56,11 @@ def unfilled_placeholders(loaded: Loaded) -> Iterator[str]:
                 yield f"{page}, line {number}: {found[0]} is not filled in, as this file has no placeholders; {LITERAL}"
 
 
-def _texts_in(value: object, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], str]]:
+def texts_in(value: object, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Yields every string in a document, with its path."""
     if isinstance(value, dict | list):
         for key, each in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _texts_in(each, (*path, str(key)))
+            yield from texts_in(each, (*path, str(key)))
     elif isinstance(value, str):
         yield path, value
 

@@ -9,10 +9,12 @@ from itertools import product
 from pathlib import Path
 
 from kubesim.api.consent import READS_OUTSIDE, Consent, is_inside
-from kubesim.kubectl.manifests import ManifestError, read_text
+from kubesim.kubectl.manifests import ManifestError
 from kubesim.lessons.course.consent import validate_step
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
+from kubesim.scenario.documents import read_document
 from kubesim.scenario.parameters import CASE, PLACEHOLDER, as_text
+from kubesim.scenario.placeholders import texts_in
 
 WORD = re.compile(r"""(?:'[^'\n]*'|"[^"\n]*"|\\ |\S)+""")  # As in a shell, a quoted or escaped space does not end it.
 
@@ -49,6 +51,7 @@ def _settings_of(loaded: Loaded) -> set[tuple[str, ...]]:
         for name, each in loaded.parameters.items()
         if each.values
     }
-    words = WORD.findall(read_text(loaded.path))
+    written = read_document(loaded.path, "scenario").object
+    words = [word for _, text in texts_in(written, ()) for word in WORD.findall(text)]
     groups = {frozenset(choices.keys() & {CASE, *PLACEHOLDER.findall(word)}) for word in words}
     return {settings for names in groups if names for settings in product(*(choices[name] for name in sorted(names)))}

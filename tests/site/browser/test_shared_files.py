@@ -65,7 +65,12 @@ def test_a_parameter_can_select_the_shared_file(course: Path) -> None:
 
 @pytest.mark.parametrize(
     ("separator", "path"),
-    [("+", "../${size}+${safe}.yaml"), (" ", "'../${size} ${safe}.yaml'"), (" ", r"../${size}\ ${safe}.yaml")],
+    [
+        ("+", "../${size}+${safe}.yaml"),
+        (" ", "'../${size} ${safe}.yaml'"),
+        (" ", r"../${size}\ ${safe}.yaml"),
+        (" ", "'../${size}\n          ${safe}.yaml'"),  # YAML folds the line break into a space.
+    ],
 )
 def test_several_parameters_of_any_type_can_select_the_shared_file_together(
     course: Path, separator: str, path: str
@@ -78,6 +83,19 @@ def test_several_parameters_of_any_type_can_select_the_shared_file_together(
     safe = "safe: {title: Safe, values: [true, false], default: true}"
     edit(file, "  until:", f"  parameters:\n    {size}\n    {safe}\n  until:")
     assert list(shared_files(file)) == names
+
+
+def test_the_quotes_of_yaml_do_not_combine_the_parameters_of_a_command(
+    course: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file = applying(course, "../app.yaml")
+    edit(file, "apply -f ../app.yaml", '"apply -f ../app.yaml --timeout=${a}s --request-timeout=${b}s"')
+    parameters = "".join(f"    {name}: {{title: Seconds, values: [1, 2, 3], default: 1}}\n" for name in "ab")
+    edit(file, "  until:", f"  parameters:\n{parameters}  until:")
+    tried = []
+    monkeypatch.setattr("kubesim.lessons.course.shared_files.load_scenario", lambda _, each, **__: tried.append(each))
+    assert list(shared_files(file)) == ["app.yaml"]
+    assert sorted(tried) == [(f"{name}={value}",) for name in "ab" for value in (1, 2, 3)]
 
 
 def test_grading_notices_an_edit_of_the_shared_file_but_not_a_renamed_step(course: Path, visit: Visit) -> None:
