@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import yaml
 from pydantic.alias_generators import to_camel
 
-from kubesim.api import go_yaml
+from kubesim.api import go_yaml, json_codec
 from kubesim.flags import table
 from kubesim.kubectl.command import unknown
 from kubesim.scenario.parameters import Parameter
@@ -57,6 +57,11 @@ def parse_override(text: str, names: Collection[str], declared: Mapping[str, Par
 def flag_overrides(flags: Mapping[str, str]) -> list[str]:
     """The values of `--set` for those flags of the components that have an effect."""
     return [f"{'.'.join(FLAGS)}.{key}={text}" for key, text in flags.items() if key in table.FLAGS]
+
+
+def parameter_overrides(values: Mapping[str, Any]) -> list[str]:
+    """The values of `--set` that give parameters these values, as a round of a drill does."""
+    return [f"parameters.{name}={json_codec.dumps(value, default=str).decode()}" for name, value in values.items()]
 
 
 def _path_of(name: str, parameters: Collection[str]) -> tuple[str, ...]:

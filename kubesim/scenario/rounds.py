@@ -6,7 +6,6 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
-from kubesim.api import json_codec
 from kubesim.cluster import NotReachedError
 from kubesim.history.decision_text import describe_decision
 from kubesim.presentation.figures.cluster_state import ClusterState
@@ -16,6 +15,7 @@ from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.levels import SEED, FieldPath, Level
 from kubesim.scenario.live_stops import LiveStops
 from kubesim.scenario.load import Loaded, load_scenario
+from kubesim.scenario.overrides import parameter_overrides
 from kubesim.scenario.runner import run_scenario
 from kubesim.sim import SimulationError, run
 
@@ -65,7 +65,8 @@ def _round_of_function(level: Level, seed: int) -> Round:
 
 
 def _question_of(loaded: Loaded, values: dict[str, Any]) -> Round:
-    variant = load_scenario(loaded.path, list(_overrides(values)), consent=loaded.consent._replace(warn=lambda _: None))
+    consent = loaded.consent._replace(warn=lambda _: None)
+    variant = load_scenario(loaded.path, parameter_overrides(values), consent=consent)
     viewer = LiveStops(variant)
     run(partial(run_scenario, variant, lambda _: None, viewer=viewer))
     for stop in viewer.storyboard.take(is_complete=True):
@@ -84,8 +85,3 @@ def _failed_pods(cluster: ClusterState) -> Iterator[str]:
             rejections = [each for each in cluster.decisions(key) if each.rule.id.startswith("kubelet.admission.")]
             cause = describe_decision(rejections[-1]).text if rejections else status.get("message", status["reason"])
             yield f"Pod {pod['metadata']['name']} has failed, so the question may differ from yours. {cause}"
-
-
-def _overrides(values: dict[str, Any]) -> Iterator[str]:
-    for name, value in values.items():
-        yield f"parameters.{name}={json_codec.dumps(value, default=str).decode()}"

@@ -13,6 +13,7 @@ from kubesim.kubectl.manifests import ManifestError
 from kubesim.lessons.course.consent import validate_step
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.scenario.documents import read_document
+from kubesim.scenario.overrides import parameter_overrides
 from kubesim.scenario.parameters import CASE, PLACEHOLDER, as_text
 from kubesim.scenario.placeholders import texts_in
 
@@ -35,7 +36,7 @@ def shared_files(file: Path) -> dict[str, Path]:
     with suppress(OSError, ManifestError, ScenarioError):  # Whatever uses the step reports its errors.
         if b".." in file.read_bytes():  # This saves loading most steps.
             step = validate_step(file, consent)
-            for settings in _settings_of(step) if isinstance(step, Loaded) else ():
+            for settings in _settings_of(step) | _rounds_of(step) if isinstance(step, Loaded) else ():
                 with suppress(ScenarioError):
                     load_scenario(file, settings, consent=consent)
     return dict(sorted(found.items()))
@@ -55,3 +56,9 @@ def _settings_of(loaded: Loaded) -> set[tuple[str, ...]]:
     words = [word for _, text in texts_in(written, ()) for word in WORD.findall(text)]
     groups = {frozenset(choices.keys() & {CASE, *PLACEHOLDER.findall(word)}) for word in words}
     return {settings for names in groups if names for settings in product(*(choices[name] for name in sorted(names)))}
+
+
+def _rounds_of(loaded: Loaded) -> set[tuple[str, ...]]:
+    """The values of `--set` for the rounds of a drill that run its steps."""
+    levels = [each for each in loaded.scenario.spec.levels if not each.function]
+    return {tuple(parameter_overrides(values)) for level in levels for _, values in level.runs()}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from kubesim.site.browser.journal import OpeningError
 from kubesim.site.browser.links import files_id, files_of, pack_directory, pack_step, unpack
 from tests.site.browser.own_course import edit, write_course
 from tests.site.browser.test_replay import Visit
+from tests.stored import STORED
 
 POD = "{kind: Pod, apiVersion: v1, metadata: {name: shared}, spec: {containers: [{name: web, image: nginx}]}}\n"
 
@@ -83,6 +85,14 @@ def test_several_parameters_of_any_type_can_select_the_shared_file_together(
     safe = "safe: {title: Safe, values: [true, false], default: true}"
     edit(file, "  until:", f"  parameters:\n    {size}\n    {safe}\n  until:")
     assert list(shared_files(file)) == names
+
+
+def test_a_level_of_a_drill_can_select_the_shared_file(course: Path) -> None:
+    file = shutil.copytree(STORED / "0.5.0/class-9/free-cpu", course / "free-cpu") / "scenario.yaml"
+    for request in (1, 2):
+        shutil.copy(file.with_name("new.yaml"), course / f"new-{request}.yaml")
+    edit(file, "-f new.yaml", "-f ../new-${request}.yaml")
+    assert list(shared_files(file)) == ["new-1.yaml", "new-2.yaml"]
 
 
 def test_the_quotes_of_yaml_do_not_combine_the_parameters_of_a_command(
