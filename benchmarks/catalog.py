@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 # The last release, with which each row is compared unless `--beside` names another version.
-BASELINE = "28a8a2556"
+BASELINE = "bbf87ee11"
 # Module → its benchmarks.
 MODULES = {
     "starting": ("lesson", "start", "commands", "lookups"),
