@@ -14,7 +14,7 @@ from itertools import takewhile
 
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Program, Sleep, Write
-from kubesim.containers.python.source import missing_modules
+from kubesim.containers.python.source import missing_module
 from kubesim.containers.python.standard_library import is_standard
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.files import Files
@@ -32,6 +32,12 @@ PIP_OPTIONS = (
     "-q", "-qq", "-r", "-U", "--break-system-packages", "--disable-pip-version-check", "--no-cache-dir", "--quiet",
     "--root-user-action=ignore", "--upgrade", "--user",
 )  # fmt: skip
+# The well-known packages whose module has another name.
+MODULES = {
+    "beautifulsoup4": "bs4", "grpcio": "grpc", "kafka-python": "kafka", "mysql-connector-python": "mysql",
+    "paho-mqtt": "paho", "pillow": "PIL", "psycopg2-binary": "psycopg2", "pyjwt": "jwt", "python-dateutil": "dateutil",
+    "python-dotenv": "dotenv", "pyyaml": "yaml", "scikit-learn": "sklearn",
+}  # fmt: skip
 
 
 def code_in(words: Sequence[str]) -> str | None:
@@ -60,12 +66,11 @@ def reads_file(words: Sequence[str]) -> bool:
 def _lacks(known: KnownImage | None, code: str, files: Files | None = None) -> str:
     """An imported module that the container has but the simulated interpreter lacks; "" if there is none.
 
-    An official image has only the standard library, so other imports fail. After `pip install`, any module may exist:
-    the name of a package says neither which modules it has nor what it depends on.
+    An official image has only the standard library and what `pip` has installed, so other imports fail.
     """
-    may_have_any = not _is_known(known) or (files is not None and bool(files.entries(PACKAGES)))
-    present = (each for each in missing_modules(code) if may_have_any or is_standard(each, _version_in(known)))
-    return next(present, "")
+    module = missing_module(code)
+    is_there = not _is_known(known) or is_standard(module.partition(".")[0], _version_in(known))
+    return module if is_there or (files is not None and files.exists(f"{PACKAGES}/{module.partition('.')[0]}")) else ""
 
 
 def _version_in(known: KnownImage | None) -> str:
@@ -97,7 +102,7 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
     found = [re.split(r"[\[<>=!~; ]", name)[0].lower() for name in names if name]
     for name in found:
         yield Write(OUT, f"Collecting {name}\n".encode())
-        shell.files.make_directory(f"{PACKAGES}/{name.replace('-', '_')}")
+        shell.files.make_directory(f"{PACKAGES}/{MODULES.get(name, name.replace('-', '_'))}")
     yield Sleep(INSTALL_SECONDS * len(found))
     yield Write(OUT, f"Successfully installed {' '.join(found)}\n".encode())
     return 0

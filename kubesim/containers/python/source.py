@@ -35,14 +35,14 @@ class Edit(NamedTuple):
 
 
 @lru_cache(maxsize=256)
-def missing_modules(code: str) -> tuple[str, ...]:
-    """The imported modules that are not available."""
+def missing_module(code: str) -> str:
+    """An imported module that is not available; "" if there is none."""
     if (tree := _parse(code)) is None:
-        return ()  # The error is reported when the program runs.
+        return ""  # The error is reported when the program runs.
     nodes = list(ast.walk(tree))
     names = [each.name for node in nodes if isinstance(node, ast.Import) for each in node.names]
     names += [node.module or "." for node in nodes if isinstance(node, ast.ImportFrom)]
-    return tuple(name for name in names if name.partition(".")[0] not in BUNDLED and name not in LIBRARY)
+    return next((name for name in names if name.partition(".")[0] not in BUNDLED and name not in LIBRARY), "")
 
 
 def instrument(code: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 # By the release that has added or removed them.
-ADDED = {(3, 14): "annotationlib compression", (3, 15): "profiling"}
+ADDED = {(3, 9): "graphlib zoneinfo", (3, 14): "annotationlib compression", (3, 15): "profiling"}
 REMOVED = {
     (3, 10): "formatter parser symbol",
     (3, 11): "binhex",
@@ -16,9 +16,8 @@ REMOVED = {
 }
 
 
-def is_standard(name: str, version: str) -> bool:
-    """Whether a version of Python, such as `3.11.16`, has the module with this name."""
-    module = name.partition(".")[0]
+def is_standard(module: str, version: str) -> bool:
+    """Whether a version of Python, such as `3.11.16`, has this top-level module."""
     release = tuple(map(int, version.split(".")))
     for first, modules in ADDED.items():
         if module in modules.split():

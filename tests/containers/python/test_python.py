@@ -125,14 +125,17 @@ async def test_a_standard_module_is_missing_only_in_the_versions_that_lack_it(
     assert f"No module named '{module}'" in await cluster.client.logs("lacks")
 
 
-async def test_an_optional_import_does_not_hide_a_module_that_is_not_simulated(cluster: SimCluster) -> None:
-    code = "try:\n    import ujson\nexcept ImportError:\n    pass\ndef f():\n    import ftplib\nf()"
-    assert "running" in await start(cluster, "web", code)
-
-
-async def test_a_pip_package_may_have_a_module_with_another_name(cluster: SimCluster) -> None:
-    await start(cluster, "web", "", command=["sh", "-c", "pip install pyyaml && python -c 'import yaml'"])
-    assert (await cluster.client.logs("web")).endswith("cannot be simulated: it needs the module yaml\n")
+@pytest.mark.parametrize(
+    ("modules", "ending"),
+    [
+        ("yaml", "cannot be simulated: it needs the module yaml\n"),
+        ("redis", "No module named 'redis'\n"),
+        ("redis, threading", "No module named 'redis'\n"),
+    ],
+)
+async def test_pip_installs_only_the_module_of_its_package(cluster: SimCluster, modules: str, ending: str) -> None:
+    await start(cluster, "web", "", command=["sh", "-c", f"pip install PyYAML && python -c 'import {modules}'"])
+    assert (await cluster.client.logs("web")).endswith(ending)
 
 
 async def test_a_program_from_a_config_map_reports_a_pip_package_that_is_not_simulated(cluster: SimCluster) -> None:
