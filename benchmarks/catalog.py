@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 # The last release, with which each row is compared unless `--beside` names another version.
-BASELINE = "bbf87ee11"
+BASELINE = "fa3e15667"
 # Module → its benchmarks.
 MODULES = {
     "starting": ("lesson", "start", "commands", "lookups"),
