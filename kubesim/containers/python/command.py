@@ -1,4 +1,4 @@
-"""The `python` command: `-c`, a script file, `-m http.server` and `--version`.
+"""The `python` command: `-c`, a script file, `-m http.server`, `-m pip install` and `--version`.
 
 If the interpreter does not support a program, the log gives the reason, and the container keeps running or, where an
 exit is expected, completes. Not supported: the interactive prompt, other modules with `-m`.
@@ -14,30 +14,30 @@ from itertools import takewhile
 
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Program, Sleep, Write
-from kubesim.containers.python.source import missing_module
-from kubesim.containers.python.standard_library import is_standard
+from kubesim.containers.python.modules import (
+    PACKAGES,
+    failing_import,
+    imports_beyond_image,
+    is_complete,
+    is_in_container,
+    is_in_image,
+    modules_of,
+    version_in,
+)
+from kubesim.containers.python.source import Import, missing_module
 from kubesim.containers.shell.errors import NotSimulatedError
-from kubesim.containers.shell.files import Files
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import input_of
 from kubesim.extras import install_advice
 from kubesim.sim.loop import IS_IN_BROWSER
 
 NAMES = ("python", "python3")
-VERSION = "3.14.0"
-PACKAGES = "/usr/local/lib/python3.14/site-packages"
 INSTALL_SECONDS = 1.5
 OPTIONS = re.compile(r"-[BEIOqsSu]*c?")  # Apart from -c, they do not change what a program does here.
 PIP_OPTIONS = (
     "-q", "-qq", "-r", "-U", "--break-system-packages", "--disable-pip-version-check", "--no-cache-dir", "--quiet",
     "--root-user-action=ignore", "--upgrade", "--user",
 )  # fmt: skip
-# The well-known packages whose module has another name.
-MODULES = {
-    "beautifulsoup4": "bs4", "grpcio": "grpc", "kafka-python": "kafka", "mysql-connector-python": "mysql",
-    "paho-mqtt": "paho", "pillow": "PIL", "psycopg2-binary": "psycopg2", "pyjwt": "jwt", "python-dateutil": "dateutil",
-    "python-dotenv": "dotenv", "pyyaml": "yaml", "scikit-learn": "sklearn",
-}  # fmt: skip
 
 
 def code_in(words: Sequence[str]) -> str | None:
@@ -53,9 +53,10 @@ def code_in(words: Sequence[str]) -> str | None:
 def is_runnable(known: KnownImage | None, words: Sequence[str]) -> bool:
     """Whether the command line alone suggests that the program can be run. A script file is checked later."""
     if "-m" in words:
-        return False
-    code = code_in(words)
-    return code is None or not _lacks(known, code)
+        return _installs(words)
+    code = code_in(words) or ""
+    module = missing_module(code)
+    return not (module and is_in_image(known, module)) or bool(imports_beyond_image(known, code))
 
 
 def reads_file(words: Sequence[str]) -> bool:
@@ -63,24 +64,14 @@ def reads_file(words: Sequence[str]) -> bool:
     return code_in(words) is None and any(not word.startswith("-") for word in words) and "-m" not in words
 
 
-def _lacks(known: KnownImage | None, code: str, files: Files | None = None) -> str:
-    """An imported module that the container has but the simulated interpreter lacks; "" if there is none.
-
-    An official image has only the standard library and what `pip` has installed, so other imports fail.
-    """
-    module = missing_module(code)
-    is_there = not _is_known(known) or is_standard(module.partition(".")[0], _version_in(known))
-    return module if is_there or (files is not None and files.exists(f"{PACKAGES}/{module.partition('.')[0]}")) else ""
+def needs_other_module(words: Sequence[str]) -> bool:
+    """Whether the code after `-c` imports a module that is not simulated. It may still have a shell's quotes."""
+    code = code_in(words) or ""
+    return bool(missing_module(code) or (code.startswith(("'", '"')) and missing_module(code[1:-1])))
 
 
-def _version_in(known: KnownImage | None) -> str:
-    """The version of an image's Python."""
-    return known.version if known and known.name == "python" else VERSION
-
-
-def _is_known(known: KnownImage | None) -> bool:
-    """Whether all files of an image are known."""
-    return known is not None and known.is_complete
+def _installs(words: Sequence[str]) -> bool:
+    return list(words[:3]) == ["-m", "pip", "install"]
 
 
 def pip(shell: Shell, words: Sequence[str]) -> Program:
@@ -90,6 +81,7 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
             raise NotSimulatedError(" ".join(words[:1]) or "the help text", "Only `pip install` is.")
         yield Write(OUT, f"pip 25.3 from {PACKAGES}/pip (python 3.14)\n".encode())
         return 0
+    shell.files.make_directory(PACKAGES)
     if option := next((word for word in words if word.startswith("-") and word not in PIP_OPTIONS), ""):
         raise NotSimulatedError(f"the option {option}")
     names = [word for word in words[1:] if not word.startswith("-")]
@@ -102,7 +94,8 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
     found = [re.split(r"[\[<>=!~; ]", name)[0].lower() for name in names if name]
     for name in found:
         yield Write(OUT, f"Collecting {name}\n".encode())
-        shell.files.make_directory(f"{PACKAGES}/{MODULES.get(name, name.replace('-', '_'))}")
+        for module in modules_of(name):
+            shell.files.make_directory(f"{PACKAGES}/{module}")
     yield Sleep(INSTALL_SECONDS * len(found))
     yield Write(OUT, f"Successfully installed {' '.join(found)}\n".encode())
     return 0
@@ -111,9 +104,10 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
 def python(shell: Shell, words: Sequence[str]) -> Program:
     """Runs a program."""
     if words and words[0] in ("-V", "--version"):
-        known = shell.environment.known
-        yield Write(OUT, f"Python {_version_in(known)}\n".encode())
+        yield Write(OUT, f"Python {version_in(shell.environment.known)}\n".encode())
         return 0
+    if _installs(words):
+        return (yield from pip(shell, words[2:]))
     if "-m" in words:
         return (yield from _without(shell, "this use of -m is not supported"))
     options = list(takewhile(lambda word: word.startswith("-"), words))
@@ -129,7 +123,7 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
             return 0  # An interactive interpreter without input exits.
         name = files[0]
         data, problem = input_of(shell, name)
-        if problem and _is_known(shell.environment.known):
+        if problem and is_complete(shell.environment.known):
             where = shell.path(name)
             yield Write(ERR, f"python: can't open file '{where}': [Errno 2] {problem}\n".encode())
             return 2
@@ -146,12 +140,15 @@ def has_interpreter() -> bool:
 
 
 def _run(shell: Shell, code: str, name: str) -> Program:
+    if failing := failing_import(shell, name, code):
+        yield Write(ERR, _traceback(failing, code, name).encode())
+        return 1
     if IS_IN_BROWSER:
         return (yield from _without(shell, "the browser version has no interpreter for it"))
     if not has_interpreter():
         return (yield from _without(shell, f"it needs {install_advice('python')}"))
-    module = _lacks(shell.environment.known, code, shell.files)
-    why = f"it needs the module {module}" if module else ""
+    module = missing_module(code)
+    why = f"it needs the module {module}" if module and is_in_container(shell, name, module) else ""
     if not why:
         from kubesim.containers.python.process import PythonProcess, UnsupportedProgramError
 
@@ -160,6 +157,14 @@ def _run(shell: Shell, code: str, name: str) -> Program:
         except UnsupportedProgramError as error:
             why = str(error)
     return (yield from _without(shell, why))
+
+
+def _traceback(failing: Import, code: str, name: str) -> str:
+    statement = code.splitlines()[failing.line - 1].strip()
+    return (
+        f'Traceback (most recent call last):\n  File "{name}", line {failing.line}, in <module>\n    {statement}\n'
+        f"ModuleNotFoundError: No module named '{failing.module.partition('.')[0]}'\n"
+    )
 
 
 def _without(shell: Shell, why: str) -> Program:

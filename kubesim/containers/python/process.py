@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kubesim.api.traffic import ANSWERED, CONNECTED, REFUSED, HttpCall
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.program import ERR, OUT, Effect, Exit, HttpHandling, Program, ServeHttp, Sleep, Write
+from kubesim.containers.python.modules import is_in_container
 from kubesim.containers.python.source import instrument
 from kubesim.containers.shell.net_tools import dial, look_up, parse_url
 from kubesim.containers.shell.shell import Shell
@@ -278,11 +279,13 @@ class PythonProcess:
             return KILLED
         if isinstance(exception, SystemExit):
             return 0
-        name = words.split("'")[1] if isinstance(exception, NameError) and "'" in words else ""
+        quoted = words.split("'")[1] if "'" in words else ""
+        if isinstance(exception, ModuleNotFoundError) and quoted and is_in_container(self._shell, self._name, quoted):
+            raise UnsupportedProgramError(f"it needs the module {quoted}")
         if (
             isinstance(exception, MemoryError | NotImplementedError)
             or (isinstance(exception, TimeoutError) and words != "timed out")  # The interpreter's, and not a socket's.
-            or name in vars(builtins)
+            or (isinstance(exception, NameError) and quoted in vars(builtins))
             or ("onty" in words or "not supported in this environment" in words or words.startswith("module '"))
         ):
             raise UnsupportedProgramError(words)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import warnings
 from functools import lru_cache
+from itertools import takewhile
 from typing import NamedTuple
 
 from kubesim.containers.python.library import LIBRARY
@@ -34,14 +35,29 @@ class Edit(NamedTuple):
     length: int = 0
 
 
+class Import(NamedTuple):
+    """An imported module, and the line of its statement."""
+
+    module: str
+    line: int
+
+
+@lru_cache(maxsize=256)
+def opening_imports(code: str) -> tuple[Import, ...]:
+    """The imports that run before any other code of a program."""
+    if (tree := _parse(code)) is None:
+        return ()
+    statements = tree.body[ast.get_docstring(tree) is not None :]
+    opening = takewhile(lambda node: isinstance(node, ast.Import | ast.ImportFrom), statements)
+    return tuple(Import(name, node.lineno) for node in opening for name in _imported(node) if name != ".")
+
+
 @lru_cache(maxsize=256)
 def missing_module(code: str) -> str:
     """An imported module that is not available; "" if there is none."""
     if (tree := _parse(code)) is None:
         return ""  # The error is reported when the program runs.
-    nodes = list(ast.walk(tree))
-    names = [each.name for node in nodes if isinstance(node, ast.Import) for each in node.names]
-    names += [node.module or "." for node in nodes if isinstance(node, ast.ImportFrom)]
+    names = (name for node in ast.walk(tree) for name in _imported(node))
     return next((name for name in names if name.partition(".")[0] not in BUNDLED and name not in LIBRARY), "")
 
 
@@ -85,6 +101,13 @@ def _parse(code: str) -> ast.Module | None:
     except UNPARSABLE:
         return None
     return None if any(map(_is_unpacking_comprehension, ast.walk(tree))) else tree
+
+
+def _imported(node: ast.AST) -> list[str]:
+    """The modules that a statement imports; "." for a relative import."""
+    if isinstance(node, ast.ImportFrom):
+        return [node.module if node.module and not node.level else "."]
+    return [each.name for each in node.names] if isinstance(node, ast.Import) else []
 
 
 def _is_unpacking_comprehension(node: ast.AST) -> bool:

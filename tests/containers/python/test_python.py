@@ -115,7 +115,7 @@ async def test_an_endless_or_unsupported_program_keeps_running(cluster: SimClust
 
 @pytest.mark.parametrize(
     ("module", "has_it", "lacks_it"),
-    [("cgi", "3.12-slim", "3.13"), ("imp", "3.11", "3"), ("profiling", "3.15", "slim")],
+    [("cgi", "3.12-slim", "3.13"), ("imp", "3.11", "3"), ("urllib2", "2.7", "3"), ("profiling", "3.15", "slim")],
 )
 async def test_a_standard_module_is_missing_only_in_the_versions_that_lack_it(
     cluster: SimCluster, module: str, has_it: str, lacks_it: str
@@ -136,6 +136,58 @@ async def test_a_standard_module_is_missing_only_in_the_versions_that_lack_it(
 async def test_pip_installs_only_the_module_of_its_package(cluster: SimCluster, modules: str, ending: str) -> None:
     await start(cluster, "web", "", command=["sh", "-c", f"pip install PyYAML && python -c 'import {modules}'"])
     assert (await cluster.client.logs("web")).endswith(ending)
+
+
+async def outcome(cluster: SimCluster, script: str, image: str = "python:3.14", **container: Any) -> tuple[int, str]:
+    """The exit code of a Job's script, and the last line of its log."""
+    fields = {"name": "c", "image": image, "command": ["sh", "-c", script], **container}
+    template = {"spec": {"containers": [fields], "restartPolicy": "Never"}}
+    spec = {"backoffLimit": 0, "template": template}
+    await cluster.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "job"}, "spec": spec})
+    await cluster.run_for(90)
+    (pod,) = (each.object for each in (await cluster.client.list(PODS, namespace="default")).items)
+    log = await cluster.client.logs(pod["metadata"]["name"])
+    return pod["status"]["containerStatuses"][0]["state"]["terminated"]["exitCode"], log.rstrip().rpartition("\n")[2]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "import threading, requests",
+        '"""Fetches."""\nimport uuid\nfrom requests.auth import HTTPBasicAuth',
+        "import requests\ndef pages():\n    yield 1",
+    ],
+)
+async def test_an_unsupported_program_still_fails_without_its_package(cluster: SimCluster, code: str) -> None:
+    assert await outcome(cluster, f"python -c '{code}'") == (1, "ModuleNotFoundError: No module named 'requests'")
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "pip install flask && python -c 'import uuid, werkzeug'",
+        "pip install python-dateutil && python -c 'import dateutil.parser'",
+        "pip install google-cloud-storage && python -c 'from google.cloud import storage'",
+        "pip install Pillow && python -c 'import PIL'",
+        "pip install -i http://mirror requests && python -c 'import uuid, requests'",
+        "python -m pip install requests && python -c 'import requests'",
+        "PYTHONPATH=/deps python -c 'import requests'",
+        "mkdir /app; touch /app/helper.py; echo import helper > /app/main.py; python /app/main.py",
+        "python -c 'import uuid, os; os.system(\"pip install requests\"); import requests'",
+        "python -c 'try:\n    import ujson\nexcept ImportError:\n    import uuid'",
+    ],
+)
+async def test_a_module_that_the_container_may_have_is_not_missing(cluster: SimCluster, script: str) -> None:
+    code, last_line = await outcome(cluster, script)
+    assert code == 0
+    assert "No module" not in last_line
+
+
+async def test_an_inline_web_application_responds_after_pip_install(cluster: SimCluster) -> None:
+    command = ["sh", "-c", "pip install flask && python -c 'import threading, flask'"]
+    probe = {"tcpSocket": {"port": 5000}}
+    await start(cluster, "web", "", 90, command=command, ports=[{"containerPort": 5000}], readinessProbe=probe)
+    assert cluster.get(PODS, "default/web").object["status"]["containerStatuses"][0]["ready"]
 
 
 async def test_a_program_from_a_config_map_reports_a_pip_package_that_is_not_simulated(cluster: SimCluster) -> None:
