@@ -59,7 +59,7 @@ def listener_of(main: MainProcess) -> Listener | None:
 def _started(known: KnownImage | None, words: Words) -> Listener | None:
     """The listener among the programs that this command starts."""
     from kubesim.containers.python.command import NAMES as PYTHONS
-    from kubesim.containers.python.command import needs_other_module, reads_file
+    from kubesim.containers.python.command import reads_file, starts_web_framework
     from kubesim.containers.shell.programs import STARTERS, is_simulated, is_tool
 
     name = words[0].rsplit("/", 1)[-1]
@@ -84,7 +84,7 @@ def _started(known: KnownImage | None, words: Words) -> Listener | None:
         return Listener(None, words) if listens else None
     if name in PYTHONS and reads_file(words[1:]):
         return Listener(None)  # It may open a port at run time. If it cannot be run, it is assumed to.
-    if name in PYTHONS and needs_other_module(words[1:]):
+    if name in PYTHONS and starts_web_framework(words[1:]):
         return Listener(None, words)
     if _is_builtin(name) or is_simulated(known, words) or is_tool(known, name):
         return None

@@ -15,15 +15,14 @@ from itertools import takewhile
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Program, Sleep, Write
 from kubesim.containers.python.modules import (
-    PACKAGES,
     failing_import,
     imports_beyond_image,
     is_complete,
     is_in_container,
     is_in_image,
-    modules_of,
-    version_in,
+    python_version,
 )
+from kubesim.containers.python.pip import pip
 from kubesim.containers.python.source import Import, missing_module
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
@@ -32,12 +31,8 @@ from kubesim.extras import install_advice
 from kubesim.sim.loop import IS_IN_BROWSER
 
 NAMES = ("python", "python3")
-INSTALL_SECONDS = 1.5
 OPTIONS = re.compile(r"-[BEIOqsSu]*c?")  # Apart from -c, they do not change what a program does here.
-PIP_OPTIONS = (
-    "-q", "-qq", "-r", "-U", "--break-system-packages", "--disable-pip-version-check", "--no-cache-dir", "--quiet",
-    "--root-user-action=ignore", "--upgrade", "--user",
-)  # fmt: skip
+WEB_FRAMEWORK = re.compile(r"\b(?:bottle|flask|uvicorn)\b.*\brun\(", re.DOTALL)
 
 
 def code_in(words: Sequence[str]) -> str | None:
@@ -51,12 +46,14 @@ def code_in(words: Sequence[str]) -> str | None:
 
 
 def is_runnable(known: KnownImage | None, words: Sequence[str]) -> bool:
-    """Whether the command line alone suggests that the program can be run. A script file is checked later."""
+    """Whether the command line alone suggests that the program runs, or fails at an import. A file is checked later."""
     if "-m" in words:
         return _installs(words)
     code = code_in(words) or ""
+    if imports_beyond_image(known, code):
+        return True
     module = missing_module(code)
-    return not (module and is_in_image(known, module)) or bool(imports_beyond_image(known, code))
+    return not module or not is_in_image(known, module)
 
 
 def reads_file(words: Sequence[str]) -> bool:
@@ -64,47 +61,19 @@ def reads_file(words: Sequence[str]) -> bool:
     return code_in(words) is None and any(not word.startswith("-") for word in words) and "-m" not in words
 
 
-def needs_other_module(words: Sequence[str]) -> bool:
-    """Whether the code after `-c` imports a module that is not simulated. It may still have a shell's quotes."""
-    code = code_in(words) or ""
-    return bool(missing_module(code) or (code.startswith(("'", '"')) and missing_module(code[1:-1])))
+def starts_web_framework(words: Sequence[str]) -> bool:
+    """Whether the code after `-c` starts the server of a well-known package."""
+    return WEB_FRAMEWORK.search(code_in(words) or "") is not None
 
 
 def _installs(words: Sequence[str]) -> bool:
-    return list(words[:3]) == ["-m", "pip", "install"]
-
-
-def pip(shell: Shell, words: Sequence[str]) -> Program:
-    """`pip install NAME…`, `pip install -r FILE`: marks the packages as installed."""
-    if words[:1] != ["install"]:
-        if list(words) not in (["--version"], ["-V"]):
-            raise NotSimulatedError(" ".join(words[:1]) or "the help text", "Only `pip install` is.")
-        yield Write(OUT, f"pip 25.3 from {PACKAGES}/pip (python 3.14)\n".encode())
-        return 0
-    shell.files.make_directory(PACKAGES)
-    if option := next((word for word in words if word.startswith("-") and word not in PIP_OPTIONS), ""):
-        raise NotSimulatedError(f"the option {option}")
-    names = [word for word in words[1:] if not word.startswith("-")]
-    if "-r" in words:
-        data, problem = input_of(shell, names[0] if names else "")
-        if problem:
-            yield Write(ERR, f"ERROR: Could not open requirements file: [Errno 2] {problem}: '{names[0]}'\n".encode())
-            return 1
-        names = [line.partition("#")[0].strip() for line in data.decode(errors="replace").splitlines()]
-    found = [re.split(r"[\[<>=!~; ]", name)[0].lower() for name in names if name]
-    for name in found:
-        yield Write(OUT, f"Collecting {name}\n".encode())
-        for module in modules_of(name):
-            shell.files.make_directory(f"{PACKAGES}/{module}")
-    yield Sleep(INSTALL_SECONDS * len(found))
-    yield Write(OUT, f"Successfully installed {' '.join(found)}\n".encode())
-    return 0
+    return list(words[:2]) == ["-m", "pip"] and "install" in words
 
 
 def python(shell: Shell, words: Sequence[str]) -> Program:
     """Runs a program."""
     if words and words[0] in ("-V", "--version"):
-        yield Write(OUT, f"Python {version_in(shell.environment.known)}\n".encode())
+        yield Write(OUT, f"Python {python_version(shell.environment.known)}\n".encode())
         return 0
     if _installs(words):
         return (yield from pip(shell, words[2:]))

@@ -11,8 +11,8 @@ from kubesim.containers.python.standard_library import is_standard
 from kubesim.containers.shell.shell import Shell
 
 VERSION = "3.14.0"
-PACKAGES = "/usr/local/lib/python3.14/site-packages"
-# The well-known packages whose name lacks that of their module, in lower case.
+SITE_PACKAGES = "/usr/local/lib/python3.14/site-packages"
+# Packages whose module has a different name. Modules are recorded in lower case.
 MODULES = {
     "attrs": "attr", "beautifulsoup4": "bs4", "dnspython": "dns", "gitpython": "git", "grpcio": "grpc",
     "mysqlclient": "mysqldb", "opencv-python": "cv2", "opencv-python-headless": "cv2", "pillow": "pil",
@@ -20,7 +20,7 @@ MODULES = {
 }  # fmt: skip
 
 
-def version_in(known: KnownImage | None) -> str:
+def python_version(known: KnownImage | None) -> str:
     """The version of an image's Python."""
     return known.version if known and known.name == "python" else VERSION
 
@@ -39,16 +39,19 @@ def modules_of(package: str) -> set[str]:
 def is_in_image(known: KnownImage | None, name: str) -> bool:
     """Whether an image may have a module. An official one has only the standard library and pip."""
     module = name.partition(".")[0]
-    return not is_complete(known) or module == "pip" or is_standard(module, version_in(known))
+    return not is_complete(known) or module == "pip" or is_standard(module, python_version(known))
 
 
 def is_in_container(shell: Shell, script: str, name: str) -> bool:
     """Whether a script may find a module: in the image, from `pip install`, beside itself, or through PYTHONPATH."""
-    if is_in_image(shell.environment.known, name) or shell.variables.get("PYTHONPATH"):
-        return True
     module = name.partition(".")[0]
-    own = f"{dirname(shell.path(script))}/{module}"
-    return any(map(shell.files.exists, (f"{PACKAGES}/{module.lower()}", own, f"{own}.py")))
+    if is_in_image(shell.environment.known, module) or shell.files.exists(f"{SITE_PACKAGES}/{module.lower()}"):
+        return True
+    folders = [shell.path(each) for each in shell.variables.get("PYTHONPATH", "").split(":") if each]
+    if any(f"{folder}/".startswith(f"{volume}/") for folder in folders for volume in _writable_volumes(shell)):
+        return True
+    folders.append(dirname(shell.path(script)))
+    return any(shell.files.exists(f"{folder}/{module}{suffix}") for folder in folders for suffix in ("", ".py"))
 
 
 def imports_beyond_image(known: KnownImage | None, code: str) -> list[Import]:
@@ -59,8 +62,21 @@ def imports_beyond_image(known: KnownImage | None, code: str) -> list[Import]:
 
 
 def failing_import(shell: Shell, script: str, code: str) -> Import | None:
-    """An import that is sure to end a program at its start. After `pip install` none is: dependencies are unknown."""
-    if shell.files.exists(PACKAGES):
-        return None
+    """An import that is sure to end a program at its start."""
     imports = imports_beyond_image(shell.environment.known, code)
+    if not imports or _may_have_unknown_modules(shell):
+        return None
     return next((each for each in imports if not is_in_container(shell, script, each.module)), None)
+
+
+def _may_have_unknown_modules(shell: Shell) -> bool:
+    """Whether a package manager, an unknown program or another container may have added modules."""
+    has_installed = any(path.startswith("/usr/") for path in shell.files.layer)
+    return has_installed or shell.files.has_unknown_writer or bool(_writable_volumes(shell))
+
+
+def _writable_volumes(shell: Shell) -> list[str]:
+    """The mounts into which another container may have installed packages."""
+    # Reading a volume makes the program live (see `prediction.py`), and only then are the read-only ones known.
+    folders = filter(shell.files.is_directory, shell.environment.mounts)
+    return [each for each in folders if each not in shell.environment.read_only]

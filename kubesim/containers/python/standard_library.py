@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-# By the release that has added or removed them. Until 3.11, setuptools came with Python.
+# By the release that has added or removed them. Before 3.12, images also had setuptools and wheel.
 ADDED = {(3, 9): "graphlib zoneinfo", (3, 14): "annotationlib compression", (3, 15): "profiling"}
 REMOVED = {
     (3, 0): "BaseHTTPServer CGIHTTPServer ConfigParser Cookie HTMLParser Queue SimpleHTTPServer SimpleXMLRPCServer "
@@ -12,7 +12,7 @@ REMOVED = {
     "xmlrpclib",
     (3, 10): "formatter parser symbol",
     (3, 11): "binhex",
-    (3, 12): "asynchat asyncore distutils imp pkg_resources setuptools smtpd",
+    (3, 12): "asynchat asyncore distutils imp pkg_resources setuptools smtpd wheel",
     (3, 13): "aifc audioop cgi cgitb chunk crypt imghdr lib2to3 mailcap nis nntplib ossaudiodev pipes sndhdr spwd "
     "sunau telnetlib uu xdrlib",
     (3, 15): "sre_compile sre_constants sre_parse",

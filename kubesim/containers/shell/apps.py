@@ -15,7 +15,8 @@ from kubesim.containers.nginx_config import ConfigurationError
 from kubesim.containers.nginx_startup import start_nginx
 from kubesim.containers.program import ERR, OUT, Program, Signal, Write
 from kubesim.containers.python.command import NAMES as PYTHONS
-from kubesim.containers.python.command import is_runnable, pip, python
+from kubesim.containers.python.command import is_runnable, python
+from kubesim.containers.python.pip import pip
 from kubesim.containers.shell.arithmetic import arithmetic
 from kubesim.containers.shell.builtins import SIGNALS
 from kubesim.containers.shell.clients import CLIENTS

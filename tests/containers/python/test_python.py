@@ -138,10 +138,12 @@ async def test_pip_installs_only_the_module_of_its_package(cluster: SimCluster, 
     assert (await cluster.client.logs("web")).endswith(ending)
 
 
-async def outcome(cluster: SimCluster, script: str, image: str = "python:3.14", **container: Any) -> tuple[int, str]:
-    """The exit code of a Job's script, and the last line of its log."""
-    fields = {"name": "c", "image": image, "command": ["sh", "-c", script], **container}
-    template = {"spec": {"containers": [fields], "restartPolicy": "Never"}}
+async def outcome(cluster: SimCluster, script: str) -> tuple[int, str]:
+    """The exit code of a Job's script, and the last line of its log. If it names /shared, that is a volume."""
+    fields = {"name": "c", "image": "python:3.14", "command": ["sh", "-c", script]}
+    volumes = [{"name": "shared", "emptyDir": {}}] if "/shared" in script else []
+    fields["volumeMounts"] = [{"name": "shared", "mountPath": "/shared"} for _ in volumes]
+    template = {"spec": {"containers": [fields], "volumes": volumes, "restartPolicy": "Never"}}
     spec = {"backoffLimit": 0, "template": template}
     await cluster.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "job"}, "spec": spec})
     await cluster.run_for(90)
@@ -159,7 +161,10 @@ async def outcome(cluster: SimCluster, script: str, image: str = "python:3.14", 
     ],
 )
 async def test_an_unsupported_program_still_fails_without_its_package(cluster: SimCluster, code: str) -> None:
-    assert await outcome(cluster, f"python -c '{code}'") == (1, "ModuleNotFoundError: No module named 'requests'")
+    assert await outcome(cluster, f"PYTHONPATH=/app python -c '{code}'") == (
+        1,
+        "ModuleNotFoundError: No module named 'requests'",
+    )
 
 
 @pytest.mark.parametrize(
@@ -171,7 +176,14 @@ async def test_an_unsupported_program_still_fails_without_its_package(cluster: S
         "pip install Pillow && python -c 'import PIL'",
         "pip install -i http://mirror requests && python -c 'import uuid, requests'",
         "python -m pip install requests && python -c 'import requests'",
-        "PYTHONPATH=/deps python -c 'import requests'",
+        "pip -q install requests && python -c 'import uuid, requests'",
+        "echo six > r.txt; python -m pip -q install -r r.txt requests && python -c 'import requests'",
+        "mkdir -p /deps/requests; PYTHONPATH=/app:/deps python -c 'import requests'",
+        "PYTHONPATH=/shared/deps python -c 'import requests'",
+        "git clone http://git/tool /tmp/tool; python -c 'import uuid, tool'",
+        "git clone http://git/tool .; python -m pip install -r requirements.txt",
+        "apt-get install -y python3-requests && /usr/bin/python3 -c 'import uuid, requests'",
+        "pip install pytest && pytest",
         "mkdir /app; touch /app/helper.py; echo import helper > /app/main.py; python /app/main.py",
         "python -c 'import uuid, os; os.system(\"pip install requests\"); import requests'",
         "python -c 'try:\n    import ujson\nexcept ImportError:\n    import uuid'",
@@ -183,11 +195,36 @@ async def test_a_module_that_the_container_may_have_is_not_missing(cluster: SimC
     assert "No module" not in last_line
 
 
-async def test_an_inline_web_application_responds_after_pip_install(cluster: SimCluster) -> None:
-    command = ["sh", "-c", "pip install flask && python -c 'import threading, flask'"]
+@pytest.mark.parametrize(
+    ("code", "is_ready"),
+    [("import threading, flask; flask.Flask(__name__).run()", True), ("import uuid; print(uuid.uuid4())", False)],
+)
+async def test_an_inline_program_responds_only_if_it_starts_a_server(
+    cluster: SimCluster, code: str, is_ready: bool
+) -> None:
+    command = ["sh", "-c", f"pip install flask && python -c '{code}'; sleep infinity"]
     probe = {"tcpSocket": {"port": 5000}}
     await start(cluster, "web", "", 90, command=command, ports=[{"containerPort": 5000}], readinessProbe=probe)
-    assert cluster.get(PODS, "default/web").object["status"]["containerStatuses"][0]["ready"]
+    assert cluster.get(PODS, "default/web").object["status"]["containerStatuses"][0]["ready"] is is_ready
+
+
+@pytest.mark.parametrize(
+    ("volume", "state", "ending"),
+    [({"configMap": {"name": "app"}}, "terminated", "'requests'\n"), ({"emptyDir": {}}, "running", "module uuid\n")],
+)
+async def test_only_a_writable_volume_may_have_a_package(
+    cluster: SimCluster, volume: Object, state: str, ending: str
+) -> None:
+    await cluster.kubectl.run("create configmap app")
+    container = {
+        "name": "c", "image": "python:3.14", "command": ["python", "-c", "import uuid, requests"],
+        "volumeMounts": [{"name": "data", "mountPath": "/data"}],
+    }  # fmt: skip
+    spec = {"containers": [container], "volumes": [{"name": "data", **volume}], "restartPolicy": "Never"}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "job"}, "spec": spec})
+    await cluster.run_for(20)
+    assert state in cluster.get(PODS, "default/job").object["status"]["containerStatuses"][0]["state"]
+    assert (await cluster.client.logs("job")).endswith(ending)
 
 
 async def test_a_program_from_a_config_map_reports_a_pip_package_that_is_not_simulated(cluster: SimCluster) -> None:
