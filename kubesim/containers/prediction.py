@@ -52,6 +52,8 @@ SERVER = Prediction(None, is_live=True, serves=True)
 
 
 COMMON = ("HOME", "HOSTNAME", "PATH")
+PYTHON = re.compile(r"\b(?:pip|python)3?\b")
+PYTHON_VARIABLES = ("HOME", "PATH", "PIP_TARGET", "PYTHONPATH", "PYTHONUSERBASE")  # They decide where packages are.
 
 
 class StartContext(NamedTuple):
@@ -81,9 +83,10 @@ def predict_exit(
     text = " ".join(words)
     is_script = words[0].rsplit("/", 1)[-1] in SHELLS
     # A script names the variables that it reads; any other program may read all but those that every container has.
+    implicit = PYTHON_VARIABLES if PYTHON.search(text) else ()
     named = tuple(
         (name, value) for name, value in context.variables.items()
-        if name in text or not (is_script or name in COMMON or name.startswith("KUBERNETES_"))
+        if name in text or name in implicit or not (is_script or name in COMMON or name.startswith("KUBERNETES_"))
     )  # fmt: skip
     names_token = any("/run/secrets" in each for each in (text, *dict(named).values()))
     folders = tuple(mount.rstrip("/") for mount in context.mounts if names_token or mount != TOKEN_FOLDER)

@@ -71,7 +71,7 @@ def failing_import(shell: Shell, script: str, code: str) -> Import | None:
 
 def _may_have_unknown_modules(shell: Shell) -> bool:
     """Whether a package manager, an unknown program or another container may have added modules."""
-    has_installed = any(path.startswith("/usr/") for path in shell.files.layer)
+    has_installed = any(path.startswith("/usr/") for path in shell.files.layer)  # Where pip, apt and apk write.
     return has_installed or shell.files.has_unknown_writer or bool(_writable_volumes(shell))
 
 

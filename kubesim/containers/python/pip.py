@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import pairwise, product
 
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
 from kubesim.containers.python.modules import SITE_PACKAGES, modules_of
@@ -13,11 +14,15 @@ from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import input_of
 
 INSTALL_SECONDS = 1.5
+SYSTEM = "/usr"
+FILE_OPTIONS = ("-qr", "-r", "--requirement")
 OPTIONS = (
-    "-q", "-qq", "-r", "-U", "--break-system-packages", "--disable-pip-version-check", "--no-cache-dir", "--quiet",
-    "--root-user-action=ignore", "--upgrade", "--user",
+    *FILE_OPTIONS, "-q", "-qq", "-U", "--break-system-packages", "--disable-pip-version-check", "--no-cache-dir",
+    "--quiet", "--root-user-action=ignore", "--upgrade", "--user",
 )  # fmt: skip
-REQUIREMENT = re.compile(r"(\w[\w.-]*)(?:[\[<>=!~;@ ]|$)")  # Such as `flask[async]>=3`.
+# Packages whose programs have other names.
+PROGRAMS = {"ansible": "ansible ansible-galaxy ansible-playbook", "awscli": "aws", "django": "django-admin"}
+REQUIREMENT = re.compile(r"(\w[\w.-]*)(?:[\[<>=!~;@\s]|$)")  # Such as `flask[async]>=3`.
 
 
 def pip(shell: Shell, words: Sequence[str]) -> Program:
@@ -27,10 +32,15 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
             raise NotSimulatedError(" ".join(words[:1]) or "the help text", "Only `pip install` is.")
         yield Write(OUT, f"pip 25.3 from {SITE_PACKAGES}/pip (python 3.14)\n".encode())
         return 0
-    shell.files.make_directory(SITE_PACKAGES)  # From now on, the container may have modules that are not recorded.
+    option = next((word for word in words if word.startswith("-") and word not in OPTIONS), "")
+    folder = _destination(shell, words)
+    if not option and (problem := shell.files.make_directory(folder)):
+        yield Write(ERR, f"ERROR: Could not install packages due to an OSError: {problem}: '{folder}'\n".encode())
+        return 1
+    _record(shell, "pip", folder)  # Even if no package is known, this shows that modules may have been added.
     requirements = []
     for previous, word in pairwise(words[words.index("install") :]):
-        if previous != "-r":
+        if previous not in FILE_OPTIONS:
             requirements.append(word)
             continue
         data, problem = input_of(shell, word)
@@ -42,8 +52,8 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
         requirements += data.decode("utf-8-sig", errors="replace").splitlines()
     packages = [found[1].lower() for each in requirements if (found := REQUIREMENT.match(each.strip()))]
     for package in packages:
-        _record(shell, package)
-    if option := next((word for word in words if word.startswith("-") and word not in OPTIONS), ""):
+        _record(shell, package, folder)
+    if option:
         raise NotSimulatedError(f"the option {option}")
     yield Write(OUT, "".join(f"Collecting {package}\n" for package in packages).encode())
     yield Sleep(INSTALL_SECONDS * len(packages))
@@ -51,9 +61,21 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
     return 0
 
 
-def _record(shell: Shell, package: str) -> None:
-    """Adds an empty directory for each module, and an empty program (see `find` in `shell/programs.py`)."""
+def _destination(shell: Shell, words: Sequence[str]) -> str:
+    """The user's directory for packages if `--user` is given or the system's is not writable; otherwise SYSTEM."""
+    variables = shell.variables
+    home_folder = posixpath.join(variables.get("HOME", "/"), ".local")
+    folder = shell.path(variables.get("PIP_TARGET") or variables.get("PYTHONUSERBASE") or home_folder)
+    if shell.files.may_be_there(folder):  # It may be a virtual environment's pip.
+        return SYSTEM
+    return folder if "--user" in words or shell.files.make_directory(SITE_PACKAGES) else SYSTEM
+
+
+def _record(shell: Shell, package: str, folder: str) -> None:
+    """Adds empty modules and programs where `is_in_container` and the shell look for them."""
     for module in modules_of(package):
-        shell.files.make_directory(f"{SITE_PACKAGES}/{module}")
-    if not shell.files.exists(f"/usr/bin/{package}"):
-        shell.files.write(f"/usr/bin/{package}", b"", mode=0o755)
+        shell.files.keep(f"{SITE_PACKAGES}/{module}/__init__.py", b"")
+    is_in_path = f"{folder}/bin" in shell.variables.get("PATH", "").split(":")
+    for root, program in product((folder, SYSTEM) if is_in_path else (folder,), PROGRAMS.get(package, package).split()):
+        if not shell.files.exists(f"{root}/bin/{program}"):
+            shell.files.keep(f"{root}/bin/{program}", b"", mode=0o755)

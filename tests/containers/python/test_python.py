@@ -138,9 +138,9 @@ async def test_pip_installs_only_the_module_of_its_package(cluster: SimCluster, 
     assert (await cluster.client.logs("web")).endswith(ending)
 
 
-async def outcome(cluster: SimCluster, script: str) -> tuple[int, str]:
+async def outcome(cluster: SimCluster, script: str, **container: Any) -> tuple[int, str]:
     """The exit code of a Job's script, and the last line of its log. If it names /shared, that is a volume."""
-    fields = {"name": "c", "image": "python:3.14", "command": ["sh", "-c", script]}
+    fields = {"name": "c", "image": "python:3.14", "command": ["sh", "-c", script], **container}
     volumes = [{"name": "shared", "emptyDir": {}}] if "/shared" in script else []
     fields["volumeMounts"] = [{"name": "shared", "mountPath": "/shared"} for _ in volumes]
     template = {"spec": {"containers": [fields], "volumes": volumes, "restartPolicy": "Never"}}
@@ -183,7 +183,8 @@ async def test_an_unsupported_program_still_fails_without_its_package(cluster: S
         "git clone http://git/tool /tmp/tool; python -c 'import uuid, tool'",
         "git clone http://git/tool .; python -m pip install -r requirements.txt",
         "apt-get install -y python3-requests && /usr/bin/python3 -c 'import uuid, requests'",
-        "pip install pytest && pytest",
+        "pip install pytest awscli && pytest && aws s3 ls",
+        "printf 'requests\\t# HTTP' > r.txt; pip install -qr r.txt && python -c 'import requests'",
         "mkdir /app; touch /app/helper.py; echo import helper > /app/main.py; python /app/main.py",
         "python -c 'import uuid, os; os.system(\"pip install requests\"); import requests'",
         "python -c 'try:\n    import ujson\nexcept ImportError:\n    import uuid'",
@@ -193,6 +194,37 @@ async def test_a_module_that_the_container_may_have_is_not_missing(cluster: SimC
     code, last_line = await outcome(cluster, script)
     assert code == 0
     assert "No module" not in last_line
+
+
+@pytest.mark.parametrize(
+    ("variable", "code", "ending"),
+    [("HOME", 0, "the module uuid"), ("PYTHONUSERBASE", 0, "the module uuid"), ("OTHER", 1, "denied: '/.local'")],
+)
+async def test_pip_needs_a_writable_directory_without_root(
+    cluster: SimCluster, variable: str, code: int, ending: str
+) -> None:
+    script = "pip install requests && python -c 'import uuid, requests'"
+    env = [{"name": variable, "value": "/tmp"}]
+    exit_code, last_line = await outcome(cluster, script, env=env, securityContext={"runAsUser": 1000})
+    assert exit_code == code
+    assert last_line.endswith(ending)
+
+
+@pytest.mark.parametrize(
+    ("path", "program", "code"),
+    [("/usr/bin", "black", 127), ("/usr/bin", "/root/.local/bin/black", 0), ("/root/.local/bin:/usr/bin", "black", 0)],
+)
+async def test_a_program_from_pip_install_user_needs_the_path(
+    cluster: SimCluster, path: str, program: str, code: int
+) -> None:
+    env = [{"name": "PATH", "value": path}]
+    assert (await outcome(cluster, f"pip install --user black && {program}", env=env))[0] == code
+
+
+async def test_a_script_finds_a_module_through_the_pythonpath_of_its_container(cluster: SimCluster) -> None:
+    script = "mkdir /lib/own; touch /lib/own/util.py; python -c 'import util'"
+    code, _ = await outcome(cluster, script, env=[{"name": "PYTHONPATH", "value": "/lib/own"}])
+    assert code == 0
 
 
 @pytest.mark.parametrize(
