@@ -53,7 +53,8 @@ SERVER = Prediction(None, is_live=True, serves=True)
 
 COMMON = ("HOME", "HOSTNAME", "PATH")
 PYTHON = re.compile(r"\b(?:pip|python)3?\b")
-PYTHON_VARIABLES = ("HOME", "PATH", "PIP_TARGET", "PYTHONPATH", "PYTHONUSERBASE")  # They decide where packages are.
+# They decide where Python's packages are, although no script names them.
+PYTHON_VARIABLES = ("HOME", "PATH", "PIP_PREFIX", "PIP_TARGET", "PYTHONPATH", "PYTHONUSERBASE")
 
 
 class StartContext(NamedTuple):
@@ -82,8 +83,9 @@ def predict_exit(
     """Predicts the exit of the command `words`."""
     text = " ".join(words)
     is_script = words[0].rsplit("/", 1)[-1] in SHELLS
+    texts = (text, *(value for name, value in context.variables.items() if name in text))
+    implicit = PYTHON_VARIABLES if any(map(PYTHON.search, texts)) else ()
     # A script names the variables that it reads; any other program may read all but those that every container has.
-    implicit = PYTHON_VARIABLES if PYTHON.search(text) else ()
     named = tuple(
         (name, value) for name, value in context.variables.items()
         if name in text or name in implicit or not (is_script or name in COMMON or name.startswith("KUBERNETES_"))

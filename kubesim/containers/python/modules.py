@@ -48,10 +48,11 @@ def is_in_container(shell: Shell, script: str, name: str) -> bool:
     if is_in_image(shell.environment.known, module) or shell.files.exists(f"{SITE_PACKAGES}/{module.lower()}"):
         return True
     folders = [shell.path(each) for each in shell.variables.get("PYTHONPATH", "").split(":") if each]
-    if any(f"{folder}/".startswith(f"{volume}/") for folder in folders for volume in _writable_volumes(shell)):
+    if any(f"{folder}/".startswith(f"{volume}/") for folder in folders for volume in writable_volumes(shell)):
         return True
     folders.append(dirname(shell.path(script)))
-    return any(shell.files.exists(f"{folder}/{module}{suffix}") for folder in folders for suffix in ("", ".py"))
+    names = (module, module.lower(), f"{module}.py")
+    return any(shell.files.exists(f"{folder}/{each}") for folder in folders for each in names)
 
 
 def imports_beyond_image(known: KnownImage | None, code: str) -> list[Import]:
@@ -72,10 +73,10 @@ def failing_import(shell: Shell, script: str, code: str) -> Import | None:
 def _may_have_unknown_modules(shell: Shell) -> bool:
     """Whether a package manager, an unknown program or another container may have added modules."""
     has_installed = any(path.startswith("/usr/") for path in shell.files.layer)  # Where pip, apt and apk write.
-    return has_installed or shell.files.has_unknown_writer or bool(_writable_volumes(shell))
+    return has_installed or shell.files.has_unknown_writer or bool(writable_volumes(shell))
 
 
-def _writable_volumes(shell: Shell) -> list[str]:
+def writable_volumes(shell: Shell) -> list[str]:
     """The mounts into which another container may have installed packages."""
     # Reading a volume makes the program live (see `prediction.py`), and only then are the read-only ones known.
     folders = filter(shell.files.is_directory, shell.environment.mounts)

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from itertools import pairwise, product
 
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write
-from kubesim.containers.python.modules import SITE_PACKAGES, modules_of
+from kubesim.containers.python.modules import SITE_PACKAGES, is_complete, modules_of, writable_volumes
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import input_of
@@ -22,6 +22,7 @@ OPTIONS = (
 )  # fmt: skip
 # Packages whose programs have other names.
 PROGRAMS = {"ansible": "ansible ansible-galaxy ansible-playbook", "awscli": "aws", "django": "django-admin"}
+TARGET = re.compile(r" (?:-t|--target|--prefix)[ =](\S+)")
 REQUIREMENT = re.compile(r"(\w[\w.-]*)(?:[\[<>=!~;@\s]|$)")  # Such as `flask[async]>=3`.
 
 
@@ -32,12 +33,12 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
             raise NotSimulatedError(" ".join(words[:1]) or "the help text", "Only `pip install` is.")
         yield Write(OUT, f"pip 25.3 from {SITE_PACKAGES}/pip (python 3.14)\n".encode())
         return 0
-    option = next((word for word in words if word.startswith("-") and word not in OPTIONS), "")
-    folder = _destination(shell, words)
-    if not option and (problem := shell.files.make_directory(folder)):
+    target = _target(shell, words)
+    folder = target or _default_folder(shell, words)
+    if problem := shell.files.make_directory(folder):
         yield Write(ERR, f"ERROR: Could not install packages due to an OSError: {problem}: '{folder}'\n".encode())
         return 1
-    _record(shell, "pip", folder)  # Even if no package is known, this shows that modules may have been added.
+    shell.files.keep(f"{SITE_PACKAGES}/README.txt", b"")  # It shows that unknown modules may have been added.
     requirements = []
     for previous, word in pairwise(words[words.index("install") :]):
         if previous not in FILE_OPTIONS:
@@ -52,8 +53,9 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
         requirements += data.decode("utf-8-sig", errors="replace").splitlines()
     packages = [found[1].lower() for each in requirements if (found := REQUIREMENT.match(each.strip()))]
     for package in packages:
-        _record(shell, package, folder)
-    if option:
+        _add_modules(shell, package, target or SITE_PACKAGES)
+        _add_programs(shell, package, folder)
+    if option := next((word for word in words if word.startswith("-") and word not in OPTIONS), ""):
         raise NotSimulatedError(f"the option {option}")
     yield Write(OUT, "".join(f"Collecting {package}\n" for package in packages).encode())
     yield Sleep(INSTALL_SECONDS * len(packages))
@@ -61,20 +63,35 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
     return 0
 
 
-def _destination(shell: Shell, words: Sequence[str]) -> str:
-    """The user's directory for packages if `--user` is given or the system's is not writable; otherwise SYSTEM."""
+def _target(shell: Shell, words: Sequence[str]) -> str:
+    """The directory that an option or a variable selects; "" if there is none."""
+    option = TARGET.search(" ".join(words))
+    given = option[1] if option else shell.variables.get("PIP_TARGET") or shell.variables.get("PIP_PREFIX")
+    return shell.path(given) if given else ""
+
+
+def _default_folder(shell: Shell, words: Sequence[str]) -> str:
+    """The user's directory if `--user` is given or the system's is not writable; otherwise SYSTEM."""
     variables = shell.variables
-    home_folder = posixpath.join(variables.get("HOME", "/"), ".local")
-    folder = shell.path(variables.get("PIP_TARGET") or variables.get("PYTHONUSERBASE") or home_folder)
-    if shell.files.may_be_there(folder):  # It may be a virtual environment's pip.
+    own = shell.path(variables.get("PYTHONUSERBASE") or posixpath.join(variables.get("HOME", "/"), ".local"))
+    if not is_complete(shell.environment.known):
         return SYSTEM
-    return folder if "--user" in words or shell.files.make_directory(SITE_PACKAGES) else SYSTEM
+    if "--user" in words:
+        return own
+    first = variables.get("PATH", "").partition(":")[0]
+    is_from_volume = first != f"{own}/bin" and any(first.startswith(f"{each}/") for each in writable_volumes(shell))
+    if is_from_volume or shell.files.has_unknown_writer:  # It may be a virtual environment's pip.
+        return SYSTEM
+    return own if shell.files.make_directory(SITE_PACKAGES) else SYSTEM
 
 
-def _record(shell: Shell, package: str, folder: str) -> None:
-    """Adds empty modules and programs where `is_in_container` and the shell look for them."""
+def _add_modules(shell: Shell, package: str, folder: str) -> None:
     for module in modules_of(package):
-        shell.files.keep(f"{SITE_PACKAGES}/{module}/__init__.py", b"")
+        shell.files.keep(f"{folder}/{module}/__init__.py", b"")
+
+
+def _add_programs(shell: Shell, package: str, folder: str) -> None:
+    """Adds empty programs. The shell looks only in /usr/bin, so they are also put there if PATH has their directory."""
     is_in_path = f"{folder}/bin" in shell.variables.get("PATH", "").split(":")
     for root, program in product((folder, SYSTEM) if is_in_path else (folder,), PROGRAMS.get(package, package).split()):
         if not shell.files.exists(f"{root}/bin/{program}"):

@@ -180,6 +180,7 @@ async def test_an_unsupported_program_still_fails_without_its_package(cluster: S
         "echo six > r.txt; python -m pip -q install -r r.txt requests && python -c 'import requests'",
         "mkdir -p /deps/requests; PYTHONPATH=/app:/deps python -c 'import requests'",
         "PYTHONPATH=/shared/deps python -c 'import requests'",
+        "pip install --target /deps pillow; PYTHONPATH=/deps python -c 'import PIL'",
         "git clone http://git/tool /tmp/tool; python -c 'import uuid, tool'",
         "git clone http://git/tool .; python -m pip install -r requirements.txt",
         "apt-get install -y python3-requests && /usr/bin/python3 -c 'import uuid, requests'",
@@ -208,6 +209,28 @@ async def test_pip_needs_a_writable_directory_without_root(
     exit_code, last_line = await outcome(cluster, script, env=env, securityContext={"runAsUser": 1000})
     assert exit_code == code
     assert last_line.endswith(ending)
+
+
+async def test_a_package_in_a_target_directory_needs_the_pythonpath(cluster: SimCluster) -> None:
+    script = "pip install --target /deps requests; python -c 'import requests'"
+    assert await outcome(cluster, script) == (1, "ModuleNotFoundError: No module named 'requests'")
+
+
+@pytest.mark.parametrize(
+    ("script", "image", "variables"),
+    [
+        ("pip install requests", "locustio/locust", {}),
+        ("ls /shared; pip install requests", "python:3.14", {"PATH": "/shared/venv/bin:/usr/bin"}),
+        ("pip install requests", "python:3.14", {"PIP_PREFIX": "/tmp/deps"}),
+        ('eval "$SCRIPT"', "python:3.14", {"HOME": "/tmp", "SCRIPT": "pip install requests"}),
+    ],
+)
+async def test_pip_may_have_another_writable_directory(
+    cluster: SimCluster, script: str, image: str, variables: dict[str, str]
+) -> None:
+    env = [{"name": name, "value": value} for name, value in variables.items()]
+    ending = await outcome(cluster, script, image=image, env=env, securityContext={"runAsUser": 1000})
+    assert ending == (0, "Successfully installed requests")
 
 
 @pytest.mark.parametrize(
