@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 # The last release, with which each row is compared unless `--beside` names another version.
-BASELINE = "fa3e15667"
+BASELINE = "3cf28f2b1"
 # Module → its benchmarks.
 MODULES = {
     "starting": ("lesson", "start", "commands", "lookups"),
