@@ -22,7 +22,7 @@ OPTIONS = (
 )  # fmt: skip
 # Packages whose programs have other names.
 PROGRAMS = {"ansible": "ansible ansible-galaxy ansible-playbook", "awscli": "aws", "django": "django-admin"}
-TARGET = re.compile(r" (?:-t|--target|--prefix)[ =](\S+)")
+VIRTUAL_ENVIRONMENT = re.compile(r"env\b")  # In a path such as /opt/venv/bin.
 REQUIREMENT = re.compile(r"(\w[\w.-]*)(?:[\[<>=!~;@\s]|$)")  # Such as `flask[async]>=3`.
 
 
@@ -33,9 +33,9 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
             raise NotSimulatedError(" ".join(words[:1]) or "the help text", "Only `pip install` is.")
         yield Write(OUT, f"pip 25.3 from {SITE_PACKAGES}/pip (python 3.14)\n".encode())
         return 0
-    target = _target(shell, words)
-    folder = target or _default_folder(shell, words)
-    if problem := shell.files.make_directory(folder):
+    target = _chosen_folder(shell, words, "-t|--target", "PIP_TARGET")
+    folder = target or _chosen_folder(shell, words, "--prefix|--root", "PIP_PREFIX") or _default_folder(shell, words)
+    if is_complete(shell.environment.known) and (problem := shell.files.make_directory(f"{folder}/bin")):
         yield Write(ERR, f"ERROR: Could not install packages due to an OSError: {problem}: '{folder}'\n".encode())
         return 1
     shell.files.keep(f"{SITE_PACKAGES}/README.txt", b"")  # It shows that unknown modules may have been added.
@@ -63,10 +63,10 @@ def pip(shell: Shell, words: Sequence[str]) -> Program:
     return 0
 
 
-def _target(shell: Shell, words: Sequence[str]) -> str:
-    """The directory that an option or a variable selects; "" if there is none."""
-    option = TARGET.search(" ".join(words))
-    given = option[1] if option else shell.variables.get("PIP_TARGET") or shell.variables.get("PIP_PREFIX")
+def _chosen_folder(shell: Shell, words: Sequence[str], options: str, variable: str) -> str:
+    """The directory that one of the options, or else the variable, selects; "" if there is none."""
+    option = re.search(rf" (?:{options})[ =](\S+)", " ".join(words))
+    given = option[1] if option else shell.variables.get(variable)
     return shell.path(given) if given else ""
 
 
@@ -78,10 +78,9 @@ def _default_folder(shell: Shell, words: Sequence[str]) -> str:
         return SYSTEM
     if "--user" in words:
         return own
-    first = variables.get("PATH", "").partition(":")[0]
-    is_from_volume = first != f"{own}/bin" and any(first.startswith(f"{each}/") for each in writable_volumes(shell))
-    if is_from_volume or shell.files.has_unknown_writer:  # It may be a virtual environment's pip.
-        return SYSTEM
+    paths = (variables.get("PATH", ""), *writable_volumes(shell))
+    if any(map(VIRTUAL_ENVIRONMENT.search, paths)) or shell.files.has_unknown_writer:
+        return SYSTEM  # It may be a virtual environment's pip.
     return own if shell.files.make_directory(SITE_PACKAGES) else SYSTEM
 
 

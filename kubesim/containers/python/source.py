@@ -47,7 +47,7 @@ def opening_imports(code: str) -> tuple[Import, ...]:
     """The imports that run before any other code of a program."""
     if (tree := _parse(code)) is None:
         return ()
-    statements = tree.body[ast.get_docstring(tree) is not None :]
+    statements = tree.body if ast.get_docstring(tree) is None else tree.body[1:]
     opening = takewhile(lambda node: isinstance(node, ast.Import | ast.ImportFrom), statements)
     return tuple(Import(name, node.lineno) for node in opening for name in _imported(node) if name != ".")
 

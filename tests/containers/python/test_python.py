@@ -141,8 +141,9 @@ async def test_pip_installs_only_the_module_of_its_package(cluster: SimCluster, 
 async def outcome(cluster: SimCluster, script: str, **container: Any) -> tuple[int, str]:
     """The exit code of a Job's script, and the last line of its log. If it names /shared, that is a volume."""
     fields = {"name": "c", "image": "python:3.14", "command": ["sh", "-c", script], **container}
-    volumes = [{"name": "shared", "emptyDir": {}}] if "/shared" in script else []
-    fields["volumeMounts"] = [{"name": "shared", "mountPath": "/shared"} for _ in volumes]
+    if "/shared" in script:
+        fields["volumeMounts"] = [{"name": "shared", "mountPath": "/shared"}]
+    volumes = [{"name": "shared", "emptyDir": {}}]
     template = {"spec": {"containers": [fields], "volumes": volumes, "restartPolicy": "Never"}}
     spec = {"backoffLimit": 0, "template": template}
     await cluster.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "job"}, "spec": spec})
@@ -181,6 +182,7 @@ async def test_an_unsupported_program_still_fails_without_its_package(cluster: S
         "mkdir -p /deps/requests; PYTHONPATH=/app:/deps python -c 'import requests'",
         "PYTHONPATH=/shared/deps python -c 'import requests'",
         "pip install --target /deps pillow; PYTHONPATH=/deps python -c 'import PIL'",
+        "pip install --prefix /d requests; PYTHONPATH=/d/lib/python3.14/site-packages python -c 'import requests'",
         "git clone http://git/tool /tmp/tool; python -c 'import uuid, tool'",
         "git clone http://git/tool .; python -m pip install -r requirements.txt",
         "apt-get install -y python3-requests && /usr/bin/python3 -c 'import uuid, requests'",
@@ -211,6 +213,22 @@ async def test_pip_needs_a_writable_directory_without_root(
     assert last_line.endswith(ending)
 
 
+@pytest.mark.parametrize(
+    ("script", "mount", "code"),
+    [
+        ("/venv/bin/pip install requests", {"mountPath": "/venv"}, 0),
+        ("pip install requests", {"mountPath": "/data"}, 1),
+        ("pip install -t /data requests", {"mountPath": "/data"}, 0),
+        ("pip install -t /data requests", {"mountPath": "/data", "readOnly": True}, 1),
+    ],
+)
+async def test_pip_without_root_installs_into_a_volume_only_if_it_is_chosen_and_writable(
+    cluster: SimCluster, script: str, mount: Object, code: int
+) -> None:
+    mounts = [{"name": "shared", **mount}]
+    assert (await outcome(cluster, script, volumeMounts=mounts, securityContext={"runAsUser": 1000}))[0] == code
+
+
 async def test_a_package_in_a_target_directory_needs_the_pythonpath(cluster: SimCluster) -> None:
     script = "pip install --target /deps requests; python -c 'import requests'"
     assert await outcome(cluster, script) == (1, "ModuleNotFoundError: No module named 'requests'")
@@ -220,6 +238,7 @@ async def test_a_package_in_a_target_directory_needs_the_pythonpath(cluster: Sim
     ("script", "image", "variables"),
     [
         ("pip install requests", "locustio/locust", {}),
+        ("pip install requests", "acme/shop:1.0", {"PIP_TARGET": "/home/app/deps"}),
         ("ls /shared; pip install requests", "python:3.14", {"PATH": "/shared/venv/bin:/usr/bin"}),
         ("pip install requests", "python:3.14", {"PIP_PREFIX": "/tmp/deps"}),
         ('eval "$SCRIPT"', "python:3.14", {"HOME": "/tmp", "SCRIPT": "pip install requests"}),
