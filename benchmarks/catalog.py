@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 # The last release, with which each row is compared unless `--beside` names another version.
-BASELINE = "3cf28f2b1"
+BASELINE = "0490ebcff"
 # Module → its benchmarks.
 MODULES = {
     "starting": ("lesson", "start", "commands", "lookups"),
