@@ -1,0 +1,59 @@
+"""The doubts of a run: the reasons why it has no verdict if it would pass (ADR 82).
+
+A doubt never changes what the cluster does, and a run that fails still fails.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+SHOWN_MAX = 5
+
+
+class DoubtedContainer(NamedTuple):
+    """A container whose exit code 0 was assumed. It stands for that container in all Pods of its workload."""
+
+    namespace: str
+    kind: str  # That of the Pod's controller, such as Job or ReplicaSet; Pod if it has none.
+    name: str  # The name of that object.
+    container: str
+
+
+class Doubt(NamedTuple):
+    """Evidence that a run lacks. Each text is a clause without a final period."""
+
+    reason: str
+    remedy: str
+    container: DoubtedContainer | None = None
+
+    def __str__(self) -> str:
+        return f"{self.reason}; {self.remedy}"
+
+
+class Doubts:
+    """The doubts of one simulation, in the order in which they arose. Each is kept once."""
+
+    def __init__(self) -> None:
+        self._doubts: dict[Doubt, None] = {}
+
+    def add(self, doubt: Doubt) -> None:
+        """Records a doubt."""
+        self._doubts[doubt] = None
+
+    def __iter__(self) -> Iterator[Doubt]:
+        return iter(self._doubts)
+
+    def __len__(self) -> int:
+        return len(self._doubts)
+
+
+def no_verdict(doubts: Iterable[Doubt]) -> str:
+    """The message of a run that would pass: one line for a single doubt, and otherwise a list."""
+    texts = [str(doubt) for doubt in dict.fromkeys(doubts)]
+    if len(texts) == 1:
+        return f"no verdict: {texts[0]}"
+    lines = ["no verdict:", *(f"  - {text}" for text in texts[:SHOWN_MAX])]
+    if len(texts) > SHOWN_MAX:
+        lines.append(f"  - and {len(texts) - SHOWN_MAX} more")
+    return "\n".join(lines)
