@@ -36,10 +36,17 @@ class Doubts:
 
     def __init__(self) -> None:
         self._doubts: dict[Doubt, None] = {}
+        self._by_pod: dict[str, dict[Doubt, None]] = {}
 
-    def add(self, doubt: Doubt) -> None:
-        """Records a doubt."""
+    def add(self, doubt: Doubt, pod_uid: str = "") -> None:
+        """Records a doubt. One about a container needs `pod_uid`: a grade tells a Pod from its replacement by it."""
         self._doubts[doubt] = None
+        if pod_uid:
+            self._by_pod.setdefault(pod_uid, {})[doubt] = None
+
+    def of_pod(self, uid: str) -> list[Doubt]:
+        """The doubts about the containers of one Pod."""
+        return list(self._by_pod.get(uid, ()))
 
     def __iter__(self) -> Iterator[Doubt]:
         return iter(self._doubts)
