@@ -53,6 +53,9 @@ spec:
     - say: The table of all nodes
       run: kubectl get nodes -o wide > machine.txt
       misses: The file
+    - say: A negation
+      run: kubectl get pod ledger-1 -o jsonpath='not {.spec.nodeName}, not {.status.hostIP}' > machine.txt
+      misses: The file
     - say: The IP address of the Pod
       run: kubectl get pod ledger-1 -o wide > machine.txt
       misses: The file

@@ -49,6 +49,12 @@ spec:
     - say: The top Pod of only one namespace
       run: kubectl top pods --sort-by=memory --no-headers | head -1 > hungry.txt
       misses: The file
+    - say: A negation
+      run: echo not greeter > hungry.txt
+      misses: The file
+    - say: A longer name
+      run: echo greeter-2 > hungry.txt
+      misses: The file
     - say: The whole table
       run: kubectl top pods -A --sort-by=memory > hungry.txt
       misses: The file

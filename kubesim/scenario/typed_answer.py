@@ -38,7 +38,7 @@ CONTEXT = 60  # So many characters beside a word can change its meaning.
 
 
 class Mention(NamedTuple):
-    """A number or a word in an answer, with the text beside it."""
+    """A number or a word in an answer, with the text beside it. The rules expect that text in lowercase."""
 
     text: str
     before: str
@@ -59,6 +59,23 @@ def judge_answer(given: str, accepted: Sequence[str]) -> Verdict:
     return "unclear" if any(_mentions(text, entry) for entry in entries) else "wrong"
 
 
+def is_negated(mention: Mention) -> bool:
+    """Whether it follows a negation, as in "not on node-1"."""
+    return NEGATED.search(mention.before) is not None
+
+
+def is_beside_or(mention: Mention) -> bool:
+    """Whether it is one of the alternatives of an "or"."""
+    return bool(OR_BEFORE.search(mention.before) or OR_AFTER.match(mention.after))
+
+
+def is_bound(number: Mention) -> bool:
+    """Whether a number is no exact count, as in "at least 5"."""
+    if number.text == "1" and QUANTIFIER.search(number.before):
+        return True
+    return bool(BOUND_BEFORE.search(number.before) or BOUND_AFTER.match(number.after))
+
+
 def _normalized(text: str) -> str:
     text = " ".join(unicodedata.normalize("NFKC", text).lower().replace("\u2019", "'").split())
     text = re.sub(r"(?<=[0-9]),(?=[0-9]{3}(?![0-9]))", "", text)
@@ -66,7 +83,7 @@ def _normalized(text: str) -> str:
 
 
 def _statements(text: str, entry: str) -> list[Mention]:
-    return [each for each in _mentions(text, entry) if not NEGATED.search(each.before)]
+    return [each for each in _mentions(text, entry) if not is_negated(each)]
 
 
 def _mentions(text: str, entry: str) -> list[Mention]:
@@ -127,16 +144,10 @@ def _has_unclear_number(text: str, entries: list[str]) -> bool:
     for word in words:
         text = text.replace(word, "_")
     numbers = list(_numbers(text))
-    if any(NEGATED.search(each.before) or _is_bound(each) for each in numbers):
+    if any(is_negated(each) or is_bound(each) for each in numbers):
         return True
     is_several = bool(words) or len({float(each.text) for each in numbers}) > 1
     return is_several and not all(any(_equals(number, each) for each in expected) for number in numbers)
-
-
-def _is_bound(number: Mention) -> bool:
-    if number.text == "1" and QUANTIFIER.search(number.before):
-        return True
-    return bool(BOUND_BEFORE.search(number.before) or BOUND_AFTER.match(number.after))
 
 
 def _has_other_name(text: str, entries: list[str]) -> bool:
@@ -151,7 +162,7 @@ def _has_alternative(text: str, entries: list[str]) -> bool:
     found = [each for entry in entries for each in _statements(text, entry)]
     if found and BARE_LIST.fullmatch(text):
         candidates = re.split(",? or |,", text)
-    elif any(OR_BEFORE.search(each.before) or OR_AFTER.match(each.after) for each in found):
+    elif any(map(is_beside_or, found)):
         candidates = text.split(" or ")
     else:
         return False

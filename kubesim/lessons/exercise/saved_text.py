@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 
 NOT_TEXT = "not plain text in a supported encoding; use UTF-8"
+# The colors of saved terminal output, soft hyphens and zero-width characters.
+INVISIBLE = re.compile("\x1b\\[[0-9;]*[mK]|[\u00ad\u200b\u2060\ufeff]")
+TYPOGRAPHY = str.maketrans({"\u2010": "-", "\u2013": "-", "\u2212": "-", "\u2018": "'", "\u2019": "'"})
 
 
 def decode_text(content: bytes) -> str:
@@ -20,3 +24,8 @@ def decode_text(content: bytes) -> str:
 def with_line_feeds(text: str) -> str:
     """Normalizes the line endings, and removes the byte-order mark."""
     return re.sub("\r\n?", "\n", text.removeprefix("\ufeff"))
+
+
+def normalized(text: str) -> str:
+    """One form for texts that look the same, such as a composed and a decomposed é."""
+    return unicodedata.normalize("NFKC", INVISIBLE.sub("", text)).translate(TYPOGRAPHY)

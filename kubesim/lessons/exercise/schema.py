@@ -65,8 +65,8 @@ class File(Model):
     path: str = Field(pattern=FILE_PATH, description="`answer.txt`, `web/pod.yaml`.")
     contains: Parts = Field(
         default=[],
-        description="The file must contain all of these strings. A space matches any whitespace. "
-        "A number does not match [part of a longer number](typed-answers.md#answer-files).",
+        description="The file must contain all of these strings, as [whole words](typed-answers.md#answer-files). "
+        "A space matches any whitespace.",
     )
     lacks: Parts = Field(
         default=[],

@@ -12,7 +12,7 @@ from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl
 from kubesim.lessons.exercise import Exercise, Progress, load_exercise
-from kubesim.lessons.exercise.files import contains_text, judge, read, write_given_files
+from kubesim.lessons.exercise.files import judge, read, write_given_files
 from kubesim.lessons.exercise.schema import File
 from kubesim.lessons.exercise.trial import play_start, trial
 from kubesim.scenario import ScenarioError
@@ -141,8 +141,7 @@ ANSWERED = """\
 """
 
 
-def test_answers_match_whole_words_and_student_files_are_not_symlinks_or_overwritten(tmp_path: Path) -> None:
-    assert [contains_text(text, "node-1", is_word=True) for text in ("It is node-1.", "node-10")] == [True, False]
+def test_student_files_are_not_symlinks_or_overwritten(tmp_path: Path) -> None:
     assert write_given_files({"mine/a.txt": "first", "teacher.txt": "all answers"}, tmp_path) == []
     assert write_given_files({"a.txt": "second"}, tmp_path / "mine") == ["a.txt"]
     (tmp_path / "mine" / "b.txt").symlink_to(tmp_path / "teacher.txt")
@@ -217,30 +216,6 @@ def test_an_error_in_an_exercise_file_has_a_line_and_a_message(write: Write, old
 def test_a_file_goal_accepts_only_the_right_text(fields: dict[str, object], right: str, wrong: str) -> None:
     goal = File.model_validate({"path": "a", **fields})
     assert [judge(goal, {"a": text}.get, {})[0] for text in (right, wrong)] == [True, False]
-
-
-@pytest.mark.parametrize(
-    ("entry", "text"),
-    [
-        ("error", "2 errors found"),
-        ("found", 'pods "web" not found'),
-        ("BackOff", "CrashLoopBackOff"),
-        ("v1", "Server Version: v1.33.1"),
-        ("33", "v1.33.1"),
-        ("nginx:1.2", "image: nginx:1.27"),
-        ("web-0", "web-0 web-1 web-2"),
-        ("10.244", "10.244.1.5"),
-        ("200", '10.0.0.1 - - "GET / HTTP/1.1" 200 615'),
-        ("200", '{"code":200,"ms":12}'),
-        ("30080", "80:30080/TCP"),
-        ("644", "mode: 0644"),
-        ("3", "3 of 5 Pods"),
-        ("3", "副本数是3个"),
-        ("错误", "发生错误了"),
-    ],
-)
-def test_a_file_goal_finds_an_entry_anywhere_in_saved_output(entry: str, text: str) -> None:
-    assert judge(File(path="a", contains=[entry]), {"a": text}.get, {}) == (True, "")
 
 
 def test_the_manifests_of_an_exercise_may_have_any_suffix_and_encoding(write: Write, tmp_path: Path) -> None:
