@@ -20,7 +20,7 @@ from kubesim.containers.profile import (
     configured_behaviour,
 )
 from kubesim.runtime import ContainerRuntime, Profile, Registries
-from kubesim.runtime.runtime_service import is_cluster_program
+from kubesim.runtime.cluster_programs import is_cluster_program
 from kubesim.sim import Simulation
 
 

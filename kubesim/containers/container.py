@@ -18,6 +18,7 @@ from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.entrypoint import MainProcess
 from kubesim.containers.environment import Programs
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
+from kubesim.containers.supplied_code import SkippedCode
 
 
 class PythonWorkload(Protocol):
@@ -86,6 +87,7 @@ class Container(msgspec.Struct):
     is_assumed_healthy: bool = False  # Its commands, probes and hooks are not run (`Profile.assumes_healthy`).
     ends: bool = False  # Whether it is expected to exit: in a Job, an init container or a hook.
     explains_empty_log: bool = False  # Whether to log a notice if its program is not simulated.
+    skipped_code: SkippedCode | None = None  # The first code of the user's that process 1 does not run.
     programs: Callable[[], Programs] = dict  # Its programs that are connected to the simulation, such as etcdctl.
     calls: tuple[str, ...] = ()  # What it calls before an HTTP response, unless that response has `calls`.
     lacks: str = ""  # The Service that it needs and cannot reach.

@@ -44,6 +44,7 @@ from kubesim.containers.program import ENDS, ERR, OUT, SERVES, Effect, Program, 
 from kubesim.containers.resumed_script import run_again
 from kubesim.containers.server_arguments import ServerArguments
 from kubesim.containers.server_notices import empty_log_notice, unread_files_notice
+from kubesim.containers.supplied_code import SkippedCode
 from kubesim.containers.visible_processes import PAUSE, process_files, processes_of
 from kubesim.containers.web_servers import Page, Response, Tls, answer_of, combined, delayed, options_of, quiet
 from kubesim.sim import NANOSECONDS_PER_SECOND, Clock
@@ -76,6 +77,10 @@ class RuntimeCallbacks(Protocol):
 
     def count_request(self, container: Container) -> None:
         """Accounts for a served request, after which the container may exit."""
+        ...
+
+    def record_assumed_command(self, container: Container, code: SkippedCode) -> None:
+        """Records that a probe or a hook has succeeded without running `code`."""
         ...
 
     def mounts(self, container: Container) -> list[tuple[str, Folder, str]]:
@@ -192,7 +197,19 @@ class RunningContainer:
         self.files.show(environment)
         if shell.programs.find(shell, words[0]) is None:
             raise self._not_found(words[0])
-        return shell.command(words)
+        return self._handler(shell, words) if unknown else shell.command(words)
+
+    def _handler(self, shell: Interpreter, words: Sequence[str]) -> Program:
+        """Runs the command of a probe or a hook."""
+        code = yield from shell.command(words)
+        if not code and shell.skipped_code is not None:
+            self._runtime.record_assumed_command(self.container, shell.skipped_code)
+        return code
+
+    @property
+    def skipped_code(self) -> SkippedCode | None:
+        """The first code of the user's that process 1 has not run so far."""
+        return self._main_shell.skipped_code if self._main_shell is not None else None
 
     def entrypoint(self, environment: ContainerEnvironment) -> Program:
         """The program that is process 1, to be run from its beginning."""

@@ -13,6 +13,7 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
+from kubesim.api.meta import controller_of
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.kubelet import sync_rules
 from kubesim.kubelet.admission import REJECTED
@@ -325,6 +326,7 @@ class PodSyncer:
                 pod.spec.service_account_name not in ("", "default"),
                 cgroup_memory_bytes(pod.spec),
                 hostname_of(pod.stored.object, pod.spec.node_name),
+                (owner["kind"], owner["name"]) if (owner := controller_of(pod.stored.object)) else None,
             )
             sandbox = await self._runtime.run_pod_sandbox(config)
             self.publish(pod)

@@ -60,6 +60,7 @@ class SandboxConfig(msgspec.Struct, frozen=True):
     has_own_account: bool = False  # Whether the Pod uses a ServiceAccount other than `default`.
     memory_bytes: int = 0  # The memory limit of the Pod's cgroup; 0 means no limit.
     hostname: str = ""
+    controller: tuple[str, str] | None = None  # The kind and name of the Pod's controller.
 
 
 class Image(msgspec.Struct, frozen=True):
@@ -150,6 +151,7 @@ class Sandbox(msgspec.Struct):
     shares_processes: bool = False
     has_own_account: bool = False
     hostname: str = ""  # If it is empty, the Pod's name is used.
+    controller: tuple[str, str] | None = None
 
 
 # The data of `subPath` mounts: by Pod UID and container, and then by the Pod UID, kind and name of their source.

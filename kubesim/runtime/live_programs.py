@@ -124,6 +124,7 @@ class LivePrograms:
             self._check_server(container)
         self._tasks.pop(container.id, None)
         if code is not None and container.state is ContainerState.RUNNING:
+            container.skipped_code = inside.skipped_code
             self._runtime.exit(container, code)
 
     async def _run_operator(self, container: Container, environment: ContainerEnvironment) -> None:

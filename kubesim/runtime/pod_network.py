@@ -1,12 +1,14 @@
-"""Allocates the Pod IPs of one node sequentially, like the CNI plugin `host-local`."""
+"""Allocates the Pod IPs of one node sequentially, like the CNI plugin `host-local`, and times a sandbox's teardown."""
 
 from __future__ import annotations
 
 from ipaddress import IPv4Network
 
-from kubesim.runtime.cri import CriError
+from kubesim.runtime.cri import Container, CriError
 
 RESERVED = 2  # The network address and the bridge's address.
+# The time to tear down a sandbox and its network. A real node needs 0.5 s when idle and up to 10 s when busy.
+TEARDOWN_SECONDS = 1.0
 
 
 class PodNetwork:
@@ -53,3 +55,9 @@ class PodNetwork:
         if self._small:
             return f"{self._prefix}.{value & 255}"
         return f"{value >> 24}.{value >> 16 & 255}.{value >> 8 & 255}.{value & 255}"
+
+
+def is_probed_at_port(container: Container) -> bool:
+    """Whether the container has a readiness probe that uses the network."""
+    probe = container.spec.readiness_probe if container.spec is not None else None
+    return probe is not None and probe.exec is None

@@ -48,6 +48,15 @@ class Doubts:
         """The doubts about the containers of one Pod."""
         return list(self._by_pod.get(uid, ()))
 
+    def pods(self) -> list[str]:
+        """The UIDs of the Pods with a doubt, oldest first."""
+        return list(self._by_pod)
+
+    def clear(self) -> None:
+        """Forgets all doubts, in a test that has provoked them on purpose."""
+        self._doubts.clear()
+        self._by_pod.clear()
+
     def __iter__(self) -> Iterator[Doubt]:
         return iter(self._doubts)
 

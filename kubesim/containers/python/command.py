@@ -7,13 +7,13 @@ exit is expected, completes. Not supported: the interactive prompt, other module
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from functools import cache
 from importlib.util import find_spec
 from itertools import takewhile
 
 from kubesim.containers.known_images import KnownImage
-from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Program, Sleep, Write
+from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Effect, Program, Sleep, Write
 from kubesim.containers.python.modules import (
     failing_import,
     imports_beyond_image,
@@ -27,7 +27,8 @@ from kubesim.containers.python.source import Import, missing_module
 from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import input_of
-from kubesim.extras import install_advice
+from kubesim.containers.supplied_code import SkippedCode, not_interpreted
+from kubesim.extras import EXTRAS, install_instruction
 from kubesim.sim.loop import IS_IN_BROWSER
 
 NAMES = ("python", "python3")
@@ -56,6 +57,12 @@ def is_runnable(known: KnownImage | None, words: Sequence[str]) -> bool:
     return not module or not is_in_image(known, module)
 
 
+def why_not_runnable(words: Sequence[str]) -> SkippedCode:
+    """The reason for a user's program that is not `is_runnable`."""
+    module = missing_module(code_in(words) or "")
+    return SkippedCode(f"it needs the module {module}") if module else not_interpreted("Python")
+
+
 def reads_file(words: Sequence[str]) -> bool:
     """Whether the program is in a file."""
     return code_in(words) is None and any(not word.startswith("-") for word in words) and "-m" not in words
@@ -78,28 +85,31 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
     if _installs(words):
         return (yield from pip(shell, words[2:]))
     if "-m" in words:
-        return (yield from _without(shell, "this use of -m is not supported"))
+        return (yield from _without(shell, words, SkippedCode("this use of -m is not supported")))
     options = list(takewhile(lambda word: word.startswith("-"), words))
     if option := next((word for word in options if not OPTIONS.fullmatch(word)), ""):
-        return (yield from _without(shell, f"the option {option} is not simulated"))
+        return (yield from _without(shell, words, SkippedCode(f"the option {option} is not simulated")))
     code = code_in(words)
     name = "<string>"
     if code is None:
         files = [word for word in words if not word.startswith("-")]
-        if not files:
+        if not files or "-" in options:
             if shell.is_terminal or not isinstance(shell.streams.get(0, 0), int):
                 raise NotSimulatedError("a program on standard input", "Use `python -c` or a file.")
             return 0  # An interactive interpreter without input exits.
         name = files[0]
         data, problem = input_of(shell, name)
-        if problem and is_complete(shell.environment.known):
+        if problem and is_complete(shell.environment.known) and not shell.files.may_be_there(shell.path(name)):
             where = shell.path(name)
             yield Write(ERR, f"python: can't open file '{where}': [Errno 2] {problem}\n".encode())
             return 2
         if problem:
-            return (yield from _without(shell, f"the content of {name} is unknown"))
+            return (yield from _without(shell, words, SkippedCode(f"the content of {name} is unknown")))
         code = data.decode(errors="replace")
-    return (yield from _run(shell, code, name))
+    if not code.strip():
+        return 0
+    result = yield from _run(shell, code, name)
+    return (yield from _without(shell, words, result)) if isinstance(result, SkippedCode) else result
 
 
 @cache
@@ -108,24 +118,24 @@ def has_interpreter() -> bool:
     return find_spec("pydantic_monty") is not None
 
 
-def _run(shell: Shell, code: str, name: str) -> Program:
+def _run(shell: Shell, code: str, name: str) -> Generator[Effect, bytes | None, int | SkippedCode]:
+    """Returns the program's exit code, or why it cannot be run."""
     if failing := failing_import(shell, name, code):
         yield Write(ERR, _traceback(failing, code, name).encode())
         return 1
-    if IS_IN_BROWSER:
-        return (yield from _without(shell, "the browser version has no interpreter for it"))
-    if not has_interpreter():
-        return (yield from _without(shell, f"it needs {install_advice('python')}"))
     module = missing_module(code)
-    why = f"it needs the module {module}" if module and is_in_container(shell, name, module) else ""
-    if not why:
-        from kubesim.containers.python.process import PythonProcess, UnsupportedProgramError
+    if module and is_in_container(shell, name, module):
+        return SkippedCode(f"it needs the module {module}")
+    if IS_IN_BROWSER:
+        return SkippedCode("the browser version has no interpreter for it", "use an installed kubesim")
+    if not has_interpreter():
+        return SkippedCode("it needs the `python` extra", install_instruction(EXTRAS["python"]))
+    from kubesim.containers.python.process import PythonProcess, UnsupportedProgramError
 
-        try:
-            return (yield from PythonProcess(shell, code, name).main())
-        except UnsupportedProgramError as error:
-            why = str(error)
-    return (yield from _without(shell, why))
+    try:
+        return (yield from PythonProcess(shell, code, name).main())
+    except UnsupportedProgramError as error:
+        return SkippedCode(str(error))
 
 
 def _traceback(failing: Import, code: str, name: str) -> str:
@@ -136,8 +146,12 @@ def _traceback(failing: Import, code: str, name: str) -> str:
     )
 
 
-def _without(shell: Shell, why: str) -> Program:
+def _without(shell: Shell, words: Sequence[str], skipped: SkippedCode) -> Program:
     """Logs why a program is not run, and behaves like an unknown program."""
+    if shell.supplied_language(("python", *words)):
+        shell.skip(skipped)
+    shell.files.has_unknown_writer = True
+    why = "; ".join(filter(None, skipped))
     yield Write(ERR, f"kubesim: this Python program cannot be simulated: {why}\n".encode())
     if shell.unknown == SERVES:
         yield Sleep(None)

@@ -24,7 +24,7 @@ from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.shell import Shell
 from kubesim.containers.shell.tools import Result, Tool, ToolError, now, options_of, plain
 
-PI = re.compile(r"\bbpi\((\d{1,6})\)")
+PI = re.compile(r"(?:-[lw]+ )*-Mbignum=bpi (?:-[lw]+ )*-[lw]*e \s*print bpi\((\d{1,6})\)[;\s]*")
 PI_DIGITS_MAX = 4000
 PRINT = re.compile(r"""\s*console\.log\((?:'([^']*)'|"([^"]*)"|process\.env\.(\w+)|(\d+(?: *[-+*] *\d+)*))\)[;\s]*""")
 SCRIPT_LENGTH_MAX = 4096  # The limit for JavaScript source.
@@ -73,7 +73,7 @@ def is_simulated_script(known: KnownImage | None, words: Sequence[str]) -> bool:
     """Whether a command is one of the scripts that can be simulated."""
     name = words[0].rpartition("/")[2]
     if name == "perl":
-        return PI.search(" ".join(words)) is not None
+        return PI.fullmatch(" ".join(words[1:])) is not None
     if name in PYTHONS:
         return is_runnable(known, words[1:])
     return name == "node" and "-e" in words[1:2] and not re.search(r"listen|setInterval|setTimeout|while", words[-1])
@@ -81,7 +81,7 @@ def is_simulated_script(known: KnownImage | None, words: Sequence[str]) -> bool:
 
 def perl(shell: Shell, words: Sequence[str]) -> Result:
     """Simulates `print bpi(2000)` from the Job in the Kubernetes documentation."""
-    if match := PI.search(" ".join(words)):
+    if match := PI.fullmatch(" ".join(words)):
         digits = int(match[1])
         if digits > PI_DIGITS_MAX:
             raise NotSimulatedError(f"computing more than {PI_DIGITS_MAX} digits of pi")

@@ -16,6 +16,7 @@ from kubesim.containers.shell.shell import NOT_FOUND, Shell, Tool
 from kubesim.containers.shell.shell_options import set_options
 from kubesim.containers.shell.tools import flags_of, ignore_options, options_of, without_arguments
 from kubesim.containers.shell.work import SCANNED_BYTES_PER_STEP
+from kubesim.containers.supplied_code import SkippedCode
 
 SIGNALS = {
     "HUP": 1, "INT": 2, "QUIT": 3, "ABRT": 6, "KILL": 9, "USR1": 10, "SEGV": 11, "USR2": 12, "PIPE": 13, "ALRM": 14,
@@ -287,6 +288,7 @@ def source(shell: Shell, words: Sequence[str]) -> Program:
     if data is None:
         if words and shell.unknown and shell.files.may_be_there(path := shell.path(words[0])):
             # Without the sourced file the script cannot be simulated, so it is treated as an unknown program.
+            shell.skip(SkippedCode(f"the script reads {path}, whose content is unknown, so the rest of it is skipped"))
             raise Exit((yield from shell.run_words([path], is_last=True)))
         name = words[0] if words else ""
         yield shell.complaint(f"can't open '{name}': No such file or directory")

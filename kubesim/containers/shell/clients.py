@@ -23,6 +23,7 @@ from kubesim.containers.shell.errors import NotSimulatedError
 from kubesim.containers.shell.net_tools import dial, look_up
 from kubesim.containers.shell.tools import Shell, Tool, input_of
 from kubesim.containers.sql import Query, Table, dropped_database, statements_of
+from kubesim.containers.supplied_code import SkippedCode, not_interpreted
 
 # The connection timeouts of a client and of pg_isready.
 PATIENCE_SECONDS = 30.0
@@ -68,6 +69,7 @@ POSTGRES = Client(
 )  # fmt: skip
 PG_ISREADY = POSTGRES._replace(letters="h:host p:port U:username d:dbname t:timeout", switches="q quiet")
 SHORT_NAMES = {"list": "l", "no-align": "A", "quiet": "q", "tuples-only": "t"}
+UNKNOWN_SERVER = Table(notice="the server is not simulated")
 MONGO_PING = re.compile(r"(?:run|admin)Command\(\W*ping\b")
 MONGO = Client(
     27017, ":host :port :eval u:username p:password :authenticationDatabase", "quiet norc disableImplicitSessions", "",
@@ -240,9 +242,10 @@ def sql(session: Session) -> Program:
             if is_mysql and dropped_database(statement) == query.database:
                 query = msgspec.structs.replace(query, database="")  # The connection has no default database now.
             if table.notice:
-                session.shell.processes.notice(
-                    f"`{textwrap.shorten(statement, 60)}` cannot be simulated: {table.notice}"
-                )
+                why = f"`{textwrap.shorten(statement, 60)}` cannot be simulated"
+                session.shell.processes.notice(f"{why}: {table.notice}")
+                if table is not UNKNOWN_SERVER:  # Like any request to a program of an image.
+                    session.shell.skip(SkippedCode(why))
                 continue
             yield Write(OUT, (_mysql_text if is_mysql else _psql_text)(session, statement, table).encode())
         if script:
@@ -264,7 +267,7 @@ def _ask(session: Session, query: Query) -> Generator[Effect, bytes | None, Tabl
     try:
         return msgspec.json.decode((yield from session.send(msgspec.json.encode(query))), type=Table)
     except msgspec.DecodeError:
-        return Table(notice="the server is not simulated" if query.statement else "")
+        return UNKNOWN_SERVER if query.statement else Table()
 
 
 def _aligned(table: Table, null: str) -> tuple[list[int], list[str]]:
@@ -326,6 +329,7 @@ def mongosh(session: Session) -> Program:
             yield Write(OUT, b"true\n")
         elif line.strip():
             session.shell.processes.notice("this command is not simulated: MongoDB keeps no data here")
+            session.shell.skip(not_interpreted("mongosh"))
         if script:
             break
     return 0

@@ -50,7 +50,7 @@ def evaluate_test(arguments: Sequence[str], shell: Variables) -> bool:
         case ["!", *negated]:
             return not evaluate_test(negated, shell)
         case [op, _] | [_, ("-nt" | "-ot" | "-ef") as op, _] if op in UNSIMULATED_OPERATORS:
-            shell.notice(f"test: the operator {op}", "it is false")
+            shell.skip_construct(f"test: the operator {op}", "it is false")
             return False
         case [op, operand]:
             return _evaluate_unary(op, operand, shell)

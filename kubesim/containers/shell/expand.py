@@ -30,6 +30,7 @@ from kubesim.containers.shell.patterns import glob_regex, substitute
 from kubesim.containers.shell.processes import Processes, Streams
 from kubesim.containers.shell.tokens import bracket_end, tokens_of
 from kubesim.containers.shell.work import BYTES_PER_STEP, ITEM_BYTES, Work, Working
+from kubesim.containers.supplied_code import SkippedCode
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
 NAME = re.compile(r"[A-Za-z_]\w*|[0-9?$#@*!-]")
@@ -83,6 +84,7 @@ class Variables:
         self.pid = 1
         self.last_job = ""  # `$!`
         self.is_terminal = False
+        self._skipped: list[SkippedCode] = []  # Child shells share the list.
         self._started_ns = unix_ns()
         self._numbers = 0  # How many times `$RANDOM` was read.
 
@@ -99,10 +101,25 @@ class Variables:
         """Reports that `subject` is not simulated, and what happens instead. The command continues."""
         self.processes.notice(f"{subject} is not simulated{consequence and '; '}{consequence}.")
 
+    def skip(self, code: SkippedCode) -> None:
+        """Notes that a part of the user's code is not run."""
+        if not self._skipped:
+            self._skipped.append(code)
+
+    @property
+    def skipped_code(self) -> SkippedCode | None:
+        """The first code of the user's that this shell or one of its children has not run."""
+        return next(iter(self._skipped), None)
+
+    def skip_construct(self, subject: str, consequence: str = "") -> None:
+        """Like `notice`, for a construct of the user's script that is not run."""
+        self.notice(subject, consequence)
+        self.skip(SkippedCode(f"{subject} is not simulated"))
+
     def report(self, error: Exception) -> tuple[Write, ...]:
         """Reports the error that aborts a script. Yield the result."""
         if isinstance(error, UnsupportedSyntaxError):
-            self.notice(f"{self.name}: {error}")
+            self.skip_construct(f"{self.name}: {error}")
             return ()
         return (self.complaint(str(error)),)
 

@@ -71,6 +71,7 @@ from kubesim.containers.shell.shell_options import set_options
 from kubesim.containers.shell.tokens import tokens_of
 from kubesim.containers.shell.unlisted import etcd_data_notice, is_node, missing_file_notice, node_program_notice
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, OutOfMemoryError, Working
+from kubesim.containers.supplied_code import SkippedCode, supplied_language
 
 Tool = Callable[["Shell", Sequence[str]], Program]
 
@@ -119,6 +120,7 @@ class Shell(Variables):
         self.history: list[str] = []  # The command history of an interactive shell.
         self.is_interactive = False  # Whether it reads its commands at a prompt.
         self.is_last = False  # Whether the program that is started is the last one of the script.
+        self.started_script = ""  # The path of the script whose `#!` line names the program that is started.
         self._successor: Shell | None = None  # The shell that its last command has started in its place.
         self._depth = 0
         self._tails: tuple[Simple, ...] = ()  # The commands that may run last in the script.
@@ -173,6 +175,7 @@ class Shell(Variables):
             flags, words = set_options(self, rest, "cis")
         except NotSimulatedError as error:
             self.processes.notice(error.notice(self.name))
+            self.skip(SkippedCode(error.clause(self.name)))
             return 2
         if "c" in flags:
             if not words:
@@ -487,7 +490,10 @@ class Shell(Variables):
         try:
             return (yield from tool(self, words[1:]))
         except NotSimulatedError as error:
-            is_assumed = bool(self.unknown) and name not in self.programs.builtins
+            is_builtin = name in self.programs.builtins
+            if is_builtin or self.supplied_language(words):
+                self.skip(SkippedCode(error.clause(name)))
+            is_assumed = bool(self.unknown) and not is_builtin
             self.processes.notice(error.notice(name) + " Assuming exit code 0." * is_assumed)
             return 0 if is_assumed else 2
         except ToolError as error:
@@ -500,6 +506,13 @@ class Shell(Variables):
             problem, code = f"invalid argument: {error}", 1
         yield Write(ERR, f"{name}: {problem}\n".encode())
         return code
+
+    def supplied_language(self, words: Sequence[str]) -> str:
+        """The language of the user's code that a command runs; "" if it runs none."""
+        has_input = isinstance(self.streams.get(0), Pipe)
+        language = supplied_language(words, lambda path: self.files.has_text(self.path(path)), has_input=has_input)
+        is_interpreter = self.started_script and self.started_script in words[1:]
+        return language or (words[0].rpartition("/")[2] if is_interpreter else "")
 
     def run_program(self, words: Sequence[str]) -> Program:
         """Runs a program, bypassing functions and built-ins."""
@@ -518,6 +531,7 @@ class Shell(Variables):
         child.name, child.functions, child.aliases, child.arrays, child.options = name, {}, {}, {}, {}
         child.variables, child.code, child.script_name = self.environment_variables(), 0, ""
         child.constants, child.is_in_function = frozenset(), False
+        child.started_script = ""
         if self.is_last:
             child._successor = None
             self._successor = child

@@ -15,6 +15,7 @@ from kubesim.containers.entrypoint import MainProcess, main_process
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.known_images import custom_image, known_image
 from kubesim.containers.log_file import Entry, LogFile
+from kubesim.containers.supplied_code import SkippedCode
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import Credentials, RuntimePod, Sandbox, SubPathData
 from kubesim.runtime.layers import Manifest
@@ -53,6 +54,7 @@ class SavedContainer(msgspec.Struct, frozen=True):
     ends: bool
     explains_empty_log: bool
     calls: tuple[str, ...] = ()
+    skipped_code: SkippedCode | None = None
 
 
 class SavedPod(msgspec.Struct, frozen=True, omit_defaults=True):

@@ -21,6 +21,7 @@ from kubesim.serve.control.components import ELECTED, lease_seconds
 from kubesim.serve.daemon.description import TAKE_OVER_SECONDS, Description
 
 TAKE_OVER_SECONDS_MAX = 240  # With a longer Lease, the cluster is served while its components still wait.
+DOUBTED_PODS_MAX = 1000  # A CronJob can add one every minute.
 
 
 def take_checkpoint(
@@ -33,6 +34,7 @@ def take_checkpoint(
     if nodes is None:
         nodes = {node.name: save_node(cluster.runtimes[node.name], suspends=suspends) for node in cluster.nodes}
     pods = described.control_plane
+    doubts = cluster.sim.trace.doubts
     return Checkpoint(
         epoch_ns=_epoch_ns(cluster),
         nodes=nodes,
@@ -44,6 +46,7 @@ def take_checkpoint(
         removed_manifests=pods.removed() if pods and suspends else (),
         etcd_directory=pods.restored_directory if pods else "",
         exercise=described.exercise.save() if described.exercise else SavedExercise(),
+        doubts={uid: tuple(doubts.of_pod(uid)) for uid in doubts.pods()[-DOUBTED_PODS_MAX:]},
     )
 
 
@@ -65,6 +68,9 @@ class Restart:
         """Starts the cluster, and returns when it has new leaders. Its nodes need not become Ready."""
         cluster = self._cluster
         self._load_disks()
+        for uid, doubts in self._saved.doubts.items():
+            for doubt in doubts:
+                cluster.sim.trace.doubts.add(doubt, uid)
         addons = Addons(cluster)
         await addons.restore(self._enabled_addons(), as_they_are=True)
         early = [fault for fault in self._saved.faults if fault not in self._late_faults]

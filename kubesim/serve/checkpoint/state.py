@@ -9,6 +9,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.serve.checkpoint.files import SavedFolder
 from kubesim.serve.checkpoint.nodes import SavedNode
+from kubesim.sim.doubts import Doubt
 
 Index = Annotated[int, msgspec.Meta(ge=0, le=1000)]
 
@@ -49,6 +50,7 @@ class Checkpoint(msgspec.Struct, frozen=True):
     exercise: SavedExercise = SavedExercise()
     shell: Object | None = None  # The home directory and the history of the dashboard's terminal.
     is_final: bool = False  # Whether it was taken during a clean shutdown.
+    doubts: dict[str, tuple[Doubt, ...]] = {}  # Those about containers, by the UID of their Pod.
 
 
 def encode(value: object) -> bytes:

@@ -125,17 +125,10 @@ async def test_a_standard_module_is_missing_only_in_the_versions_that_lack_it(
     assert f"No module named '{module}'" in await cluster.client.logs("lacks")
 
 
-@pytest.mark.parametrize(
-    ("modules", "ending"),
-    [
-        ("yaml", "cannot be simulated: it needs the module yaml\n"),
-        ("redis", "No module named 'redis'\n"),
-        ("redis, threading", "No module named 'redis'\n"),
-    ],
-)
-async def test_pip_installs_only_the_module_of_its_package(cluster: SimCluster, modules: str, ending: str) -> None:
-    await start(cluster, "web", "", command=["sh", "-c", f"pip install PyYAML && python -c 'import {modules}'"])
-    assert (await cluster.client.logs("web")).endswith(ending)
+def clear_only_doubt(cluster: SimCluster) -> None:
+    """Checks that the exit code of one container was assumed."""
+    assert len(cluster.sim.trace.doubts) == 1
+    cluster.sim.trace.doubts.clear()
 
 
 async def outcome(cluster: SimCluster, script: str, **container: Any) -> tuple[int, str]:
@@ -162,7 +155,7 @@ async def outcome(cluster: SimCluster, script: str, **container: Any) -> tuple[i
     ],
 )
 async def test_an_unsupported_program_still_fails_without_its_package(cluster: SimCluster, code: str) -> None:
-    assert await outcome(cluster, f"PYTHONPATH=/app python -c '{code}'") == (
+    assert await outcome(cluster, f"python -c '{code}'") == (
         1,
         "ModuleNotFoundError: No module named 'requests'",
     )
@@ -184,9 +177,8 @@ async def test_an_unsupported_program_still_fails_without_its_package(cluster: S
         "pip install --target /deps pillow; PYTHONPATH=/deps python -c 'import PIL'",
         "pip install --prefix /d requests; PYTHONPATH=/d/lib/python3.14/site-packages python -c 'import requests'",
         "git clone http://git/tool /tmp/tool; python -c 'import uuid, tool'",
-        "git clone http://git/tool .; python -m pip install -r requirements.txt",
         "apt-get install -y python3-requests && /usr/bin/python3 -c 'import uuid, requests'",
-        "pip install pytest awscli && pytest && aws s3 ls",
+        "pip install requests && python -c 'import urllib3'",
         "printf 'requests\\t# HTTP' > r.txt; pip install -qr r.txt && python -c 'import requests'",
         "mkdir /app; touch /app/helper.py; echo import helper > /app/main.py; python /app/main.py",
         "python -c 'import uuid, os; os.system(\"pip install requests\"); import requests'",
@@ -197,76 +189,51 @@ async def test_a_module_that_the_container_may_have_is_not_missing(cluster: SimC
     code, last_line = await outcome(cluster, script)
     assert code == 0
     assert "No module" not in last_line
+    clear_only_doubt(cluster)
 
 
 @pytest.mark.parametrize(
-    ("variable", "code", "ending"),
-    [("HOME", 0, "the module uuid"), ("PYTHONUSERBASE", 0, "the module uuid"), ("OTHER", 1, "denied: '/.local'")],
+    "script",
+    [
+        "pip install requests",
+        "git clone http://git/tool .; python -m pip install -r requirements.txt",
+        "pip install pygments && pygmentize -V",
+        "pip install --prefix /tmp/p pyflakes && /tmp/p/bin/pyflakes --version",
+        "python -m venv /tmp/v && /tmp/v/bin/pip install six",
+        "git clone http://git/tool /tmp/tool && python /tmp/tool/main.py",
+        "make install && tool",
+    ],
 )
-async def test_pip_needs_a_writable_directory_without_root(
-    cluster: SimCluster, variable: str, code: int, ending: str
-) -> None:
-    script = "pip install requests && python -c 'import uuid, requests'"
-    env = [{"name": variable, "value": "/tmp"}]
-    exit_code, last_line = await outcome(cluster, script, env=env, securityContext={"runAsUser": 1000})
+async def test_an_installer_and_the_programs_that_it_may_have_added_succeed(cluster: SimCluster, script: str) -> None:
+    assert (await outcome(cluster, script, securityContext={"runAsUser": 1000}))[0] == 0
+    assert not cluster.sim.trace.doubts
+
+
+@pytest.mark.parametrize(
+    ("script", "code", "ending"),
+    [
+        ("pygmentize -V", 127, "pygmentize: not found"),
+        ("pip install six && dig", 127, "dig: not found"),
+        ("pip install -r missing.txt", 1, "No such file or directory: 'missing.txt'"),
+        ("pip install six && python app.py", 2, "No such file or directory"),
+    ],
+)
+async def test_what_kubesim_knows_to_be_missing_fails(cluster: SimCluster, script: str, code: int, ending: str) -> None:
+    exit_code, last_line = await outcome(cluster, script)
     assert exit_code == code
     assert last_line.endswith(ending)
 
 
-@pytest.mark.parametrize(
-    ("script", "mount", "code"),
-    [
-        ("/venv/bin/pip install requests", {"mountPath": "/venv"}, 0),
-        ("pip install requests", {"mountPath": "/data"}, 1),
-        ("pip install -t /data requests", {"mountPath": "/data"}, 0),
-        ("pip install -t /data requests", {"mountPath": "/data", "readOnly": True}, 1),
-    ],
-)
-async def test_pip_without_root_installs_into_a_volume_only_if_it_is_chosen_and_writable(
-    cluster: SimCluster, script: str, mount: Object, code: int
-) -> None:
-    mounts = [{"name": "shared", **mount}]
-    assert (await outcome(cluster, script, volumeMounts=mounts, securityContext={"runAsUser": 1000}))[0] == code
-
-
-async def test_a_package_in_a_target_directory_needs_the_pythonpath(cluster: SimCluster) -> None:
-    script = "pip install --target /deps requests; python -c 'import requests'"
-    assert await outcome(cluster, script) == (1, "ModuleNotFoundError: No module named 'requests'")
-
-
-@pytest.mark.parametrize(
-    ("script", "image", "variables"),
-    [
-        ("pip install requests", "locustio/locust", {}),
-        ("pip install requests", "acme/shop:1.0", {"PIP_TARGET": "/home/app/deps"}),
-        ("ls /shared; pip install requests", "python:3.14", {"PATH": "/shared/venv/bin:/usr/bin"}),
-        ("pip install requests", "python:3.14", {"PIP_PREFIX": "/tmp/deps"}),
-        ('eval "$SCRIPT"', "python:3.14", {"HOME": "/tmp", "SCRIPT": "pip install requests"}),
-    ],
-)
-async def test_pip_may_have_another_writable_directory(
-    cluster: SimCluster, script: str, image: str, variables: dict[str, str]
-) -> None:
-    env = [{"name": name, "value": value} for name, value in variables.items()]
-    ending = await outcome(cluster, script, image=image, env=env, securityContext={"runAsUser": 1000})
-    assert ending == (0, "Successfully installed requests")
-
-
-@pytest.mark.parametrize(
-    ("path", "program", "code"),
-    [("/usr/bin", "black", 127), ("/usr/bin", "/root/.local/bin/black", 0), ("/root/.local/bin:/usr/bin", "black", 0)],
-)
-async def test_a_program_from_pip_install_user_needs_the_path(
-    cluster: SimCluster, path: str, program: str, code: int
-) -> None:
-    env = [{"name": "PATH", "value": path}]
-    assert (await outcome(cluster, f"pip install --user black && {program}", env=env))[0] == code
+async def test_a_script_that_activates_a_virtual_environment_does_not_fail(cluster: SimCluster) -> None:
+    assert (await outcome(cluster, "python -m venv /tmp/v && . /tmp/v/bin/activate && pip install requests"))[0] == 0
+    clear_only_doubt(cluster)
 
 
 async def test_a_script_finds_a_module_through_the_pythonpath_of_its_container(cluster: SimCluster) -> None:
     script = "mkdir /lib/own; touch /lib/own/util.py; python -c 'import util'"
     code, _ = await outcome(cluster, script, env=[{"name": "PYTHONPATH", "value": "/lib/own"}])
     assert code == 0
+    clear_only_doubt(cluster)
 
 
 @pytest.mark.parametrize(
@@ -312,7 +279,7 @@ async def test_a_program_from_a_config_map_reports_a_pip_package_that_is_not_sim
     await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec})
     await cluster.run_for(20)
     assert (await cluster.client.logs("web")).splitlines() == [
-        "['..data', 'app.py', 'web.py']", "Collecting flask", "Successfully installed flask",
+        "['..data', 'app.py', 'web.py']", "kubesim: pip install is not simulated; assuming that it succeeds.",
         "kubesim: this Python program cannot be simulated: it needs the module flask",
     ]  # fmt: skip
 
