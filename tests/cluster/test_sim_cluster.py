@@ -25,7 +25,7 @@ from kubesim.api.resources import (
 from kubesim.api.stored import Object
 from kubesim.client.informer import Informers
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.cluster.reader import is_ready
+from kubesim.cluster.readiness import is_ready
 from kubesim.kubelet import NodeConfig
 from kubesim.scheduler import SchedulerConfiguration
 from kubesim.sim import Simulation, StalledError, Tasks, UnknownTargetError, run

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from kubesim.api.resources import ENDPOINT_SLICES, PODS
 from kubesim.api.stored import Object
 from kubesim.api.traffic import CLIENT_REQUEST, PROGRAM_REQUEST, PROXY_RULES, LazyPaths
-from kubesim.cluster.reader import is_ready
+from kubesim.cluster.readiness import is_ready
 from kubesim.presentation.turns.row_turn import AskedRow, Reply, ask, row_turn
 from kubesim.presentation.turns.rows import Axis, Lane, Mark, PodState, Row, Words
 from kubesim.presentation.turns.turn import Turn, require

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kubesim.api.node_records import CONTAINER_PROBED, EVICTION_RANKING, REPEATED_PROBES
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
-from kubesim.cluster.reader import is_ready
+from kubesim.cluster.readiness import is_ready
 from kubesim.kubelet import NodeConfig
 from kubesim.kubelet.eviction import eviction_rules
 from kubesim.kubelet.prober import probe_rules

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.api.stored import Object
-from kubesim.cluster.reader import is_ready
+from kubesim.cluster.readiness import is_ready
 from kubesim.presentation.turns.row_turn import AskedRow, Reply, ask, row_turn
 from kubesim.presentation.turns.rows import Axis, Lane, Mark, Row
 from kubesim.presentation.turns.turn import Turn, require

@@ -10,7 +10,7 @@ from typing import Any, Self
 from kubesim.api.resources import PODS, Resource
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.cluster.reader import is_ready
+from kubesim.cluster.readiness import is_ready
 from kubesim.phrases import join_names
 from kubesim.presentation.turns.rows import Cell, Chips, PodState, PodSymbol, Row, Words
 from kubesim.presentation.turns.turn import Turn
