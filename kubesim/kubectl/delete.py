@@ -15,7 +15,7 @@ from kubesim.kubectl.command import BOOLEANS
 from kubesim.kubectl.errors import KubectlError
 from kubesim.kubectl.printing import DRY_RUN, Printer
 from kubesim.kubectl.session import Session
-from kubesim.kubectl.wait import TIMED_OUT, deadline, in_time, until
+from kubesim.kubectl.wait import TIMED_OUT, deadline, in_time, let_controllers_react, until
 from kubesim.kubectl.writing import check_all, check_files, post, with_saved_config
 
 REPLACE_SECONDS = 300
@@ -49,6 +49,7 @@ async def delete(session: Session) -> None:
             deleted.append(await delete_one(session, info, options))
     if command.switch("wait") and not (session.is_step or session.dry_run or session.failures):
         await wait_for_deletion(session, deleted, command.seconds("timeout"))
+        await let_controllers_react()
 
 
 def _grace(session: Session) -> int:

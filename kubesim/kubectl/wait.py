@@ -23,6 +23,8 @@ from kubesim.kubectl.errors import KubectlError, quoted
 from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.templates import relaxed, values_at
+from kubesim.sim.loop import SimLoop
+from kubesim.sim.tasks import settle
 
 Holds = Callable[[Object], bool]  # Called with {} for an object that does not exist.
 TIMED_OUT = "timed out waiting for the condition"
@@ -58,6 +60,20 @@ async def wait(session: Session) -> None:
                     async with in_time(end, f"{TIMED_OUT} on {name}"):
                         obj = await until(session, info, holds)
                 printer.print(obj or info.object, "condition met")
+    if "delete" in words:
+        await let_controllers_react()
+
+
+async def let_controllers_react() -> None:
+    """Finishes the current instant of virtual time, in which a controller may replace a deleted object.
+
+    A real controller does that before the next kubectl process has started.
+    """
+    loop = asyncio.get_running_loop()
+    if isinstance(loop, SimLoop):
+        over = loop.create_future()
+        loop.call_at_end_of_instant(settle, over)
+        await over
 
 
 async def _existing(session: Session, end: float | None, *, waits: bool) -> list[Info]:

@@ -18,6 +18,7 @@ from kubesim.api import json_codec, yaml_writer
 from kubesim.api.masking import masked_command
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
+from kubesim.client.observer import Change
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.causes import is_command
 from kubesim.history.recording.moments import FAULT
@@ -57,6 +58,8 @@ class Journal:
         self._origin_ns = cluster.sim.clock.now_ns()
         self._last_action = self._moment()
         self._first_revision = cluster.sim.decisions.revision
+        self._published_ns = -1
+        cluster.observer.listen(self._on_change, needs_heartbeats=False)
         cluster.kubectl = track_awaits(JournalingKubectl(cluster.kubectl, self))
         cluster.sim.trace.subscribe(self._on_record)
         for verb in REGISTRY_ARGUMENTS:
@@ -109,7 +112,12 @@ class Journal:
             step["mayFail"] = True
             raise
         finally:
-            self._last_action = self._moment()
+            # `delete` waits for the end of the instant, and its step does not. So the next step must follow that.
+            if self._published_ns < clock.now_ns():
+                self._last_action = self._moment()
+
+    def _on_change(self, change: Change) -> None:
+        self._published_ns = change.time_ns
 
     def _moment(self) -> tuple[int, int]:
         """It changes when the test waits, even if only for the end of the instant."""
