@@ -1,6 +1,7 @@
 """A failing Hypothesis test saves a scenario that fails in the same way, or else its recording."""
 
 import io
+import re
 import shutil
 from pathlib import Path
 from typing import ClassVar
@@ -30,6 +31,7 @@ from kubesim.scenario.schema import Counterexample
 from kubesim.scenario.state_text import describe_state, describe_workload, ranked_workloads
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, always, checked_cluster, never
+from kubesim.testing.counterexamples.directory import OWNER, claim_directory
 from kubesim.testing.counterexamples.naming import node_id
 from kubesim.testing.counterexamples.scenario import NoScenarioError, node_spec
 
@@ -215,7 +217,7 @@ def test_the_recording_is_saved_if_no_scenario_repeats_the_run():
     assert "writes through cluster.client" in notes_of(patch)
     assert "lead to another state" in notes_of(add_node)
     assert "the option without" in notes_of(run_web, without=["proxy"])
-    [recording] = (SAVED / "no-pods").iterdir()
+    [recording] = (SAVED / "no-pods").glob("[!.]*")
     rows = list(read_recording(recording))
     assert "No pods" in last_stop(rows).say
     assert rows[-1]["reads"]["objects"] == ["Pod"]
@@ -420,3 +422,34 @@ def test_a_run_with_the_default_storage_is_saved_as_a_scenario():
     saved, result = run_saved(SAVED / "no-pods")
     assert saved.replay.host_path_storage
     assert not result.ok
+
+
+@pytest.mark.parametrize(("options", "file"), [({}, "scenario.yaml"), ({"without": ["proxy"]}, "recording.jsonl.gz")])
+def test_tests_of_the_same_name_each_keep_their_directory(monkeypatch, options, file):
+    def directory_of(test):
+        monkeypatch.setenv("PYTEST_CURRENT_TEST", f"{test}::test_no_pods (call)")
+        return re.search(r"\.kubesim/test_counterexamples/([\w-]+)", notes_of(run_web, **options))[1]
+
+    names = [directory_of(test) for test in ("a/test_web.py", "b/test_web.py", "a/test_web.py::TestB") * 2]
+    assert names[0] == "no-pods"
+    assert names[:3] == names[3:]
+    assert sorted(path.parent.name for path in SAVED.glob(f"*/{file}")) == sorted(names[:3])
+
+
+def test_a_directory_that_another_worker_is_claiming_is_not_shared(tmp_path):
+    (tmp_path / OWNER).touch()
+    assert claim_directory(tmp_path, "test_web.py::test_no_pods") != tmp_path
+
+
+@pytest.mark.parametrize("delete", ["delete pod db-0", "delete pod db-0 --force"])
+def test_a_command_after_delete_finds_the_replacement_also_in_the_scenario(delete):
+    async def replace(cluster):
+        template = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "db", "image": "nginx"}]}}
+        spec = {"selector": {"matchLabels": {"a": "b"}}, "template": template}
+        await cluster.apply({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db"}, "spec": spec})
+        await cluster.run_for(10)
+        await cluster.kubectl(delete)
+        await cluster.kubectl("label pod db-0 new=yes")
+        await cluster.kubectl("wait --for=condition=Ready pod/db-0")
+
+    assert "saved as a scenario" in notes_of(replace)

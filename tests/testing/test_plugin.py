@@ -216,7 +216,7 @@ def test_each_failure_under_given_gets_a_separate_counterexample(pytester: pytes
     """
     printed = pytester.runpytest_subprocess(pytester.makepyfile(test_two=text)).stdout.str()
     assert "seed 7; last events" in printed
-    saved = pytester.path.glob(".kubesim/test_two/*/*")
+    saved = pytester.path.glob(".kubesim/test_two/*/[!.]*")
     assert {f"{path.parent.name}/{path.name}" for path in saved} == {
         "pods-web/scenario.yaml",
         "pods-web-2/scenario.yaml",
