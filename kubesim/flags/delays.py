@@ -21,13 +21,18 @@ def extra_delays(flags: ExtraConfig) -> Delays:
     return Delays(*(max(0, own - default) for own, default in zip(_delays(flags), _delays(DEFAULTS), strict=True)))
 
 
+def detection_seconds(flags: ExtraConfig) -> float:
+    """The longest time from a node's failure until it is marked Ready=Unknown."""
+    nodes = flags.controller_manager.node_lifecycle
+    return nodes.monitor_grace_period + 2 * nodes.monitor_period
+
+
 def _delays(flags: ExtraConfig) -> Delays:
     manager = flags.controller_manager
-    nodes = manager.node_lifecycle
     elections = max(manager.leader_election.take_over_seconds, flags.scheduler.take_over_seconds)
     return Delays(
         take_over=elections + 2 * flags.etcd.election_seconds,
-        detection=nodes.monitor_grace_period + 2 * nodes.monitor_period,
+        detection=detection_seconds(flags),
         toleration=max(flags.apiserver.not_ready_toleration_seconds, flags.apiserver.unreachable_toleration_seconds),
         polling=max(manager.hpa.sync_period, flags.kubelet.status_update_frequency),
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import sys
 import traceback
 from collections.abc import Iterator, Mapping, Sequence
@@ -81,6 +82,8 @@ class StageRunner:
         run = self.run
         CURRENT.set(run)
         cluster = RecoveringCluster(**self._cluster_options())
+        for node in cluster.nodes:  # The waits of a lab are ordinary ones.
+            cluster.ignore_loss(node.name, math.inf)
         PRESENT.set(cluster)
         run.attach(cluster)
         cluster.sim.trace.subscribe(run.log.copy_from_trace)

@@ -15,13 +15,14 @@ import math
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import wraps
+from functools import partial, wraps
 from linecache import getlines
 from typing import Any
 
 from kubesim.cluster import NotReachedError, SimCluster
-from kubesim.cluster.waiting import finish_instant, is_true, is_true_before_writes
+from kubesim.cluster.waiting import OwnCondition, finish_instant, is_true, is_true_before_writes
 from kubesim.testing.awaits import AWAITS, Awaits, calling_task, is_background_task, must_be_awaited
+from kubesim.testing.broken_conditions import calling_line, observe, with_observation
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 from kubesim.testing.others import RecoveringCluster
 
@@ -156,57 +157,72 @@ def on_node_failure(cluster: SimCluster, see: Callable[[], None]) -> Callable[[]
 
 def always(holds: Holds, what: str = "") -> None:
     """Fails the test if `holds` is false at any time from now on."""
-    cluster = present()
-    text = what or source_of(holds)
-
-    def see(_: object = None) -> None:
-        if not is_true(holds(cluster)):
-            raise BrokenInvariantError(f"this should always hold: {text}")
-
-    check_on_changes(see)
+    _fail_if(holds, what or source_of(holds), result=False)
 
 
 def never(happens: Holds, what: str = "") -> None:
     """Fails the test if `happens` is true at any time from now on."""
-    text = what or source_of(happens)
-    always(lambda cluster: not is_true(happens(cluster)), f"never {text}")
+    _fail_if(happens, f"never {what or source_of(happens)}", result=True)
+
+
+def _fail_if(condition: Holds, text: str, *, result: bool) -> None:
+    cluster = present()
+    line = calling_line()
+
+    def see(_: object = None) -> None:
+        if is_true(condition(cluster)) == result:
+            observation = observe(cluster, partial(condition, cluster), result=result)
+            raise with_observation(BrokenInvariantError(f"this should always hold: {text}"), observation, line)
+
+    check_on_changes(see)
 
 
 @must_be_decided
 async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
-    """Waits until `holds` is true. Fails the test if that takes more than `within` virtual seconds."""
+    """Waits until `holds` is true. Fails the test if that takes more than `within` virtual seconds.
+
+    The Pods of a failed node still show as Ready. So if `holds` is already true after a node failure, the wait first
+    continues until it is false, or the control plane has noticed the failure. To check the present state, use `assert`.
+    """
     check_within(within)
     cluster = present()
-    text = what or source_of(holds)
     try:
-        await cluster.run_until(
-            lambda: is_true(holds(cluster)), timeout_seconds=within, stalled_seconds=math.inf, what=text
-        )
+        await _run_until(cluster, partial(holds, cluster), within, what or source_of(holds))
     except NotReachedError as error:
-        raise BrokenInvariantError(str(error)) from None
+        raise with_observation(BrokenInvariantError(str(error)), error.observation, calling_line()) from None
 
 
 @must_be_decided
 async def until(holds: Holds, event: Holds, within: float = 300, what: str = "") -> None:
     """Waits until `event` is true. Fails the test if `holds` is false before then."""
+    check_within(within)
     cluster = present()
     text = what or f"{source_of(holds)}, until {source_of(event)}"
+    line = calling_line()
     is_over = False
 
     def see(_: object = None) -> None:
         nonlocal is_over
         is_over = is_over or is_true(event(cluster))
         if not is_over and not is_true(holds(cluster)):
-            raise BrokenInvariantError(f"the condition became false too early: {text}")
+            error = BrokenInvariantError(f"the condition became false too early: {text}")
+            raise with_observation(error, observe(cluster, partial(holds, cluster)), line)
 
     if cluster.observer.unpublished_write() and is_true_before_writes(cluster.observer, lambda: event(cluster)):
         await finish_instant(cluster.observer)  # As in `run_until`.
     see()
     unsubscribe = subscribe(cluster, see)
     try:
-        await eventually(lambda _: is_over or event(cluster), within, text)
+        await _run_until(cluster, OwnCondition(lambda: is_over or is_true(event(cluster))), within, text)
+    except NotReachedError as error:
+        observation = observe(cluster, partial(event, cluster))
+        raise with_observation(BrokenInvariantError(str(error)), observation, line) from None
     finally:
         unsubscribe()
+
+
+async def _run_until(cluster: SimCluster, holds: Callable[[], Any], within: float, text: str) -> None:
+    await cluster.run_until(holds, timeout_seconds=within, stalled_seconds=math.inf, what=text)
 
 
 def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -> None:
@@ -216,6 +232,7 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
     text = what or f"{source_of(cause)} leads to {source_of(effect)}"
     if (lost_time := getattr(cluster, "lost_time", None)) is not None:  # See `TestedCluster`.
         lost_time.respect_deadline(within)
+    line = calling_line()
     loop = cluster.observer.sim.loop
     due: asyncio.TimerHandle | None = None
     decided = asyncio.Event()
@@ -234,7 +251,8 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
         if due is expired:
             stop_waiting()
             if not is_true(effect(cluster)):
-                raise BrokenInvariantError(f"not within {within:g} s: {text}")
+                observation = observe(cluster, partial(effect, cluster))
+                raise with_observation(BrokenInvariantError(f"not within {within:g} s: {text}"), observation, line)
 
     def stop_waiting() -> None:
         nonlocal due

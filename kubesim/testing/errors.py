@@ -19,6 +19,8 @@ PARSERS = ("msgspec", "pydantic", "yaml")  # The libraries that kubesim calls wi
 class BrokenInvariantError(AssertionError):
     """An invariant of the cluster or the operator was violated."""
 
+    observation = ""  # The values that broke a test's condition.
+
 
 class MistakeError(AssertionError):
     """The test itself is set up incorrectly. This says nothing about the operator."""

@@ -33,6 +33,14 @@ class RecoveringCluster(WatchedCluster):
 
     recovered_at = 0.0
 
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self._ignored_until: dict[str, float] = {}  # By node.
+
+    def ignore_loss(self, node: str, seconds: float) -> None:
+        """Leaves the waits unchanged by a node failure that the test has not caused."""
+        self._ignored_until[node] = self.sim.clock.now() + seconds
+
     async def run_for(self, seconds: float) -> None:
         """Runs for `seconds` after the other components have recovered."""
         await super().run_for(seconds + self._lost_seconds())
@@ -51,6 +59,10 @@ class RecoveringCluster(WatchedCluster):
         """Sends the requests of `client`, `kubectl.run(...)` and `kubectl(...)` through a transport."""
         self.client.transport = transport
         self.kubectl.make_connection = partial(self._apiservers.connection, transport, ADMIN)
+
+    def _unnoticed_losses(self) -> list[str]:
+        now = self.sim.clock.now()
+        return [node for node in super()._unnoticed_losses() if self._ignored_until.get(node, -1) < now]
 
     def _lost_seconds(self) -> float:
         return max(0.0, self.recovered_at - self.sim.clock.now())
@@ -96,6 +108,8 @@ class OtherComponents:
             faults.slow(fault.name, "apiserver", LATENCY_SECONDS)
             later(fault.seconds, faults.slow, fault.name, "apiserver", 0)
         else:
+            if fault.name.startswith("kubelet/"):
+                self._cluster.ignore_loss(fault.name.removeprefix("kubelet/"), fault.seconds)
             faults.crash(fault.name)
             later(fault.seconds, faults.restart, fault.name)
 

@@ -1,4 +1,4 @@
-"""What every test's cluster watches: calls without `await`, and the kinds that the observer omits, such as Secrets."""
+"""What every test's cluster watches: calls without `await`, lost nodes, and the kinds that the observer omits."""
 
 from __future__ import annotations
 
@@ -12,16 +12,24 @@ from kubesim.api.wire import ClientCertificate
 from kubesim.apiserver.watch_cache import WatchCache
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
+from kubesim.flags.delays import detection_seconds
 from kubesim.testing.awaits import track_awaits
+from kubesim.testing.node_losses import UserWait, unnoticed_losses
 
 
 class WatchedCluster(SimCluster):
-    """Subscribes to the watch cache of such a kind when it is read. That sends no request, so the run is the same."""
+    """Subscribes to the watch cache of a kind such as Secrets when it is read. That does not change the run."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         for each in (self, self.kubectl, self.faults):
             track_awaits(each)
+
+    async def run_until(self, holds: Callable[[], bool], **options: Any) -> None:
+        """See `SimCluster.run_until`."""
+        detection = detection_seconds(self.extra_config)
+        wait = UserWait(self, super().run_until, self._unnoticed_losses, detection, self._spare_seconds())
+        await wait.run_until(holds, **options)
 
     def client_for(
         self, name: str, credential: ClientCertificate, *, field_manager: str = "", is_built_in: bool = False
@@ -38,6 +46,20 @@ class WatchedCluster(SimCluster):
     @cached_property
     def _subscribed_caches(self) -> set[WatchCache]:
         return set()
+
+    def _spare_seconds(self) -> float:
+        """See `UserWait`."""
+        return 0
+
+    def _unnoticed_losses(self) -> list[str]:
+        reaches_api = self._apiservers.is_reachable_from
+        if not reaches_api("observer"):
+            return []  # The control plane has failed, not a node.
+
+        def is_unreachable(node: str) -> bool:
+            return node not in self.faults.hosts or not reaches_api(f"kubelet/{node}")
+
+        return unnoticed_losses(self.observer, self.runtimes, is_unreachable)
 
     def _served(self, resource: Resource) -> Collection[Stored]:
         objects = super()._served(resource)

@@ -28,7 +28,7 @@ async def test_eventually_returns_when_the_condition_holds_or_times_out(cluster:
     cluster.faults.crash("node-2")
     await eventually(is_lost, within=60)
     assert cluster.sim.clock.now() == 55
-    with pytest.raises(AssertionError, match=r"timed out after 5 virtual seconds waiting for c\.count\(PODS\) == 1$"):
+    with pytest.raises(AssertionError, match=r"timed out after 5 virtual seconds waiting for c\.count\(PODS\) == 1\n"):
         await eventually(lambda c: c.count(PODS) == 1, within=5)
 
 

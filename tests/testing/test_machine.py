@@ -1,9 +1,11 @@
 """`ClusterMachine`: its seeds, its errors, and sweeps over it."""
 
+import asyncio
 import subprocess
 import sys
 from contextlib import closing, nullcontext
 from pathlib import Path
+from types import SimpleNamespace
 from typing import ClassVar
 
 import pytest
@@ -12,6 +14,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import initialize, invariant, rule
 
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS
+from kubesim.kubelet import NodeConfig
 from kubesim.testing import ClusterMachine, checked_cluster, never
 from kubesim.testing.checks import Violation
 from kubesim.testing.errors import MistakeError
@@ -224,6 +227,7 @@ def test_every_addon_passes_the_invariants():
 SWEPT = """
 from hypothesis import settings, strategies as st
 from hypothesis.stateful import rule
+from kubesim.kubelet import NodeConfig
 from kubesim.testing import ClusterMachine
 
 @settings(stateful_step_count=2, derandomize=True, phases=["generate", "shrink"])
@@ -324,3 +328,19 @@ def test_a_command_that_never_succeeds_fails_the_test_unless_its_result_is_used(
     )
     with refused if container == "web" else nullcontext():
         Machine.TestCase().runTest()
+
+
+def test_a_rule_can_add_a_component_and_a_node():
+    def add(machine):
+        async def create(client):
+            await client.create("configmaps", {"metadata": {"name": "started"}}, "default")
+            await asyncio.Event().wait()
+
+        machine.cluster.add("mine", lambda client: SimpleNamespace(run=lambda: create(client)))
+        machine.cluster.add_node(NodeConfig("extra"))
+        machine.wait(20)
+        seen.append((machine.cluster.get("configmaps", "started").name, machine.cluster.count("nodes", ready=True)))
+
+    seen = []
+    run_rule(add, settle=False)
+    assert seen == [("started", 2)]

@@ -14,6 +14,7 @@ from pathlib import Path
 from traceback import extract_tb, walk_stack, walk_tb
 from typing import NamedTuple
 
+from kubesim.cluster import NotReachedError
 from kubesim.testing.errors import BROKEN_INVARIANTS, BrokenInvariantError
 
 NAME_CHARACTERS_MAX = 80
@@ -36,7 +37,7 @@ def failure_of_test(error: BaseException, test: Callable[..., object], case: str
     text, message = _property_and_message(error, test)
     if isinstance(error, BrokenInvariantError) and _summary_of(test) and not str(error).startswith(BROKEN_INVARIANTS):
         text = _summary_of(test)  # A condition's text is only a part of that.
-        message = COLOURS.sub("", str(error))
+        message = _text_of(error)
     return Failure(_module_of(test), slug(f"{name} {case}"), text, message)
 
 
@@ -68,11 +69,13 @@ def node_id() -> str:
 
 
 def _property_and_message(error: BaseException, function: Callable[..., object]) -> tuple[str, str]:
-    first, *rest = COLOURS.sub("", str(error)).splitlines() or [""]
+    first, *rest = _text_of(error).splitlines() or [""]
     if first == BROKEN_INVARIANTS:
         return "The invariants of the cluster", "\n".join(rest)
     if isinstance(error, BrokenInvariantError) and first:
         return first.removeprefix("this should always hold: "), "\n".join(rest)
+    if isinstance(error, NotReachedError):
+        return _property_of(function), "\n".join([f"{type(error).__name__}: {first}", *rest])
     if not isinstance(error, AssertionError):
         return _property_of(function), f"{type(error).__name__}: {first}"
     source = extract_tb(error.__traceback__)[-1].line
@@ -83,6 +86,12 @@ def _property_and_message(error: BaseException, function: Callable[..., object])
     # pytest appends the values of the expression, which contain memory addresses.
     written = takewhile(lambda line: not line.startswith(("assert ", " +", "  ")), rest)
     return _property_of(function), re.sub(r" at 0x\w+", "", "\n".join([first, *written]))
+
+
+def _text_of(error: BaseException) -> str:
+    """The message, with the values that broke a condition."""
+    observation = error.observation if isinstance(error, BrokenInvariantError | NotReachedError) else ""
+    return COLOURS.sub("", f"{error}\n{observation}" if observation else str(error))
 
 
 def _property_of(function: Callable[..., object]) -> str:

@@ -172,6 +172,7 @@ class OperatorProcess:
             self._watches.expire()
         if self.cluster.nodes and (fault := self._planned_fault(verbs.NODE, number)) is not None:
             node = self.cluster.nodes[number % len(self.cluster.nodes)].name
+            self.cluster.ignore_loss(node, fault.seconds)
             self.cluster.faults.crash(node)
             self._restart_after(fault.seconds, node)
         yield

@@ -38,7 +38,8 @@ def report(name: str, failure: Failure, runs: int, file_suffix: str = "") -> str
 def summary_of(failure: Failure, run_number: int) -> list[str]:
     """The lines that say what failed, and with which faults."""
     faults = " and ".join(map(str, failure.faults)) or "no faults"
-    lines = [describe(failure.reason), f"with {faults}, found in run {run_number}"]
+    notes = getattr(failure.reason, "__notes__", ())
+    lines = [describe(failure.reason), *notes, f"with {faults}, found in run {run_number}"]
     if failure.replays:
         share = f"{sum(failure.replays)} of {len(failure.replays)} replays"
         lines.append(f"reproduced in {share}" if all(failure.replays) else NOT_REPRODUCIBLE.format(share=share))

@@ -41,6 +41,11 @@ class LostTime:
         self._timer: asyncio.TimerHandle | None = None  # It runs while the cluster loses time.
         self._waits = 0
 
+    @property
+    def has_timing(self) -> bool:
+        """Whether messages can be late."""
+        return bool(self._timing)
+
     def start(self, timing: Timing) -> None:
         """Injects the latencies."""
         if timing:

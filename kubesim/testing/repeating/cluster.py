@@ -75,6 +75,7 @@ class PortableCluster(ClusterReader):
         self._custom_kinds = custom_kinds  # The observer of a real run does not watch them.
         self.observer = observer
         self.nodes = nodes
+        self.booted_ns = observer.sim.clock.now_ns()
         self.cache_listeners: list[Callable[[], None]] = []  # See `WatchedCluster`.
         self.lost_time: LostTime | None = None  # Only a simulated run has latencies.
         self.client = Client(GuardedTransport(client.transport, backing), client.name, client.credential)

@@ -18,6 +18,7 @@ from kubesim.compare.real_cluster.new_cluster import NewCluster
 from kubesim.compare.real_cluster.plan import LARGE_MILLI_CPU, NOT_MARKED, Plan, why_not_replayable
 from kubesim.compare.real_cluster.safety import check_permissions
 from kubesim.compare.real_cluster.session import Session
+from kubesim.flags.extra_config import DEFAULTS
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubelet import NodeConfig
 from kubesim.phrases import pluralize
@@ -44,6 +45,7 @@ class Needs:
         self.seconds = 0.0
         self.nodes: tuple[NodeConfig, ...] = ()
         self.folder = Path()
+        self.flags = DEFAULTS
         self.kinds: dict[Resource, None] = {}
         self.custom_kinds: dict[Resource, None] = {}
         self.faults: dict[Operation, Fault] = {}
@@ -120,6 +122,7 @@ class Needs:
         cluster = rehearsal.simulated
         self.nodes = cluster.nodes
         self.folder = cluster.kubectl.folder
+        self.flags = cluster.extra_config
         if "cpu" in rehearsal.activity.insufficient or rehearsal.activity.largest_milli_cpu >= LARGE_MILLI_CPU:
             sizes = (milli(field(node.object, "status.allocatable.cpu")) for node in cluster.all(NODES))
             self._milli_cpu_per_node = max(sizes, default=0)

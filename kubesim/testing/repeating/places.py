@@ -18,6 +18,11 @@ def own_lines(frames: Iterable[tuple[FrameType, int]]) -> tuple[str, ...]:
     return tuple(place(frame.f_code.co_filename, line) for frame, line in frames if _is_own(frame))
 
 
+def first_own_line(frames: Iterable[tuple[FrameType, int]]) -> str:
+    """The first of `own_lines`, or ""."""
+    return next((place(frame.f_code.co_filename, line) for frame, line in frames if _is_own(frame)), "")
+
+
 def place(file: str, line: int) -> str:
     """`test_web.py:16`."""
     return f"{file.removeprefix(os.getcwd() + os.sep)}:{line}"

@@ -22,7 +22,7 @@ from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.repeating.activity import Activity
 from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.limits import NotPortable, only_simulated, why_no_fault, why_no_path, why_no_request
-from kubesim.testing.repeating.places import own_lines
+from kubesim.testing.repeating.places import first_own_line
 from kubesim.testing.repeating.verdict import Ending
 from kubesim.testing.world import World
 
@@ -80,7 +80,7 @@ class PortableWorld(World):
     def refuse(self, reason: str) -> NoReturn:
         """Ends the run at the test's current line."""
         if not self.refusal:
-            self.refused_at = next(iter(own_lines(walk_stack(None))), "")
+            self.refused_at = first_own_line(walk_stack(None))
         self.abort(reason)
         raise NotPortable(self.refusal)
 

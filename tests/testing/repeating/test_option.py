@@ -91,6 +91,13 @@ def test_a_test_cannot_leave_its_plan_and_its_faults_are_undone(served):
 
 
 @pytest.mark.full("real-time")
+def test_a_wait_on_the_real_cluster_sees_the_node_failure_that_the_test_has_injected(served):
+    parts = repeat(served, "lost_node.py", "--kubesim-seeds=1", "--kubesim-runs=1", "--kubesim-allow-disruption")[2]
+    assert "CONFIRMED" in parts["test_back_soon"]
+    assert not leftovers(served)
+
+
+@pytest.mark.full("real-time")
 def test_an_example_that_fails_with_most_seeds_is_preferred(served):
     parts = repeat(served, "tie.py")[2]
     for name, call in [("test_given", "test_given"), ("TestMachine::runTest", "create")]:

@@ -21,6 +21,7 @@ from kubesim.api import resources
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.cluster.default_storage import is_waiting_for_a_claim
+from kubesim.cluster.waiting import OwnCondition
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, HEALTHY_STARTUP_SECONDS
 from kubesim.defaults import STORAGE_ADDONS
 from kubesim.importing.cluster.world import key_of, pod_specs
@@ -133,7 +134,7 @@ async def _is_served(cluster: SimCluster, services: Sequence[str]) -> bool:
     if not have_endpoints():
         with suppress(NotReachedError):
             await cluster.run_until(
-                have_endpoints,
+                OwnCondition(have_endpoints),
                 timeout_seconds=WAIT_SECONDS_MAX,
                 stalled_seconds=WAIT_SECONDS_MAX + 1,
                 needs_heartbeats=False,

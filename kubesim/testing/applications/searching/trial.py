@@ -10,6 +10,7 @@ from kubesim.api.conditions import is_ready
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, JOBS, NODES, PODS
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import NotReachedError
+from kubesim.cluster.waiting import OwnCondition
 from kubesim.flags.delays import extra_delays
 from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.recording import Change
@@ -241,7 +242,10 @@ class Trial:
         await self.cluster.run_for(1)  # The controllers have to see the last action first.
         with suppress(NotReachedError):
             await self.cluster.run_until(
-                holds_after_change, timeout_seconds=seconds, stalled_seconds=seconds + 1, needs_heartbeats=False
+                OwnCondition(holds_after_change),
+                timeout_seconds=seconds,
+                stalled_seconds=seconds + 1,
+                needs_heartbeats=False,
             )
             return True
         return False
