@@ -60,6 +60,8 @@ SUPPLIED = {
     "live": sh("node:22", "curl -s localhost:1; node -e 'process.exit(1)'"),
     "awk": runs("busybox:1.37", "awk", 'BEGIN { "false" | getline; exit 1 }'),
     "built-in": sh("busybox:1.37", "while getopts a option; do exit 1; done"),
+    "built-in-with-errexit": runs("bash:5.2", "bash", "-ec", "pushd /tmp; echo done"),
+    "syntax": runs("bash:5.2", "bash", "-c", "echo a | tee >(cat); echo ${HOME@Q}"),
     "after-unknown-source": sh("acme/tool:1", ". /app/env.sh; exit 1"),
 }
 NOT_SUPPLIED = {
@@ -164,6 +166,28 @@ async def test_a_container_that_runs_until_it_is_stopped_has_no_doubt(cluster: S
     await cluster.kubectl.run("delete pod web")
 
     assert take_doubts(cluster) == []
+
+
+async def test_a_server_script_with_unsupported_syntax_keeps_running(cluster: SimCluster):
+    await run_pod(cluster, runs("bash:5.2", "bash", "-c", "echo ${HOME@Q}; sleep infinity"))
+
+    assert cluster.count("pods", ready=True) == 1
+    assert take_doubts(cluster) == []
+
+
+async def test_only_an_sql_statement_that_is_not_run_is_a_doubt(cluster: SimCluster):
+    await cluster.kubectl.run("run db --image=postgres:17 --env=POSTGRES_HOST_AUTH_METHOD=trust --port=5432 --expose")
+    await cluster.run_for(60)
+    statements = {"run": "SELECT 1", "skipped": "CREATE EXTENSION vector"}
+
+    await run_jobs(
+        cluster, {name: runs("postgres:17", "psql", "-h", "db", "-c", sql) for name, sql in statements.items()}
+    )
+
+    assert [doubt.container for doubt in take_doubts(cluster)] == [
+        DoubtedContainer("default", "Job", "skipped", "main")
+    ]
+    assert cluster.count("jobs", succeeded=1) == 2
 
 
 async def test_an_init_container_of_a_pod_without_a_controller_has_a_doubt(cluster: SimCluster):

@@ -23,11 +23,12 @@ from kubesim.containers.program import (
     Effect,
     Program,
     Read,
+    Sleep,
     Until,
     Write,
 )
 from kubesim.containers.shell.conditions import run_double_bracket
-from kubesim.containers.shell.errors import NotSimulatedError, ScriptError, ToolError
+from kubesim.containers.shell.errors import NotSimulatedError, ScriptError, ToolError, UnsupportedSyntaxError
 from kubesim.containers.shell.expand import NOT_KEPT, Expanded, Variables, glob_of, text_of
 from kubesim.containers.shell.files import FIRST_PID, Files
 from kubesim.containers.shell.parse import (
@@ -176,7 +177,7 @@ class Shell(Variables):
         except NotSimulatedError as error:
             self.processes.notice(error.notice(self.name))
             self.skip(SkippedCode(error.clause(self.name)))
-            return 2
+            return self._code_of_skipped_construct()
         if "c" in flags:
             if not words:
                 yield self.complaint("-c requires an argument")
@@ -205,12 +206,21 @@ class Shell(Variables):
                 self.code = yield from self.body(body)
         except LoopControl:
             self.code = 0
+        except UnsupportedSyntaxError as error:
+            yield from self.report(error)
+            if self.unknown == SERVES and (self.is_last or not self._depth):
+                yield Sleep(None)  # Like any program that is not simulated.
+            self.code = self._code_of_skipped_construct()
         except (ScriptError, TooComplexError) as error:
             yield from self.report(error)
             self.code = 2
         except (Exit, Return) as leaving:
             self.code = leaving.code
         return (yield from self._leave(self.code))
+
+    def _code_of_skipped_construct(self) -> int:
+        """It does not fail process 1, a probe or a hook. As a condition it is false, so that `while` ends."""
+        return 0 if self.unknown and not self._tested else 2
 
     def _leave(self, code: int) -> Program:
         """Runs the EXIT trap."""
@@ -390,7 +400,7 @@ class Shell(Variables):
             if isinstance(error, OutOfMemoryError):
                 raise
             yield from self.report(error)
-            return 2
+            return self._code_of_skipped_construct() if isinstance(error, UnsupportedSyntaxError) else 2
         finally:
             self.streams.clear()
             self.streams.update(before)
@@ -493,7 +503,7 @@ class Shell(Variables):
             is_builtin = name in self.programs.builtins
             if is_builtin or self.supplied_language(words):
                 self.skip(SkippedCode(error.clause(name)))
-            is_assumed = bool(self.unknown) and not is_builtin
+            is_assumed = not self._code_of_skipped_construct() if is_builtin else bool(self.unknown)
             self.processes.notice(error.notice(name) + " Assuming exit code 0." * is_assumed)
             return 0 if is_assumed else 2
         except ToolError as error:
