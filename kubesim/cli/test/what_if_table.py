@@ -57,13 +57,16 @@ def row(move: Move) -> tuple[str, ...]:
 
 def summary(answer: Answer) -> str:
     """The final summary line."""
+    is_scaling = answer.question.startswith("scale")
+    forever = sum(each.seconds is None for each in answer.blocked)
+    if answer.not_running and forever and not is_scaling:
+        return f"{answer.question}: blocked; {forever} never evicted, and some Pods were not running before the change"
     if answer.not_running:
         return f"{answer.question}: inconclusive, because some Pods were not running before the change"
     if answer.no_pods:
         return f"{answer.question}: inconclusive, because the application has no Pods; check that it is deployed"
     if not answer.moves and not answer.blocked:
         return f"{answer.question}: no Pod has to move"
-    is_scaling = answer.question.startswith("scale")
     outcome = "become{s} Ready" if is_scaling else "recover{s}"
     parts = []
     if moves := [move for move in answer.moves if move.state != "gone"]:
@@ -73,7 +76,7 @@ def summary(answer: Answer) -> str:
         parts[0] += f", the last after {answer.seconds:.1f} s"
     if deleted := len(answer.moves) - len(moves):
         parts.append(f"{pluralize(deleted, 'Pod')} deleted")
-    if forever := sum(each.seconds is None for each in answer.blocked):
+    if forever:
         parts.append("the replicas are not reached" if is_scaling else f"{forever} never evicted")
     return f"{answer.question}: {'; '.join(parts)}"
 

@@ -8,7 +8,6 @@ decision of each topic.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
 from datetime import timedelta
 from io import BytesIO
 from pathlib import Path
@@ -30,10 +29,11 @@ from kubesim.history.imported import CONTEXT, IMPORTED, Source
 from kubesim.history.recording import RecordingWriter, decode_lines
 from kubesim.history.recording.scope import SCOPE, Scope, covers
 from kubesim.importing.cluster.errors import ImportingError
+from kubesim.importing.cluster.export_time import export_time_ns
 from kubesim.importing.cluster.objects import resource_of
 from kubesim.importing.cluster.world import SNAPSHOT_KINDS, key_of, snapshot_of, without_bookkeeping
 from kubesim.sim import DecisionRecord, run
-from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH, parse_timestamp_ns, wall_now
+from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH, wall_now
 
 PROCESSES = ("controller-manager", "scheduler")
 RUN_SECONDS = 3
@@ -53,7 +53,6 @@ DECIDERS = {
     "pv-protection-controller": ("PersistentVolumeClaim",),
     "scheduler": ("Node", "Pod", "PersistentVolume", "StorageClass"),
 }
-TIME_FIELDS = ("lastHeartbeatTime", "lastTransitionTime", "lastUpdateTime")
 
 
 def record_snapshot(path: Path) -> list[dict[str, Any]]:
@@ -78,7 +77,7 @@ def record_live(found: list[Object], scope: Scope, context: str) -> list[dict[st
 def _prepare(snapshot: list[Object]) -> tuple[list[tuple[Resource, Object]], int]:
     """Returns the objects with their defaults, and the snapshot's time. Events come last, in chronological order."""
     objects = [(row := _resource(obj), kind_of(row).with_defaults(obj)) for obj in sorted(snapshot, key=_event_time)]
-    return objects, max(map(parse_timestamp_ns, _timestamps([obj for _, obj in objects])), default=0)
+    return objects, export_time_ns(obj for _, obj in objects)
 
 
 def _event_time(obj: Object) -> str:
@@ -92,14 +91,6 @@ def _resource(obj: Object) -> Resource:
     if row is None:
         raise ValueError(f"unknown kind {obj['kind']}")
     return row
-
-
-def _timestamps(objects: Sequence[Object]) -> Iterator[str]:
-    """Yields the past times in the objects. The newest one is the best estimate of the snapshot's time."""
-    for obj in objects:
-        conditions = (obj.get("status") or {}).get("conditions") or ()
-        yield from filter(None, (obj["metadata"].get("creationTimestamp"), obj.get("lastTimestamp")))
-        yield from (entry[name] for entry in conditions for name in TIME_FIELDS if entry.get(name))
 
 
 async def _decide(objects: list[tuple[Resource, Object]], newest_ns: int, about: Object) -> list[dict[str, Any]]:

@@ -19,6 +19,8 @@ from kubesim.api.stored import Object
 from kubesim.cluster.default_storage import DEFAULT_STORAGE_OBJECTS, STORED_CLASS
 from kubesim.containers.known_images import known_image
 from kubesim.importing.cluster.errors import ImportingError
+from kubesim.importing.cluster.export_time import export_time_ns
+from kubesim.importing.cluster.failing_pods import with_failures
 from kubesim.importing.cluster.nodes import is_down, patched_conditions, scenario_node
 from kubesim.importing.cluster.objects import KINDS, MADE_ANEW, STAGES, SYSTEM_NAMESPACES, resource_of
 
@@ -65,7 +67,8 @@ def assemble(objects: Sequence[Object]) -> World:
         raise ImportingError("there is no Node among these objects; add `kubectl get nodes -o yaml`")
     static_pods = static_pods_of(by_key[key] for key in sorted(by_key))
     taken = [obj for key, obj in sorted(by_key.items()) if key[0] != "Node" and is_imported(obj, by_key, left_out)]
-    made = [adapt_to_simulation(manifest_of(obj)) for obj in taken if obj["kind"] != "Secret"]
+    now_ns = export_time_ns(by_key.values())
+    made = [copy_of(obj, now_ns) for obj in taken if obj["kind"] != "Secret"]
     made += missing_replica_sets(taken)
     made += missing_service_accounts(made)
     unfinished = [obj for _, obj in sorted(by_key.items()) if field(obj, "status.phase") not in TERMINAL_PHASES]
@@ -125,6 +128,12 @@ def qualified_kind(obj: Object) -> str:
     return kind if row is None or row.group == group else f"{kind}.{group}"
 
 
+def copy_of(obj: Object, now_ns: int) -> Object:
+    """The manifest that creates an object in the simulated cluster. `now_ns` is the time of the export."""
+    manifest = adapt_to_simulation(manifest_of(obj))
+    return with_failures(manifest, obj, now_ns) if obj["kind"] == "Pod" else manifest
+
+
 def adapt_to_simulation(obj: Object) -> Object:
     """The simulated cluster has only IPv4, no cloud load balancer, and no real CSI driver to attach a volume."""
     if obj["kind"] == "Pod" and (gates := obj["spec"].get("readinessGates")):
@@ -174,6 +183,9 @@ def check_structure(obj: Object) -> None:
             (obj.get(part) or {}).get("conditions")
         if obj["kind"] == "Node":
             scenario_node(obj)
+        if obj["kind"] == "Pod":
+            with_failures({}, obj, 0)
+        export_time_ns([obj])
     except (KeyError, TypeError, AttributeError, ValueError) as error:
         about = "/".join(filter(None, key_of(obj)))
         raise ImportingError(f"{about} is not a valid Kubernetes object ({type(error).__name__}: {error})") from None

@@ -26,6 +26,7 @@ from kubesim.kubelet.container.container_environment import (
 )
 from kubesim.kubelet.container.container_killer import ContainerKiller
 from kubesim.kubelet.container.hooks import HookRunner
+from kubesim.kubelet.container.imported_errors import check_imported_error
 from kubesim.kubelet.container.restart_reasons import back_off_decision, restart_decision
 from kubesim.kubelet.decisions import CONTAINER_WAIT_ENDED, KubeletDecisions
 from kubesim.kubelet.dependency_tracer import trace_read
@@ -100,6 +101,7 @@ class ContainerStarter:
             self._events.warning(pod, container.name, "Failed", f"Error: {error.reason}")
             raise
         environment = await self._make_environment(pod, container)
+        check_imported_error(pod, container)
         created = await self._create(pod, container, self._attempt(pod, container, latest), environment)
         self._events.normal(pod, container.name, "Created", "Container created")
         try:

@@ -62,7 +62,7 @@ spec:
     metadata: {labels: {app: agent}}
     spec:
       tolerations: [{operator: Exists}]
-      containers: [{name: c, image: agent}]
+      containers: [{name: c, image: example.com/agent}]
 ---
 apiVersion: v1
 kind: Service

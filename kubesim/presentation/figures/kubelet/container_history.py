@@ -171,7 +171,7 @@ class ContainerHistory:
             append(self.waits, Span("neutral", now, label="image pull", brief="pull"))
         elif name in ("image-pull-back-off", "pull-secret-missing", "never-pull", "invalid-image"):
             append(self.waits, Span("failed", now, label="cannot pull the image", brief="no image"))
-        elif name in ("missing-config", "invalid-config", "start-failed"):
+        elif name in ("missing-config", "invalid-config", "start-failed", "imported-error"):
             append(self.waits, Span("failed", now, label="cannot start"))
 
 
