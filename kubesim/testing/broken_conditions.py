@@ -29,6 +29,13 @@ def calling_line() -> str:
     return first_own_line(walk_stack(None))
 
 
+def broken(message: str, claim: str, observation: str, line: str) -> BrokenInvariantError:
+    """The error for a condition that states `claim`, and was declared at `line`."""
+    error = BrokenInvariantError(message)
+    error.claim = claim
+    return with_observation(error, observation, line)
+
+
 def with_observation[Error: BrokenInvariantError | NotReachedError](error: Error, observation: str, line: str) -> Error:
     """Returns the error with its notes."""
     error.observation = observation

@@ -22,8 +22,8 @@ from typing import Any
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.cluster.waiting import OwnCondition, finish_instant, is_true, is_true_before_writes
 from kubesim.testing.awaits import AWAITS, Awaits, calling_task, is_background_task, must_be_awaited
-from kubesim.testing.broken_conditions import calling_line, observe, with_observation
-from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.broken_conditions import broken, calling_line, observe
+from kubesim.testing.errors import MistakeError
 from kubesim.testing.others import RecoveringCluster
 
 Check = Coroutine[Any, Any, None]
@@ -172,7 +172,7 @@ def _fail_if(condition: Holds, text: str, *, result: bool) -> None:
     def see(_: object = None) -> None:
         if is_true(condition(cluster)) == result:
             observation = observe(cluster, partial(condition, cluster), result=result)
-            raise with_observation(BrokenInvariantError(f"this should always hold: {text}"), observation, line)
+            raise broken(f"this should always hold: {text}", text, observation, line)
 
     check_on_changes(see)
 
@@ -186,10 +186,11 @@ async def eventually(holds: Holds, within: float = 300, what: str = "") -> None:
     """
     check_within(within)
     cluster = present()
+    text = what or source_of(holds)
     try:
-        await _run_until(cluster, partial(holds, cluster), within, what or source_of(holds))
+        await _run_until(cluster, partial(holds, cluster), within, text)
     except NotReachedError as error:
-        raise with_observation(BrokenInvariantError(str(error)), error.observation, calling_line()) from None
+        raise broken(str(error), f"{text} within {within:g} s", error.observation, calling_line()) from None
 
 
 @must_be_decided
@@ -205,8 +206,8 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
         nonlocal is_over
         is_over = is_over or is_true(event(cluster))
         if not is_over and not is_true(holds(cluster)):
-            error = BrokenInvariantError(f"the condition became false too early: {text}")
-            raise with_observation(error, observe(cluster, partial(holds, cluster)), line)
+            observation = observe(cluster, partial(holds, cluster))
+            raise broken(f"the condition became false too early: {text}", text, observation, line)
 
     if cluster.observer.unpublished_write() and is_true_before_writes(cluster.observer, lambda: event(cluster)):
         await finish_instant(cluster.observer)  # As in `run_until`.
@@ -216,7 +217,7 @@ async def until(holds: Holds, event: Holds, within: float = 300, what: str = "")
         await _run_until(cluster, OwnCondition(lambda: is_over or is_true(event(cluster))), within, text)
     except NotReachedError as error:
         observation = observe(cluster, partial(event, cluster))
-        raise with_observation(BrokenInvariantError(str(error)), observation, line) from None
+        raise broken(str(error), f"{text} within {within:g} s", observation, line) from None
     finally:
         unsubscribe()
 
@@ -252,7 +253,7 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
             stop_waiting()
             if not is_true(effect(cluster)):
                 observation = observe(cluster, partial(effect, cluster))
-                raise with_observation(BrokenInvariantError(f"not within {within:g} s: {text}"), observation, line)
+                raise broken(f"not within {within:g} s: {text}", f"{text} within {within:g} s", observation, line)
 
     def stop_waiting() -> None:
         nonlocal due

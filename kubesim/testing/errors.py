@@ -19,7 +19,8 @@ PARSERS = ("msgspec", "pydantic", "yaml")  # The libraries that kubesim calls wi
 class BrokenInvariantError(AssertionError):
     """An invariant of the cluster or the operator was violated."""
 
-    observation = ""  # The values that broke a test's condition.
+    claim = ""  # What a test's condition states.
+    observation = ""  # The values that broke it.
 
 
 class MistakeError(AssertionError):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Awaitable, Callable, Collection
-from contextlib import suppress
 from typing import Any, NamedTuple
 
 from kubesim.api.conditions import has_terminated, is_ready
@@ -12,7 +11,7 @@ from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
 from kubesim.client.observer import Observer
 from kubesim.cluster.reader import ClusterReader
-from kubesim.cluster.waiting import NotReachedError, OwnCondition, check_takes_no_argument, is_true
+from kubesim.cluster.waiting import NotReachedError, OwnCondition, check_takes_no_argument, finish_instant, is_true
 from kubesim.phrases import join_names
 from kubesim.testing.broken_conditions import calling_line, observe, with_observation
 
@@ -82,5 +81,7 @@ class UserWait(NamedTuple):
 
     async def _wait_while(self, goes_on: Callable[[], bool], seconds: float, options: dict[str, Any]) -> None:
         limits = {"timeout_seconds": max(0, seconds), "stalled_seconds": math.inf}
-        with suppress(NotReachedError):
+        try:
             await self.ordinary(lambda: not goes_on(), **(options | limits))
+        except NotReachedError:
+            await finish_instant(self.cluster.observer)  # The Pod garbage collector can act exactly at the limit.

@@ -144,3 +144,11 @@ def test_a_test_that_ran_below_the_root_directory_is_found(tmp_path: Path, monke
     monkeypatch.setattr("subprocess.run", run := Mock(return_value=Mock(returncode=0)))
     assert CliRunner().invoke(replay_test, [str(file)]).exit_code == 0
     assert Path(run.call_args.args[0][-1].removesuffix("::test_a")).is_file()
+
+
+def test_tests_of_the_same_name_each_keep_their_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    tests = [f"{directory}/test_web.py::test_web" for directory in "abab"]
+    paths = [FailureFile(test=test, faults=(), arguments={}, reason="").write() for test in tests]
+    assert [read_failure(path).test for path in paths if path] == tests
+    assert paths[:2] == paths[2:]

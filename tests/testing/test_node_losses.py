@@ -56,10 +56,10 @@ async def test_the_pods_of_a_lost_node_are_not_back_within_a_minute(cluster, fau
         await eventually(all_three_are_ready, within=within)
 
 
-@pytest.mark.parametrize("pause", [0, 8, 9, 19])  # The garbage collector runs every 20 s.
-async def test_a_wait_sees_that_the_pods_of_deleted_nodes_are_collected(cluster, pause):
+@pytest.mark.parametrize("time", [15, 20, 20.001])  # The garbage collector runs every 20 s.
+async def test_a_wait_sees_that_the_pods_of_deleted_nodes_are_collected(cluster, time):
     await deploy(cluster)
-    await cluster.run_for(pause)
+    await cluster.run_for(time - cluster.sim.clock.now())
     await cluster.kubectl("delete nodes --all")
     with pytest.raises(NotReachedError, match="the loss of node-1, node-2 and node-3"):
         await cluster.run_until(lambda: all_three_are_ready(cluster), timeout_seconds=200)
@@ -181,6 +181,7 @@ def test_the_counterexample_replays_to_the_time_at_which_the_wait_failed(tmp_pat
     loaded = load_scenario(Path(".kubesim/test_node_losses/back-soon/scenario.yaml"))
     spec = loaded.scenario.spec
     assert spec.until == pytest.approx(50)
+    assert spec.counterexample.property == "all three are ready within 30 s"
     assert "the loss of node-2" in spec.counterexample.message
     assert spec.counterexample.message.endswith("cluster.count('pods', ready=True) was 2 at 0:50.000")
     assert not run(lambda: run_scenario(loaded, lambda _: None)).ok

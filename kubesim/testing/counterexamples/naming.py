@@ -73,7 +73,7 @@ def _property_and_message(error: BaseException, function: Callable[..., object])
     if first == BROKEN_INVARIANTS:
         return "The invariants of the cluster", "\n".join(rest)
     if isinstance(error, BrokenInvariantError) and first:
-        return first.removeprefix("this should always hold: "), "\n".join(rest)
+        return error.claim or first, "\n".join(rest)
     if isinstance(error, NotReachedError):
         return _property_of(function), "\n".join([f"{type(error).__name__}: {first}", *rest])
     if not isinstance(error, AssertionError):

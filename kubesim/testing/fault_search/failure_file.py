@@ -74,6 +74,9 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
         elif len(name) > NAME_LENGTH_MAX or re.search(r"[^\w.-]", case[:-1]):  # Another case may get the same name.
             name = name[:NAME_LENGTH_MAX] + checksum
         path = FOLDER / f"{name}{suffix}.json"
+        with suppress(OSError, ValueError):
+            if read_failure(path).test != self.test:  # A file of the same name in another directory has that test.
+                path = FOLDER / f"{name}-{checksum}{suffix}.json"
         try:
             write_private_files(FOLDER, {path.name: msgspec.json.format(encoded(self), indent=1)})
         except TypeError, OSError:
