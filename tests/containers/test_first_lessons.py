@@ -228,6 +228,9 @@ async def test_a_script_may_use_unknown_files_unless_its_image_is_official(pods:
             name, NGINX, pod={"initContainers": [{"name": "a", "image": image, "command": ["sh", "-ec", script]}]}
         )
         assert pods.status(name)["phase"] == phase
+    doubts = pods.cluster.sim.trace.doubts
+    assert len(doubts) == (1 if script.startswith(". ") else 0)  # The script is not run beyond an unknown file.
+    doubts.clear()
 
 
 async def test_containers_can_share_a_process_namespace(pods: Pods) -> None:
