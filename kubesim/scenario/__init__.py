@@ -9,16 +9,16 @@ from kubesim.scenario.library import find_scenario, library
 if TYPE_CHECKING:
     from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
     from kubesim.scenario.load import Loaded, load_scenario
+    from kubesim.scenario.result import RunResult
     from kubesim.scenario.runner import run_scenario
     from kubesim.scenario.schema import Scenario
-    from kubesim.scenario.staged_run import RunResult
 else:
     __getattr__ = by_need(__name__, {
         "expectations": "TrackedExpectation TrafficExpectation Verdict",
         "load": "Loaded load_scenario",
+        "result": "RunResult",
         "runner": "run_scenario",
         "schema": "Scenario",
-        "staged_run": "RunResult",
     })  # fmt: skip
 
 __all__ = [

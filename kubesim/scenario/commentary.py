@@ -15,7 +15,8 @@ from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
 from kubesim.scenario.live_stops import LiveStops
 from kubesim.scenario.load import Loaded
 from kubesim.scenario.questions import Question
-from kubesim.scenario.staged_run import RunResult, StagedRun
+from kubesim.scenario.result import RunResult
+from kubesim.scenario.staged_run import StagedRun
 from kubesim.sim import Tasks
 
 UPDATE_SECONDS = 0.25  # Of virtual time.

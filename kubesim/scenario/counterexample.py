@@ -24,6 +24,7 @@ from kubesim.scenario.load import Loaded
 from kubesim.scenario.schema import Counterexample
 from kubesim.scenario.state_facts import Facts, differences, facts_of
 from kubesim.scenario.state_text import describe_state
+from kubesim.sim.doubts import Doubt
 
 LAST_INSTANT_NS = 1000
 DIFFERENCES_MAX = 2  # In one stop.
@@ -36,7 +37,7 @@ TO_DECIDE = "To decide it, make any changes in the test too, and run the test"
 class Conclusion(NamedTuple):
     """What a run says about its counterexample."""
 
-    verdict: TrafficExpectation
+    outcome: TrafficExpectation | Doubt  # A failed expectation, or the doubt of a run that has missed the state.
     end: Object  # For the last row of the recording.
     advice: str  # How to decide the property; "" if the run has decided it.
 
@@ -87,7 +88,7 @@ class CounterexampleCheck:
             self._description = describe_state(self._observer.latest, self._reads)
 
     async def conclude(self, seconds: float) -> Conclusion:
-        """The run fails if it has reached the state."""
+        """The run fails if it has reached the state, and has no verdict otherwise."""
         await asyncio.sleep(1e-9)  # Finishes the instant.
         self._observer.flush()
         self._look()
@@ -97,11 +98,11 @@ class CounterexampleCheck:
         name = self._counterexample.property
         limits = f"at {seconds:g} s"
         if not self._is_reached:
-            text = f'This run does not reach the state that broke "{name}"'
+            text = f'run does not reach the state that broke "{name}"'
             found = "; ".join(differences(self._counterexample.state, self._facts)[:DIFFERENCES_MAX])
-            verdict = TrafficExpectation(text, limits, seconds, "", Verdict.MET)
-            doubt = "Another state may still break the property."
-            return self._undecided(verdict, "The counterexample is not reached", f"{text}: {found}.", doubt)
+            missed = Doubt(f"this {text}", "only the test can check the property")
+            why = "Another state may still break the property."
+            return self._undecided(missed, "The counterexample is not reached", f"This {text}: {found}.", why)
         text = name if self._is_unchanged else f'This run reaches the state in which the test of "{name}" failed'
         seen = f"the same state. {self._description}".strip()
         wanted = "another state than the one in which the test failed"
@@ -117,14 +118,14 @@ class CounterexampleCheck:
             return f"{change}, and the stored state has only the nodes, so it cannot identify the failure."
         return f"{change}, and the same state alone does not decide the property."
 
-    def _undecided(self, verdict: TrafficExpectation, title: str, say: str, doubt: str) -> Conclusion:
-        text = f"{doubt} {TO_DECIDE}"
+    def _undecided(self, outcome: TrafficExpectation | Doubt, title: str, say: str, why: str) -> Conclusion:
+        text = f"{why} {TO_DECIDE}"
         note = advice = f"{text}."
         if command := pytest_command(self._counterexample):
             note = f"{text}: {code_span(command)}"
             advice = f"{text}:\n  {command}"
         stop = {"title": title, "say": escape_markdown(say.strip()), "note": note}
-        return Conclusion(verdict, {"stop": stop, "reads": self._reads.as_object()}, advice)
+        return Conclusion(outcome, {"stop": stop, "reads": self._reads.as_object()}, advice)
 
 
 def end_of_failure(counterexample: Counterexample, reads: Reads, description: str) -> Object:

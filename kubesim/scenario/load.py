@@ -29,6 +29,7 @@ from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.scenario.check import CheckError, parse_check
 from kubesim.scenario.documents import read_document
+from kubesim.scenario.doubts import doubts_in_file, warn_about
 from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.expansion import expand_scenario, substitute_parameters
 from kubesim.scenario.fault_checks import check_fault, control_plane_hosts
@@ -53,7 +54,6 @@ from kubesim.sim.fault_targets import UnknownTargetError
 if TYPE_CHECKING:
     from kubesim.scenario.experiment.schema import Experiment
 
-QUOTED_OR_ESCAPED = re.compile(r"""\\.|'[^']*'|"(\\.|[^"\\])*["]""", re.DOTALL)
 PROBLEM = re.compile(r", line (\d+): (?:(?:spec\.)?steps\.\d+)?(.*)", re.DOTALL)
 
 
@@ -110,6 +110,15 @@ class Loaded(NamedTuple):
         unchanged = {name for name, each in self.parameters.items() if self.values[name] == each.value_of(each.default)}
         return expand_manifest(manifest, self.values, self.values.keys() - unchanged)
 
+    def applied_objects(self) -> list[Object]:
+        """The objects in the manifests of all steps. It ignores the errors that `check_command` reports."""
+        terminal = StepTerminal(self.folder, None, self.consent, self.expand)
+        manifests: list[Manifest] = []
+        for line in (line for step in self.scenario.spec.steps for line in step.kubectl):
+            with suppress(KubectlError, ManifestError), lenient_syntax(lambda _: None):
+                manifests += step_manifests(parse_command(line), terminal)
+        return [each.object for each in manifests]
+
 
 def load_scenario(
     path: Path,
@@ -156,6 +165,7 @@ def load_scenario(
     _refuse(
         [*problems, *_problems_in_drill(loaded), *_problems_in(loaded, runs_code=runs_code, needs_stops=needs_stops)]
     )
+    warn_about(loaded, doubts_in_file(loaded))
     if not changes:
         return loaded
     unchanged = substitute_parameters(written.object.get("spec"), defaults)
@@ -326,6 +336,7 @@ def check_contents(loaded: Loaded, *, runs_code: bool = True) -> None:
     Without `runs_code`, the scheduler configuration is not read, because its plugins may be the scenario's Python code.
     """
     _refuse(list(_problems_in(loaded, runs_code=runs_code)))
+    warn_about(loaded, doubts_in_file(loaded))
 
 
 def _problems_in(loaded: Loaded, *, runs_code: bool, needs_stops: bool = True) -> Iterator[str]:
@@ -358,7 +369,6 @@ def _checks(loaded: Loaded, schema: Schema, *, runs_code: bool, needs_stops: boo
             yield partial(check_command, loaded, line, "steps", index, "kubectl", *own)
         if step.fault is not None:
             yield partial(_check_fault, loaded, index, step.fault)
-        yield partial(_check_latency, loaded, index, step)
         yield partial(_check_etcd, loaded, index, step)
         if step.when is not None:
             yield partial(check_check, loaded, schema, step.when, "spec", "steps", index, "when")
@@ -390,9 +400,6 @@ def _check_traffic(loaded: Loaded) -> None:
         if traffic.source not in ("", *senders) and not traffic.source.startswith("pod/") and not adds_nodes:
             problem = f"{unknown(f'node {traffic.source!r}', traffic.source, senders)} (write a Pod as pod/NAME)"
             raise ScenarioError(f"{loaded.locate('spec', 'traffic', index, 'from')}: traffic.{index}.from: {problem}")
-        if isinstance(traffic.rate, list) and traffic.rate != sorted(traffic.rate, key=lambda point: point.after):
-            problem = "the points are not in time order; each `after` counts from the start of the load"
-            loaded.consent.warn(f"{loaded.locate('spec', 'traffic', index, 'rate')}: traffic.{index}.rate: {problem}")
 
 
 def _check_figure(loaded: Loaded, index: int, name: str) -> None:
@@ -455,12 +462,6 @@ def _check_time(loaded: Loaded, index: int, step: Step) -> None:
         raise ScenarioError(f"{where}: this is after the end of the run (until)")
 
 
-def _check_latency(loaded: Loaded, index: int, step: Step) -> None:
-    if step.fault and step.fault.slow and step.fault.seconds and not step.fault.latency:
-        where = loaded.locate("spec", "steps", index, "fault")
-        loaded.consent.warn(f"{where}: steps.{index}.fault: slow ignores seconds; write latency instead")
-
-
 def _check_etcd(loaded: Loaded, index: int, step: Step) -> None:
     if step.etcd is None:
         return
@@ -475,8 +476,6 @@ def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
     """Validates the kubectl command at a path in the spec, and the manifests that it refers to."""
     where = loaded.locate("spec", *path)
     field = ".".join(map(str, path))
-    if re.search(r"\n[a-z]", QUOTED_OR_ESCAPED.sub("_", line.strip())):
-        loaded.consent.warn(f"{where}: {field}: these lines are read as one command; write several commands as a list")
     try:
         command = parse_command(line)
         Kubectl.check(command)
@@ -493,22 +492,11 @@ def check_command(loaded: Loaded, line: str, *path: str | int) -> None:
 def _check_fault(loaded: Loaded, index: int, fault: Fault) -> None:
     key = to_camel(fault.verbs[0])
     try:
-        check_fault(loaded.scenario, fault, partial(_applied_objects, loaded))
+        check_fault(loaded.scenario, fault, loaded.applied_objects)
     except (UnknownTargetError, PodNodeError) as error:
-        message = f"{loaded.locate('spec', 'steps', index, 'fault', key)}: steps.{index}.fault.{key}: {error}"
-        if fault.only or not isinstance(error, NoEffectError):
-            raise ScenarioError(message) from None
-        loaded.consent.warn(message)  # A stored scenario may have such a fault, and must still run.
-
-
-def _applied_objects(loaded: Loaded) -> list[Object]:
-    """The objects in the manifests of all steps."""
-    terminal = StepTerminal(loaded.folder, None, loaded.consent, loaded.expand)
-    manifests: list[Manifest] = []
-    for line in (line for step in loaded.scenario.spec.steps for line in step.kubectl):
-        with suppress(KubectlError, ManifestError), lenient_syntax(lambda _: None):  # `check_command` reports these.
-            manifests += step_manifests(parse_command(line), terminal)
-    return [each.object for each in manifests]
+        if fault.only or not isinstance(error, NoEffectError):  # Otherwise it is a doubt.
+            where = loaded.locate("spec", "steps", index, "fault", key)
+            raise ScenarioError(f"{where}: steps.{index}.fault.{key}: {error}") from None
 
 
 def _check_deadline(loaded: Loaded, index: int, expectation: Expectation) -> None:

@@ -35,6 +35,7 @@ from kubesim.presentation.picture.layout import announce_figure, announce_layout
 from kubesim.scenario.by_name import with_names
 from kubesim.scenario.check import parse_check
 from kubesim.scenario.commands import is_rejection, refusal_advice, timeout_of, with_reason, without_folder
+from kubesim.scenario.doubts import doubts_of_run, makes_claim
 from kubesim.scenario.earlier_steps import earlier_rules_of
 from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
@@ -42,48 +43,24 @@ from kubesim.scenario.load import Loaded, RejectedError
 from kubesim.scenario.packets import PacketStep
 from kubesim.scenario.questions import Question
 from kubesim.scenario.registries import RegistryAction
+from kubesim.scenario.result import RunResult, StepTimeoutError
 from kubesim.scenario.schema import Check, Fault, Step
 from kubesim.scenario.step_order import REAL_LAG_SECONDS, beginning_with_a_step, catch_up
 from kubesim.scenario.stops import kinds_named_by
 from kubesim.scenario.traffic import Load, traffic_expectations
 from kubesim.scenario.verdicts import Verdicts
 from kubesim.sim import Record, Simulation, Tasks, because
+from kubesim.sim.doubts import Doubt
 
 if TYPE_CHECKING:
+    from kubesim.scenario.counterexample import Conclusion
     from kubesim.scenario.experiment.meter import Meter
-    from kubesim.scenario.experiment.readings import Readings
 
 LAST_EVENTS = 5
 COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
 OVERRUN_SECONDS_MAX = 2 * 3600  # How long a command may outlast the run. Some Pods take an hour to terminate.
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
-
-
-class RunResult(msgspec.Struct):
-    """The result of a run."""
-
-    name: str
-    seed: int
-    seconds: float  # Virtual time from the start of the run to its end.
-    judged: list[TrackedExpectation | TrafficExpectation]
-    last_lines: list[Line]  # The last lines narrated before the first failure, or before the end.
-    is_real: bool = False  # Whether it ran on a real cluster, which has no seed.
-    readings: Readings | None = None  # Of an experiment.
-    advice: str = ""  # How to decide the property of a counterexample, if this run cannot.
-
-    @property
-    def ok(self) -> bool:
-        """Whether every expectation holds."""
-        return all(entry.verdict is Verdict.MET for entry in self.judged)
-
-
-class StepTimeoutError(NotReachedError):
-    """A step's `when` was never met, or its command never finished. `result` still has the verdicts."""
-
-    def __init__(self, message: str, result: RunResult) -> None:
-        super().__init__(message)
-        self.result = result
 
 
 class Viewer(Protocol):
@@ -160,6 +137,7 @@ class StagedRun:
         self._has_steps_left = True
         self._counted: list[TrafficExpectation] = []
         self._advice = ""
+        self._doubts: list[Doubt] = []
         self._verdicts = Verdicts(
             self.narrator, self._keep_last_lines, is_changed_lesson=loaded.variation.is_changed_lesson
         )
@@ -213,12 +191,12 @@ class StagedRun:
             cluster.observer.flush()
             self._judge(is_end=True)
             for entry in self.judged:
-                self._verdicts.report_at_end(entry, self.scenario.spec.expect[entry.index].check, self.now)
+                self._verdicts.report_at_end(entry, self.now)
             self._count(loads)
             if counterexample is not None:
-                verdict, end, self._advice = await counterexample.conclude(self.now)
-                self._counted.append(verdict)
-                self._verdicts.report_counterexample(verdict, is_real=self._is_real)
+                end = self._conclude(await counterexample.conclude(self.now))
+            if not in_vain:
+                self._weigh_doubts()
         finally:
             for look_away in looking_on:
                 look_away()
@@ -231,13 +209,32 @@ class StagedRun:
             raise StepTimeoutError(in_vain, self._result())
         return self._result()
 
+    def _conclude(self, conclusion: Conclusion) -> Object:
+        """Reports what the run says about its counterexample. Returns the last row of the recording."""
+        self._advice = conclusion.advice
+        if isinstance(conclusion.outcome, Doubt):
+            self.stage.sim.trace.doubts.add(conclusion.outcome)
+        else:
+            self._counted.append(conclusion.outcome)
+            self._verdicts.report_traffic(msgspec.structs.replace(conclusion.outcome, written=""))
+        return conclusion.end
+
+    def _weigh_doubts(self) -> None:
+        """Adds the scenario's doubts to those of its cluster, and reports them if the run would pass."""
+        doubts = self.stage.sim.trace.doubts
+        doubts.extend(doubts_of_run(self.loaded, self.judged, is_real=self._is_real))
+        if doubts and makes_claim(self.loaded):
+            self._doubts = list(doubts)
+            if all(entry.verdict is Verdict.MET for entry in (*self.judged, *self._counted)):
+                self._verdicts.report_doubts(self._doubts)
+
     def _result(self) -> RunResult:
         lines = self._lines_at_failure if self._lines_at_failure is not None else self._lines
         verdicts: list[TrackedExpectation | TrafficExpectation] = [*self.judged, *self._counted]
         readings = self._meter.finish() if self._meter is not None else None
         name = self.scenario.metadata.name
         last = lines[-LAST_EVENTS:]
-        return RunResult(name, self.seed, self.now, verdicts, last, self._is_real, readings, self._advice)
+        return RunResult(name, self.seed, self.now, verdicts, last, self._is_real, readings, self._advice, self._doubts)
 
     @property
     def now(self) -> float:

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
-from msgspec.structs import replace
+from collections.abc import Callable, Sequence
 
 from kubesim.history.narration.narrator import Narrator
 from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
-from kubesim.scenario.schema import Check
+from kubesim.sim.doubts import SHOWN_MAX, Doubt
 
 DIFFERS = "≠ differs from the lesson"
 
@@ -51,29 +49,18 @@ class Verdicts:
             self._before_failure()
             self._narrator.verdict(f"✘ {text}", "failed")
 
-    def report_counterexample(self, entry: TrafficExpectation, *, is_real: bool) -> None:
-        """Narrates whether the run has reached its counterexample's state. A real run can miss it by its timing."""
-        if is_real and entry.verdict is Verdict.MET:
-            self._narrator.verdict(f"? {entry.text}", "warning")
-        else:
-            self.report_traffic(replace(entry, written=""))
-
-    def report_at_end(self, entry: TrackedExpectation, check: Check, now: float) -> None:
-        """Narrates a verdict that the end of the run decides, and warns if the object of `check` never existed."""
+    def report_at_end(self, entry: TrackedExpectation, now: float) -> None:
+        """Narrates a verdict that the end of the run decides."""
         is_unchecked = entry.fail_if_unchecked(now)
         if entry.is_of_the_end or is_unchecked:
             self.report(entry)
-        has_namespace = check.namespace not in ("default", "*")
-        is_narrowed = entry.check.name or check.selector or has_namespace
-        is_vacuous = (check.where or check.count == 0) and is_narrowed and not entry.has_subject
-        if entry.verdict is Verdict.MET and is_vacuous and not self._is_changed_lesson:
-            what = check.get if entry.check.name else entry.check.resource.kind
-            if check.selector:
-                what += f" with {check.selector}"
-            if has_namespace:
-                what += f" in the namespace {check.namespace}"
-            warning = f'"{entry.text}" proves nothing: there was no {what} at any time during the run'
-            self._narrator.say("", warning, "warning")
+
+    def report_doubts(self, doubts: Sequence[Doubt]) -> None:
+        """Narrates why the run has no verdict."""
+        for doubt in doubts[:SHOWN_MAX]:
+            self._narrator.verdict(f"? No verdict: {doubt}", "warning")
+        if len(doubts) > SHOWN_MAX:
+            self._narrator.verdict(f"? and {len(doubts) - SHOWN_MAX} more", "warning")
 
     def report_difference(self, text: str) -> None:
         """Narrates how a step of a changed lesson differs from the original."""

@@ -57,6 +57,11 @@ class Doubts:
         self._doubts.clear()
         self._by_pod.clear()
 
+    def extend(self, doubts: Iterable[Doubt]) -> None:
+        """Records several doubts."""
+        for doubt in doubts:
+            self.add(doubt)
+
     def __iter__(self) -> Iterator[Doubt]:
         return iter(self._doubts)
 

@@ -31,9 +31,11 @@ CONTROL_PLANE = "control-plane"
 class NoEffectError(UnknownTargetError):
     """The fault could not affect this target. The message says what it can affect."""
 
-    def __init__(self, name: str, message: str) -> None:
-        LookupError.__init__(self, message)
+    def __init__(self, name: str, reason: str, remedy: str = "") -> None:
+        LookupError.__init__(self, f"{reason}; {remedy}." if remedy else reason)
         self.name = name
+        self.reason = reason
+        self.remedy = remedy
 
 
 def check_effect(targets: Targets, verb: str, names: Sequence[str]) -> None:
@@ -42,12 +44,14 @@ def check_effect(targets: Targets, verb: str, names: Sequence[str]) -> None:
         if name in targets.unaffected_by(verb):
             why = "watches nothing" if verb == "late_events" else "does not use the network"
             valid = describe_names(targets.offered(verb))
-            raise NoEffectError(name, f'this fault has no effect on "{name}", which {why}; valid targets: {valid}.')
+            raise NoEffectError(name, f'this fault has no effect on "{name}", which {why}', f"valid targets: {valid}")
     if verb in NETWORK_VERBS and len(names) == 2 and not set(names) & {ANY, *LEADER_NAMES}:
         for one, other in (names, names[::-1]):
             if (peers := _peers(targets, one)) is not None and other not in peers:
                 valid = describe_names([*peers.difference(targets.unlisted), ANY])
-                raise NoEffectError(other, f'"{one}" exchanges no messages with "{other}"; valid other ends: {valid}.')
+                raise NoEffectError(
+                    other, f'"{one}" exchanges no messages with "{other}"', f"valid other ends: {valid}"
+                )
 
 
 def check_seconds(seconds: float) -> None:

@@ -11,12 +11,15 @@ from collections.abc import Sequence
 from contextlib import redirect_stderr, redirect_stdout
 from tempfile import TemporaryDirectory
 
+from msgspec.structs import replace
+
 from kubesim.cluster import NotReachedError
 from kubesim.scenario import Loaded, ScenarioError, Verdict, find_scenario, load_scenario, run_scenario
 from kubesim.scenario.experiment.measurements import goal_text
 from kubesim.scenario.experiment.outcomes import experiment_of, run_experiment
 from kubesim.scenario.load import RejectedError
 from kubesim.sim import SimulationError, run
+from kubesim.sim.doubts import no_verdict
 from kubesim.testing.sweep_runs import Goal, Outcome, Planned
 
 
@@ -53,7 +56,8 @@ def play_scenario(target: str, planned: Planned) -> Outcome:
         warnings = tuple(f"{note}: {entry.text}" for entry in result.judged if entry.verdict is not Verdict.MET)
         return Outcome(seed=planned.seed, settings=planned.settings, figures=met, warnings=warnings)
     failure = "\n".join(failed)
-    return Outcome(seed=planned.seed, settings=planned.settings, failure=failure, figures=met)
+    doubts = no_verdict(result.doubts) if result.is_undecided else ""
+    return Outcome(seed=planned.seed, settings=planned.settings, failure=failure, figures=met, no_verdict=doubts)
 
 
 def play_experiment(loaded: Loaded, planned: Planned) -> Outcome:
@@ -64,9 +68,10 @@ def play_experiment(loaded: Loaded, planned: Planned) -> Outcome:
     results = list(zip(experiment_of(loaded).measurements, outcome.results, strict=True))
     figures = {each.title: result.value for each, result in results if result.value is not None}
     goals = {each.title: Goal(goal_text(each), each.limit, result.text, result.is_met) for each, result in results}
-    return Outcome(
-        seed=planned.seed, settings=planned.settings, figures=figures, goals=goals, warnings=tuple(outcome.warnings)
-    )
+    measured = Outcome(seed=planned.seed, settings=planned.settings, figures=figures, goals=goals)
+    if outcome.is_solution and outcome.doubts:
+        return replace(measured, no_verdict=no_verdict(outcome.doubts))
+    return replace(measured, warnings=tuple(map(str, outcome.doubts)))
 
 
 def overrides_of(planned: Planned) -> list[str]:

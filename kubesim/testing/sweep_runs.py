@@ -51,12 +51,13 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     figures: Mapping[str, float] = {}
     skipped: str = ""  # The message of a skip or an expected failure. Such a run has neither passed nor failed.
     goals: Mapping[str, Goal] = {}  # By figure. Missing one is no failure.
+    no_verdict: str = ""  # Why a run that would have passed has no verdict.
     warnings: tuple[str, ...] = ()  # About the file of an experiment, or a lesson's changed results.
 
     @property
     def meets_goals(self) -> bool:
         """Whether it has solved an experiment."""
-        return bool(self.goals) and all(each.is_met for each in self.goals.values())
+        return bool(self.goals) and not self.no_verdict and all(each.is_met for each in self.goals.values())
 
     @property
     def key(self) -> tuple[int, tuple[tuple[str, str], ...]]:

@@ -16,9 +16,9 @@ from kubesim.history.narration.events import Line
 from kubesim.scenario import RunResult, ScenarioError, load_scenario, run_scenario
 from kubesim.scenario.check import parse_check
 from kubesim.scenario.defaults import FINDING_ABOUT
+from kubesim.scenario.result import StepTimeoutError
 from kubesim.scenario.runner import ScenarioRun
 from kubesim.scenario.schema import Check
-from kubesim.scenario.staged_run import StepTimeoutError
 from kubesim.scenario.step_order import catch_up
 from kubesim.sim import run as run_on_virtual_time
 

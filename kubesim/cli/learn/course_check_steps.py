@@ -103,7 +103,7 @@ class StepCheck:
                 self.errors += _errors_of_run(case)
         outcomes = self._outcomes_of(loaded)
         where = loaded.locate("spec", "experiment", "measurements")
-        self.warnings += [f"{where}: {text}" for each in outcomes.values() for text in each.warnings]
+        self.warnings += [f"{where}: {doubt}" for each in outcomes.values() for doubt in each.doubts]
         rejections = [each.rejection for each in outcomes.values()]
         problem = warning_about(loaded, outcomes)
         if all(rejections):

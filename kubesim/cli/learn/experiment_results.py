@@ -16,11 +16,12 @@ from kubesim.scenario.experiment.schema import Experiment
 from kubesim.scenario.experiment.settings import shown_settings
 from kubesim.scenario.parameters import CASE
 from kubesim.sim import SimulationError
+from kubesim.sim.doubts import Doubt
 from kubesim.system.processes import quote_path
 
 
-def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, timeline: Timeline) -> None:
-    """Runs the cases that were not narrated, and prints the outcome. Marks a solved experiment as done."""
+def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, timeline: Timeline) -> list[Doubt]:
+    """Runs the other cases, and prints the outcome. Marks a solution as done, or returns the doubts about it."""
     assert narrated.readings is not None, "the run of an experiment has a meter"
     try:
         outcome = run_experiment(loaded, seed=narrated.seed, known={loaded.case: narrated.readings})
@@ -30,8 +31,8 @@ def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, time
         raise click.ClickException(str(error)) from None
     if outcome.rejection:
         raise click.UsageError(f"Kubernetes rejects these settings in another case: {outcome.rejection}")
-    for warning in outcome.warnings:
-        click.echo(f"Warning: {visible(warning)}", err=True)
+    for doubt in () if outcome.is_solution else outcome.doubts:
+        click.echo(f"Warning: {visible(str(doubt))}", err=True)
     print_settings(loaded)
     print_measurements(loaded, outcome)
     experiment = experiment_of(loaded)
@@ -43,10 +44,16 @@ def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, time
         met = sum(each.is_met for each in outcome.results)
         timeline.paragraph(f"Goals met: {met} of {len(outcome.results)}. Change one setting at a time, as in:", "bold")
         click.echo(visible(f"  {example_command(argument, loaded)}"))
-        return
+        return []
+    if outcome.doubts:
+        timeline.paragraph("No verdict, although all goals are met:", "bold yellow")
+        for doubt in outcome.doubts:
+            timeline.paragraph(visible(str(doubt)), mark="?")
+        return outcome.doubts
     timeline.paragraph("All goals are met.", "bold green")
     timeline.prose(" ".join(experiment.conclusion.split()))
     mark_run_done("experiment", loaded.path)
+    return []
 
 
 def hint_for(experiment: Experiment, outcome: Outcome) -> str:

@@ -11,9 +11,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
+from msgspec.structs import replace
 
 from kubesim.cli.learn.run_progress import mark_run_done, save_answer
-from kubesim.cli.main import FAILED
+from kubesim.cli.main import FAILED, NO_VERDICT
 from kubesim.cli.shared.many_nodes import advise_numpy
 from kubesim.cli.shared.output_files import check_page_path, check_trace_path, refuse_inputs, write_trace
 from kubesim.cli.shared.quiz import Quiz
@@ -30,7 +31,7 @@ from kubesim.scenario import (
     run_scenario,
 )
 from kubesim.scenario.questions import Question, result_name
-from kubesim.scenario.staged_run import StepTimeoutError
+from kubesim.scenario.result import StepTimeoutError
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
@@ -65,6 +66,8 @@ def finish(loaded: Loaded, result: RunResult | None, error: str, command: str) -
     if result is not None and result.ok and not error:
         mark_run_done("lesson", loaded.path)
         return 0
+    if result is not None and result.is_undecided and not error:
+        return NO_VERDICT
     if loaded.variation.is_changed_lesson and not error:
         return 0 if loaded.variation.may_differ else FAILED
     sys.stdout.flush()
@@ -155,13 +158,15 @@ class RunPrinter:
             for omission in self.commentary.storyboard.omissions:
                 warn_about(self._loaded, omission)
 
-    def sum_up(self, result: RunResult, argument: str, *, has_report: bool) -> None:
-        """Prints the results and suggests further options. `argument` is how the user has named the scenario."""
+    def sum_up(self, result: RunResult, argument: str, *, has_report: bool) -> RunResult:
+        """Prints the results and suggests further options. `argument` is how the user has named the scenario.
+
+        Returns the result, which for an experiment has the doubts about all its cases.
+        """
         if self._loaded.experiment is not None:
             from kubesim.cli.learn.experiment_results import conclude_experiment
 
-            conclude_experiment(argument, self._loaded, result, self.timeline)
-            return
+            return replace(result, doubts=conclude_experiment(argument, self._loaded, result, self.timeline))
         notes = []
         if self._loaded.scenario.spec.levels:
             notes.append(
@@ -177,11 +182,12 @@ class RunPrinter:
             self.timeline.paragraph()
             self.timeline.paragraph(" ".join(notes), "dim")
         self.timeline.verdicts(result, wall_seconds() - self._started, is_changed_lesson=self._is_changed_lesson)
-        if not result.ok and not self._is_changed_lesson:
+        if result.has_failed and not self._is_changed_lesson:
             failed = [entry for entry in result.judged if entry.verdict is Verdict.FAILED]
             self.timeline.failures(failed, result.last_lines)
         if result.advice:
             self.timeline.advice(result.advice)
+        return result
 
     def _ask_at(self, stop: Stop) -> None:
         """Asks a stop's question, and stores the result under the words that the lesson's page shows."""

@@ -152,9 +152,9 @@ class Timeline:
         if is_changed_lesson and total:
             style = "bold"
             told = f"Same result as the lesson in {met} of {total} checks"
-        if result.is_real and result.ok and result.advice:  # It has missed the state of a counterexample.
+        if result.is_undecided:
             style = "bold yellow"
-            told = "The property was not checked" + ("; the other expectations were met" if total > 1 else "")
+            told = f"No verdict, with {met} of {total} expectations met" if total else "No verdict"
         length = clock(result.seconds).strip().partition(".")[0]
         if ":" in length:
             length += " minutes"

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kubesim.cli.main import FAILED
+from kubesim.cli.main import FAILED, NO_VERDICT
 from kubesim.cli.shared.output_files import UNSUPPORTED_SUFFIXES, check_report_path
 from kubesim.cli.shared.script_option import allow_scripts_option
 from kubesim.cli.visible import visible
@@ -94,7 +94,7 @@ def sweep(
 
     Specify a test by its pytest node ID. Its cluster gets the seed and the --vary values as arguments of SimCluster.
     For a scenario, --vary overrides fields like `kubesim run --set`. The exit code is 1 if any run fails, or if
-    all are skipped.
+    all are skipped. Otherwise it is 2 if a run has no verdict.
 
     For an experiment, it tabulates the measurements. Without --vary, it runs every combination of the settings.
 
@@ -131,7 +131,9 @@ def sweep(
     if all(outcome.skipped for outcome in outcomes):
         click.echo("\nNo run passed, so the sweep fails.")
         return FAILED
-    return FAILED if any(outcome.failure for outcome in outcomes) else 0
+    if any(outcome.failure for outcome in outcomes):
+        return FAILED
+    return NO_VERDICT if any(outcome.no_verdict for outcome in outcomes) else 0
 
 
 def plan_runs(
@@ -274,9 +276,13 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path, *, is_exp
     skips = [outcome for outcome in outcomes if outcome.skipped]
     verb, noun = ("rejected", "rejection") if is_experiment else ("skipped or xfailed", "skip or xfail")
     skipped = f", {len(skips)} {verb}" if skips else ""
-    click.echo(f"{target}: {pluralize(len(outcomes), 'run')}, {failed} failed{skipped}; the results are in {results}")
+    undecided = [outcome for outcome in outcomes if outcome.no_verdict]
+    others = skipped + (f", {len(undecided)} without a verdict" if undecided else "")
+    click.echo(f"{target}: {pluralize(len(outcomes), 'run')}, {failed} failed{others}; the results are in {results}")
     if skips:
         click.echo(f"\nfirst {noun}: {visible(skips[0].skipped)}\n  {reproduce_command(target, skips[0])}")
+    if undecided:
+        click.echo(f"\n{visible(undecided[0].no_verdict)}\n  {reproduce_command(target, undecided[0])}")
     for cause in causes[:CAUSES_MAX]:
         command = reproduce_command(target, cause.simplest)
         click.echo(f"\n{cause.times} x {visible(cause.simplest.failure)}\n  simplest: {command}")

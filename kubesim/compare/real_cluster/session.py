@@ -245,7 +245,7 @@ class Session:
             return await played.play()
 
         result = await self.run(loaded, plan, replay)
-        if needs_verdict and not result.ok and self._monitor is not None:
+        if needs_verdict and result.has_failed and self._monitor is not None:
             self._monitor.check_no_delay()
         return result
 

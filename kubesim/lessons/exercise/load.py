@@ -22,6 +22,7 @@ from kubesim.scenario import Loaded, Scenario, ScenarioError
 from kubesim.scenario.boot_addons import ADDONS_SECONDS
 from kubesim.scenario.check import parse_check
 from kubesim.scenario.documents import read_document
+from kubesim.scenario.doubts import doubts_in_command, warn_about
 from kubesim.scenario.load import check_check, check_command, check_contents, check_paths, written_out
 from kubesim.scenario.model import validated
 from kubesim.scenario.paths import problem_with
@@ -95,6 +96,7 @@ def load_exercise(path: Path, consent: Consent = TRUSTED) -> Exercise:
             check_access(start, goal.access, "spec", "expect", index, "access")
     for index, line in enumerate(spec.solution):
         check_command(start, line, "solution", index)
+        warn_about(start, doubts_in_command(start, line, "solution", index))
     if not spec.in_parts:
         return Exercise(file.metadata.name, spec, start)
     parts = read_parts(start, spec.question)

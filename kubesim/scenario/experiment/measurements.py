@@ -8,6 +8,7 @@ import msgspec
 
 from kubesim.scenario.experiment.readings import Readings, Window, failures_in, latency_of
 from kubesim.scenario.experiment.schema import Measurement
+from kubesim.sim.doubts import Doubt
 
 
 class Result(msgspec.Struct, frozen=True, rename="camel"):
@@ -33,11 +34,15 @@ def result_of(measurement: Measurement, readings: Readings, whole: Window) -> Re
     return Result(value, amount_text(measurement, value), is_met)
 
 
-def warnings_about(measurement: Measurement, readings: Readings, whole: Window) -> list[str]:
+def doubts_about(measurement: Measurement, readings: Readings, whole: Window) -> list[Doubt]:
     """Reports a measurement of requests that covers none. It would meet its goal with any settings."""
     traffic = measurement.failed_requests
     if traffic and not readings.sent(traffic, window_of(measurement, whole)):
-        return [f'"{measurement.title}" covers no request; compare its from and until with the traffic "{traffic}"']
+        return [
+            Doubt(
+                f'"{measurement.title}" covers no request', f'compare its from and until with the traffic "{traffic}"'
+            )
+        ]
     return []
 
 

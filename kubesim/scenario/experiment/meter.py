@@ -21,6 +21,7 @@ from kubesim.scenario.experiment.schema import Experiment, Moments, ObjectCount,
 from kubesim.scenario.schema import Check
 from kubesim.scenario.stops import kinds_of_targets
 from kubesim.scenario.traffic import Load
+from kubesim.sim.doubts import Doubt
 
 BEFORE_THE_RUN = -1.0
 
@@ -65,6 +66,7 @@ class Meter:
     def finish(self) -> Readings:
         """Returns the readings. Call it once, after the run."""
         self.moments.select_into(self._readings)
+        self._readings.doubts_of_run = list(self._observer.sim.trace.doubts)
         return self._readings
 
     def _changed(self, change: Change) -> None:
@@ -117,7 +119,7 @@ class MomentLog:
                     readings.sightings(moments).append(Sighting(order, seconds, occurrence.name or occurrence.by))
         for selector, moments in self._selectors:
             if not readings.sightings(moments) and (problem := selector.unknown_value()):
-                readings.warnings.append(f'"{moments.see}" selects nothing: {problem}')
+                readings.doubts.append(Doubt(f'"{moments.see}" selects nothing', problem))
 
 
 def count_rows(matching: Iterable[Stored], count: ObjectCount, per: str) -> dict[str, int]:

@@ -8,13 +8,14 @@ from functools import partial
 import msgspec
 
 from kubesim.scenario.experiment.charts import CaseCharts, case_charts, chart_window
-from kubesim.scenario.experiment.measurements import Result, result_of, warnings_about
+from kubesim.scenario.experiment.measurements import Result, doubts_about, result_of
 from kubesim.scenario.experiment.readings import Readings, Window
 from kubesim.scenario.experiment.schema import Experiment
 from kubesim.scenario.load import Loaded, RejectedError, load_scenario
 from kubesim.scenario.parameters import CASE
 from kubesim.scenario.runner import run_scenario
 from kubesim.sim import run
+from kubesim.sim.doubts import Doubt
 
 
 class Outcome(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -23,7 +24,7 @@ class Outcome(msgspec.Struct, frozen=True, omit_defaults=True):
     results: list[Result] = []
     cases: list[CaseCharts] = []
     rejection: str = ""
-    warnings: list[str] = []  # Probable mistakes in the file that only a run can show.
+    doubts: list[Doubt] = []  # With one of them, a solution has no verdict.
 
     @property
     def is_solution(self) -> bool:
@@ -44,7 +45,8 @@ def run_experiment(
     """
     results = {}
     charts = []
-    warnings = set[str]()
+    doubts: list[Doubt] = []
+    doubts_of_runs: list[Doubt] = []
     for case in experiment_of(loaded).cases or [""]:
         try:
             varied = load_case(loaded, case, settings)
@@ -56,10 +58,13 @@ def run_experiment(
         for index, measurement in enumerate(experiment.measurements):
             if measurement.case == case:
                 results[index] = result_of(measurement, readings, window)
-                warnings.update(warnings_about(measurement, readings, window))
-        warnings.update(readings.warnings)
+                doubts += doubts_about(measurement, readings, window)
+        doubts += readings.doubts
+        doubts_of_runs += readings.doubts_of_run
         charts.append(case_charts(experiment, case, readings, chart_window(experiment, varied.scenario.spec)))
-    return Outcome([results[index] for index in sorted(results)], charts, warnings=sorted(warnings))
+    if all(each.is_met for each in results.values()):
+        doubts += doubts_of_runs
+    return Outcome([results[index] for index in sorted(results)], charts, doubts=list(dict.fromkeys(doubts)))
 
 
 def load_case(loaded: Loaded, case: str, settings: Sequence[str] = ()) -> Loaded:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from kubesim.scenario.experiment.schema import Moments, ObjectCount
 from kubesim.scenario.schema import Check
 from kubesim.scenario.traffic import RequestResult
+from kubesim.sim.doubts import Doubt
 
 WHOLE = ""  # The only row of a count that is not split by a field.
 PERCENTILE = 0.95
@@ -59,7 +60,8 @@ class Readings:
 
     def __init__(self) -> None:
         self.requests: dict[str, list[RequestResult]] = {}  # By traffic.
-        self.warnings: list[str] = []  # About selectors that are probably misspelled.
+        self.doubts: list[Doubt] = []  # About selectors that are probably misspelled.
+        self.doubts_of_run: list[Doubt] = []  # Settings that miss a goal may cause these.
         self._counts: dict[tuple[str, str], StepFunction[dict[str, int]]] = {}
         self._checks: dict[str, StepFunction[bool]] = {}
         self._sightings: dict[str, list[Sighting]] = {}

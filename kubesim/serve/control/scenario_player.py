@@ -80,12 +80,13 @@ class Player:
                 result = await LiveCommentary(loaded, self._log_line).play(run)
             else:
                 result = await run.play()
-            self._log("scenario_ends", scenario=name, ok=result.ok)
+            self._log("scenario_ends", scenario=name, ok=not result.has_failed)
         finally:
             self._playing = ""
             self._sheet["end"] = ENDINGS[self._kind]
         expectations = [{"expectation": entry.text, "verdict": entry.verdict.value} for entry in result.judged]
-        return {"scenario": name, "held": result.ok, "seconds": round(result.seconds, 3), "expectations": expectations}
+        held = not result.has_failed
+        return {"scenario": name, "held": held, "seconds": round(result.seconds, 3), "expectations": expectations}
 
     async def play_first(self, loaded: Loaded, *, shows_stops: bool = True) -> None:
         """Runs the scenario that a cluster was started with. A failure is only logged."""

@@ -180,7 +180,7 @@ def review_outcomes(loaded: Loaded, outcomes: Mapping[str, Outcome]) -> list[str
     rejections = [each.rejection for each in outcomes.values()]
     if all(rejections):
         raise ScenarioError(f"Kubernetes rejects every combination of the settings: {rejections[0]}")
-    warnings = sorted({text for each in outcomes.values() for text in each.warnings})
+    warnings = sorted({str(doubt) for each in outcomes.values() for doubt in each.doubts})
     if warning := warning_about(loaded, outcomes):
         warnings.append(f"{warning}.")
     return warnings

@@ -15,6 +15,7 @@ from click.testing import CliRunner
 from kubesim.cli.main import kubesim
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.outcomes import Outcome
+from kubesim.sim.doubts import Doubt
 from kubesim.site.builder.experiments import (
     all_outcomes,
     cached_outcomes,
@@ -52,11 +53,14 @@ def test_share_prints_the_error_if_every_combination_is_rejected(tiny: Path) -> 
 
 
 def test_a_preview_has_no_token_and_prints_each_warning_of_the_runs_once(tiny: Path) -> None:
-    doubtful = Outcome(warnings=["no requests"])
+    doubtful = Outcome(doubts=[Doubt("no requests", "send some")])
     for key, outcome in {"0": REJECTED, "1": doubtful, "2": doubtful}.items():
         store_outcome(tiny, key, outcome)
     shared = CliRunner().invoke(kubesim, ["share", str(tiny), "--site", "http://127.0.0.1:8036/?token=abc&start"])
-    assert (shared.stdout.partition("#")[0], shared.stderr) == ("http://127.0.0.1:8036/", "Warning: no requests\n")
+    assert (shared.stdout.partition("#")[0], shared.stderr) == (
+        "http://127.0.0.1:8036/",
+        "Warning: no requests; send some\n",
+    )
 
 
 def test_share_names_the_combination_that_cannot_run(tiny: Path) -> None:
