@@ -25,6 +25,7 @@ from kubesim.testing.awaits import AWAITS, Awaits, calling_task, is_background_t
 from kubesim.testing.broken_conditions import broken, calling_line, observe
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.others import RecoveringCluster
+from kubesim.testing.watched_cluster import WatchedCluster
 
 Check = Coroutine[Any, Any, None]
 Holds = Callable[[SimCluster], object]
@@ -239,6 +240,7 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
     decided = asyncio.Event()
     decided.set()
     was_true = False
+    note_cause = cluster.witnesses.expect_cause(source_of(cause)) if isinstance(cluster, WatchedCluster) else None
 
     def late() -> None:
         nonlocal due
@@ -266,6 +268,8 @@ def leads_to(cause: Holds, effect: Holds, within: float = 300, what: str = "") -
         nonlocal due, was_true
         has_cause = is_true(cause(cluster))
         if due is None and has_cause and not was_true:
+            if note_cause is not None:
+                note_cause()
             due = loop.call_later(within, late)
             decided.clear()
         if due is not None and is_true(effect(cluster)):

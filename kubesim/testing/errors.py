@@ -10,6 +10,7 @@ from kubesim.api.stored import NotADictError
 from kubesim.kubectl import ManifestError
 from kubesim.private_names import UnsupportedVersionError
 from kubesim.sim.tasks import origin_of
+from kubesim.testing.evidence import NoVerdictError
 from kubesim.testing.own_errors import is_error_in_test, is_mistyped_command
 
 BROKEN_INVARIANTS = "broken invariants:"
@@ -71,7 +72,7 @@ class PanicError(ExitError):
 def is_finding(error: BaseException) -> bool:
     """Whether an error fails a property, unlike a mistake in the test, a skip or an example that was discarded."""
     kind = type(error)
-    if isinstance(error, MistakeError | UnsupportedVersionError):
+    if isinstance(error, MistakeError | NoVerdictError | UnsupportedVersionError):
         return False
     if kind.__module__.startswith(("hypothesis.", "unittest.")):
         return False

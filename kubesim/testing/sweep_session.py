@@ -8,8 +8,10 @@ from numbers import Real
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from kubesim.private_names.pytest import unreported_runner
+from kubesim.testing.evidence import NoVerdictError
 from kubesim.testing.sweep_runs import SWEEP, SWEEP_WORKER, Outcome, Planned, as_environment
 
 
@@ -22,6 +24,7 @@ class Session:
         self._runs = runs
         self._run_test = unreported_runner()
         self._failed_subtests: list[pytest.TestReport] = []
+        self._is_undecided = False
 
     @pytest.hookimpl(wrapper=True)
     def pytest_cmdline_main(self, config: pytest.Config) -> Generator[None, object, object]:
@@ -37,6 +40,11 @@ class Session:
         """Only subtests are logged. Their failures are not among the reports of the test."""
         if report.failed:
             self._failed_subtests.append(report)
+
+    def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> None:
+        """Notes a run that has no verdict."""
+        if call.excinfo is not None and isinstance(call.excinfo.value, NoVerdictError):
+            self._is_undecided = True
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         """Rejects a target that does not select exactly one test."""
@@ -60,11 +68,15 @@ class Session:
         if type(item) is pytest.Function and item.instance is not None:  # unittest creates a new instance.
             vars(item.instance).clear()
         self._failed_subtests.clear()
+        self._is_undecided = False
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv(SWEEP_WORKER, "1")
             patch.setenv(SWEEP, as_environment(planned.seed, planned.settings))
             reports = self._run_test(item)
-        self.outcomes.append(outcome_of(planned, [*self._failed_subtests, *reports]))
+        outcome = outcome_of(planned, [*self._failed_subtests, *reports])
+        if self._is_undecided and not self._failed_subtests:
+            outcome = replace(outcome, failure="", no_verdict=outcome.failure)
+        self.outcomes.append(outcome)
         return True
 
 

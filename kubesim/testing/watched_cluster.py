@@ -1,9 +1,12 @@
-"""What every test's cluster watches: calls without `await`, lost nodes, and the kinds that the observer omits."""
+"""What a test's cluster watches: missing `await`s, lost nodes, witnesses, and the kinds that the observer omits."""
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Callable, Collection
 from functools import cached_property
+from itertools import islice
+from traceback import walk_stack
 from typing import Any
 
 from kubesim.api.resources import Resource
@@ -12,9 +15,12 @@ from kubesim.api.wire import ClientCertificate
 from kubesim.apiserver.watch_cache import WatchCache
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
+from kubesim.cluster.kinds import parse_owner
 from kubesim.flags.delays import detection_seconds
 from kubesim.testing.awaits import track_awaits
 from kubesim.testing.node_losses import UserWait, unnoticed_losses
+from kubesim.testing.repeating.places import first_own_line
+from kubesim.testing.witnesses import Witnesses
 
 
 class WatchedCluster(SimCluster):
@@ -24,6 +30,14 @@ class WatchedCluster(SimCluster):
         super().__init__(*arguments, **options)
         for each in (self, self.kubectl, self.faults):
             track_awaits(each)
+        self.witnesses = Witnesses(self.observer)
+
+    def pods(self, owner: str = "") -> list[Stored]:
+        """See `SimCluster.pods`."""
+        pods = super().pods(owner)
+        caller = islice(walk_stack(inspect.currentframe()), 1, 2)
+        wanted = parse_owner(owner, self._find_kind) if owner else None
+        return self.witnesses.note_pods(pods, owner, wanted, first_own_line(caller))
 
     async def run_until(self, holds: Callable[[], bool], **options: Any) -> None:
         """See `SimCluster.run_until`."""

@@ -43,6 +43,7 @@ from kubesim.testing.errors import (
     is_internal,
     is_raised_in_kubesim,
 )
+from kubesim.testing.evidence import Evidence
 from kubesim.testing.fault import Fault, InjectionPoints
 from kubesim.testing.fault_search.life_cycle import LIFE, default_life_cycle
 from kubesim.testing.fault_search.operator_process import OperatorProcess, has_owner
@@ -66,6 +67,7 @@ from kubesim.testing.steps import is_from_webhook, stuck_deletion_error
 from kubesim.testing.story import Story
 from kubesim.testing.tested_cluster import check_options
 from kubesim.testing.varying import FinalState, VaryingValues
+from kubesim.testing.witnesses import Witnesses
 
 if TYPE_CHECKING:
     from kubesim.testing.hosting.webhook_service import WebhookService
@@ -139,6 +141,7 @@ class Run(NamedTuple):
     later: FinalState  # Only in the run with another seed: the state long after the end.
     left: Sequence[LeftoverObject]  # What has outlived the objects that it was made for.
     is_restless: bool  # The cluster was never quiet.
+    evidence: Evidence
     injected: Sequence[Fault] = ()  # The faults at writes and steps that the run has reached.
     changed: Sequence[str] = ()  # The resources of the objects that the operator has updated or patched.
     cleaned_up: Sequence[str] = ()  # The objects of `ending` that were gone after the test's objects were deleted.
@@ -182,6 +185,7 @@ class Runner:
         self._arguments = {name: copy_data(value) for name, value in arguments.items() if name != LIFE}
         self._life: Mapping[str, Any] = arguments.get(LIFE) or {}
         self._story: Story | None = None
+        self._witnesses: Witnesses | None = None
         self._process: OperatorProcess | None = None
         self._webhooks: WebhookService | None = None
         self._ending: FinalState = {}
@@ -213,6 +217,7 @@ class Runner:
             failure = self._failure or error
         assert self._story is not None, "set as soon as there is a cluster"
         assert self._process is not None
+        assert self._witnesses is not None
         seen = self._process.seen(order, waits=not self._has_usual_life)
         if isinstance(self._subject.operator, str):  # A built-in component has only one replica.
             seen = msgspec.structs.replace(seen, elects=False)
@@ -227,6 +232,7 @@ class Runner:
             later=self._later,
             left=self._left,
             is_restless=self._is_restless,
+            evidence=self._witnesses.evidence(has_passed=failure is None),
             injected=self._process.injected,
             changed=self._changed,
             cleaned_up=self._cleaned_up,
@@ -263,6 +269,7 @@ class Runner:
                 await self._webhooks.install(self._subject.kinds)
             process = OperatorProcess(cluster, self._subject.name, self._planned, self._fail)
             self._story = story
+            self._witnesses = cluster.witnesses
             self._process = process
             try:
                 await self._run_test(cluster, process, order)

@@ -22,6 +22,7 @@ from kubesim.cluster import NotReachedError
 from kubesim.sim.clock import computing_seconds, wall_seconds
 from kubesim.testing.coverage import Coverage, Tried, coverage_of
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.evidence import Evidence
 from kubesim.testing.fault import AGAIN, AT_WRITES, DRAWS, GROWN, OTHER_AWAY, OTHER_SLOW, REPLICA, Fault, Faults
 from kubesim.testing.fault_search.findings import Arguments, Failure, first_line, known_bug_in
 from kubesim.testing.fault_search.life_cycle import LIFE
@@ -105,6 +106,7 @@ class Search:
         self._shrinking_runs = 0
         self._last_finding_run = 0
         self.skipped = ""  # Says which fault family cannot be tried, and why.
+        self.evidence = Evidence()
         self.runs = 0
         self.runs_in_workers = 0
 
@@ -213,6 +215,7 @@ class Search:
         self.runs_in_workers += 1
         self._seconds_used += passed.cpu_seconds
         planned.tried.add(planned.faults, passed.injected)
+        self.evidence.add(passed.evidence)
         sys.stdout.write(passed.stdout)
         sys.stderr.write(passed.stderr)
 
@@ -361,7 +364,9 @@ class Search:
         self._count_run(faults)
         if (self.runs - self.runs_in_workers) % RUNS_BETWEEN_COLLECTIONS == 0:
             gc.collect(1)  # The last cluster's reference cycles are all young garbage now.
-        return Runner(self._subject, faults, arguments, baseline).run()
+        run = Runner(self._subject, faults, arguments, baseline).run()
+        self.evidence.add(run.evidence)
+        return run
 
     def _count_run(self, faults: Faults) -> None:
         if self._on_progress is not None:

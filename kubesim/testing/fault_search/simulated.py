@@ -24,6 +24,7 @@ from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
 from kubesim.testing.custom_kind import CustomKind, custom_kinds
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.evidence import submit, weighing_evidence
 from kubesim.testing.fault_search.failure_file import FailureFile, not_reproduced, requested_replay, requested_until
 from kubesim.testing.fault_search.play import OperatorTest
 from kubesim.testing.fault_search.report import describe, report, report_findings
@@ -184,6 +185,8 @@ def run_test(name: str, search: Search, strategies: dict[str, Any], examples: in
         failure = search.find(generated)
     if failure is not None:
         fail(report_findings(name, search.findings), reason_of(failure))
+    with weighing_evidence():
+        submit(search.evidence)
     coverage = search.coverage(name)
     publish = COVERED.get(None)
     if publish is not None or coverage.families or coverage.questions:
@@ -220,6 +223,7 @@ def replay(
     if failure is not None:
         found = report_findings(recorded.test, search.findings, file_suffix="-new")
         fail(f"{notice}\nThe test still fails. A new search found:\n{found}", reason_of(failure))
+    search.evidence.weigh()
     show(notice)
     show(f"A new search of {pluralize(search.runs, 'run')} found no failure either.")
     show("If you have not fixed the operator, search again with a higher `seconds` or `runs`.")

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from kubesim.sim import collecting_rarely
 from kubesim.sim.clock import computing_seconds, wall_seconds
+from kubesim.testing.evidence import Evidence
 from kubesim.testing.fault import Fault, Faults
 from kubesim.testing.fault_search.findings import Arguments
 from kubesim.testing.fault_search.play import Baseline, OperatorTest, Runner
@@ -35,6 +36,7 @@ class Passed(NamedTuple):
     """A worker's report of a run that passed."""
 
     injected: Sequence[Fault]
+    evidence: Evidence
     cpu_seconds: float
     stdout: str
     stderr: str
@@ -79,7 +81,7 @@ class WorkerRuns:
             raise UnsuitableTestError("its run without faults is different there")
         if run.failure is not None or run.difference:
             return None
-        return Passed(run.injected, seconds, stdout.getvalue(), stderr.getvalue())
+        return Passed(run.injected, run.evidence, seconds, stdout.getvalue(), stderr.getvalue())
 
     def _load(self) -> OperatorTest:
         """Imports the test, and sets up the process for it."""
