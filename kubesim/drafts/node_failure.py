@@ -35,8 +35,8 @@ def draft_lesson(name: str, setup: Setup, tiers: Tiers) -> Draft:
     placement = _best_placement(setup, tiers, target, at_seconds)
     outage = run(partial(_outage_of, placement, tiers, target, at_seconds))
     files = placement.setup.files(name, introduction_of(tiers, outage), body_of(tiers, outage))
-    check_lesson(files)
-    return Draft(files, [f"The lesson sends requests to {tiers.url}, and powers off the node of {target.name}."])
+    summary = f"The lesson sends requests to {tiers.url}, and powers off the node of {target.name}."
+    return Draft(files, [*check_lesson(files), summary])
 
 
 def _best_placement(setup: Setup, tiers: Tiers, target: Workload, at_seconds: float) -> Placement:

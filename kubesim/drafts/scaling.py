@@ -100,9 +100,9 @@ def draft_experiment(name: str, setup: Setup, tiers: Tiers) -> Draft:
             "affinity or a volume does not keep new Pods from starting, and that no other tier is overloaded"
         )
     files = _files(name, prepared, tiers, scaled, failures_max, math.ceil(1.05 * cost))
-    check_lesson(files)
     names = join_names([each.name for each in scaled])
     notes = [
+        *check_lesson(files),
         f"The experiment sends a wave of requests to {tiers.url}.",
         f"Its step gives {names} a CPU request, a CPU limit and an HPA. In {MANIFEST}, `requestCpu` is the CPU time of "
         "a request; the values are examples, not measurements of your programs.",

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from kubesim.cluster import NotReachedError
+from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import MANIFEST, Setup
 from kubesim.history.narration.events import Line
@@ -56,11 +56,12 @@ async def send_requests(
     return load.report
 
 
-def check_lesson(files: Files) -> None:
-    """Raises DraftError if `kubesim run --strict` would fail."""
+def check_lesson(files: Files) -> list[str]:
+    """Raises DraftError if `kubesim run --strict` would fail. Returns a note for each doubt of that run."""
+    clusters: list[SimCluster] = []
     with loaded_from(files) as loaded:
         stops = LiveStops(loaded)
-        result = run(partial(run_scenario, loaded, lambda _: None, viewer=stops))
+        result = run(partial(run_scenario, loaded, lambda _: None, viewer=stops, on_cluster=clusters.append))
     stops.storyboard.take(is_complete=True)
     problems = [
         f"expected: {each.text}; seen: {each.seen}" for each in result.judged if each.verdict is not Verdict.MET
@@ -71,3 +72,4 @@ def check_lesson(files: Files) -> None:
             f"the application behaves differently from the draft ({problems[0]}); "
             "start with `kubesim new scenario DIRECTORY`, and apply your manifests in its first step"
         )
+    return [f"assumed: {doubt}. Until then, `kubesim run` gives no verdict." for doubt in clusters[0].sim.trace.doubts]

@@ -21,7 +21,7 @@ from kubesim.system.processes import quote_path
 
 
 def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, timeline: Timeline) -> list[Doubt]:
-    """Runs the other cases, and prints the outcome. Marks a solution as done, or returns the doubts about it."""
+    """Runs the other cases, and prints the outcome. Marks a solution as done, and returns the doubts about it."""
     assert narrated.readings is not None, "the run of an experiment has a meter"
     try:
         outcome = run_experiment(loaded, seed=narrated.seed, known={loaded.case: narrated.readings})
@@ -45,6 +45,7 @@ def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, time
         timeline.paragraph(f"Goals met: {met} of {len(outcome.results)}. Change one setting at a time, as in:", "bold")
         click.echo(visible(f"  {example_command(argument, loaded)}"))
         return []
+    mark_run_done("experiment", loaded.path)  # A student cannot end a doubt.
     if outcome.doubts:
         timeline.paragraph("No verdict, although all goals are met:", "bold yellow")
         for doubt in outcome.doubts:
@@ -52,7 +53,6 @@ def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, time
         return outcome.doubts
     timeline.paragraph("All goals are met.", "bold green")
     timeline.prose(" ".join(experiment.conclusion.split()))
-    mark_run_done("experiment", loaded.path)
     return []
 
 

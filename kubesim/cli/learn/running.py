@@ -62,12 +62,10 @@ def load(scenario: str, overrides: tuple[str, ...], *, untrusted: bool) -> Loade
 
 
 def finish(loaded: Loaded, result: RunResult | None, error: str, command: str) -> int:
-    """Returns the exit code. Marks a lesson as seen if it has passed, and prints `command` after a failure."""
-    if result is not None and result.ok and not error:
+    """Returns the exit code. Marks a lesson as seen unless it has failed, and prints `command` after a failure."""
+    if result is not None and not result.has_failed and not error:
         mark_run_done("lesson", loaded.path)
-        return 0
-    if result is not None and result.is_undecided and not error:
-        return NO_VERDICT
+        return NO_VERDICT if result.is_undecided else 0
     if loaded.variation.is_changed_lesson and not error:
         return 0 if loaded.variation.may_differ else FAILED
     sys.stdout.flush()

@@ -36,6 +36,12 @@ def print_answer(answer: Answer) -> None:
     click.echo(f"\n{summary(answer)}")
 
 
+def print_assumptions(assumptions: Sequence[str]) -> None:
+    """Prints what the copy has assumed. It does not change the exit code."""
+    if assumptions:
+        click.echo("\n".join(["", *(f"assumed: {visible(each)}" for each in assumptions)]))
+
+
 def print_not_running(found: Sequence[NotRunning]) -> None:
     """Prints the Pods that were not running before the change, grouped by reason."""
     names_by_reason: dict[str, list[str]] = {}
