@@ -28,7 +28,7 @@ entry on this page. `source <(kubesim completion bash)` enables completion in a 
 |---|---|
 | 0 | success |
 | 1 | an expectation failed, or something differs |
-| 2 | bad input, a cluster that cannot be reached, or a check that has no verdict |
+| 2 | bad input, a cluster that cannot be reached, or a check that has [no verdict](no-verdict.md) |
 | 3 | a bug in kubesim |
 | 130 | interrupted by Ctrl-C, SIGTERM or SIGHUP, after stopping the processes that the command started |
 | 141 | a reader such as `head` closed the output before the command had finished |

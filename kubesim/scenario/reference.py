@@ -41,7 +41,8 @@ If a built-in lesson has the name of your directory, write `./FOLDER`.
 - A check that can never match is an error: an unknown field or test, a value that the field cannot have
   (`status.phase: running`), or a condition in the wrong case (`conditions[ready]`).
   An absent object is no error. But an expectation that never selects an object fails if an object differs from its
-  selection only in case, in punctuation, or in a namespace that you have omitted.
+  selection only in case, in punctuation, or in a namespace that you have omitted. Without such an object, it may
+  leave the run with [no verdict](no-verdict.md).
 - An omitted count in a workload's `status` equals 0. Two omitted counts do not equal each other, so that a new workload
   does not appear to be ready. An omitted `unschedulable`, `paused`, `hostNetwork`, `hostPID` or `hostIPC` equals false.
   Test other omitted fields with `exists: false`; an omitted list fails `every`.
