@@ -7,19 +7,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING
 
 from pydantic.alias_generators import to_camel
 
 from kubesim.kubectl import parse_command
 from kubesim.scenario.expectations import TrackedExpectation, Verdict
 from kubesim.scenario.fault_checks import check_fault
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.schema import Check, Fault, Spec
 from kubesim.sim.doubts import Doubt
 from kubesim.sim.fault_effects import NoEffectError
-
-if TYPE_CHECKING:
-    from kubesim.scenario.load import Loaded
 
 QUOTED_OR_ESCAPED = re.compile(r"""\\.|'[^']*'|"(\\.|[^"\\])*["]""", re.DOTALL)
 WAITING_VERBS = ("rollout status", "wait")

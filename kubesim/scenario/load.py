@@ -12,8 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
-from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
 from pydantic.alias_generators import to_camel
@@ -21,7 +20,6 @@ from pydantic.alias_generators import to_camel
 from kubesim.api.consent import TRUSTED, Consent, is_inside
 from kubesim.api.resources import Resource
 from kubesim.api.schema import Schema
-from kubesim.api.stored import Object
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.kubectl import Kubectl, KubectlError, Manifest, ManifestError, parse_command
 from kubesim.kubectl.command import unknown
@@ -34,19 +32,20 @@ from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.expansion import expand_scenario, substitute_parameters
 from kubesim.scenario.fault_checks import check_fault, control_plane_hosts
 from kubesim.scenario.kubelets import configuration
-from kubesim.scenario.levels import NEEDS_STEPS, WITHOUT_STEPS, has_only_functions, problems_in_levels
+from kubesim.scenario.levels import WITHOUT_STEPS, has_only_functions, problems_in_levels
+from kubesim.scenario.loaded import Loaded as Loaded
 from kubesim.scenario.location import library_folder
 from kubesim.scenario.model import Model
 from kubesim.scenario.nodes import node_names, scheduler_of
 from kubesim.scenario.overrides import FLAGS, SPEC_FIELDS, OverrideError, parse_override, with_fields_overridden
 from kubesim.scenario.parameter_spelling import misread_parameters
-from kubesim.scenario.parameters import CASE, Parameter, as_text, expand_manifest, is_declaration
+from kubesim.scenario.parameters import CASE, Parameter, as_text, is_declaration
 from kubesim.scenario.paths import problem_with
 from kubesim.scenario.pod_nodes import PodNodeError
 from kubesim.scenario.problems import problems_of, words_of
 from kubesim.scenario.schema import Check, ClusterSpec, Expectation, Fault, Metadata, Scenario, Spec, Step
 from kubesim.scenario.stops import Stop, problem_with_figure, problem_with_stop
-from kubesim.scenario.variation import Variation, variation_of, with_time_for_steps, with_true_texts
+from kubesim.scenario.variation import variation_of, with_time_for_steps, with_true_texts
 from kubesim.scheduler import ConfigurationError
 from kubesim.sim.fault_effects import NoEffectError
 from kubesim.sim.fault_targets import UnknownTargetError
@@ -63,61 +62,6 @@ class RejectedError(ScenarioError):
     def __init__(self, message: str, reason: str = "") -> None:
         super().__init__(message)
         self.reason = reason
-
-
-class Loaded(NamedTuple):
-    """A valid scenario, the file that it came from, and the lines of its parts."""
-
-    scenario: Scenario
-    path: Path
-    document: Manifest
-    consent: Consent = TRUSTED
-    parameters: Mapping[str, Parameter] = MappingProxyType({})  # The declared ones.
-    values: Mapping[str, Any] = MappingProxyType({})  # Of these parameters in this run; in a drill, of all.
-    variation: Variation = Variation()
-    overrides: tuple[str, ...] = ()  # The values of `--set`.
-    choices: Mapping[str, str] = MappingProxyType({})  # The parameters' values in this run, as `--set` takes them.
-    experiment: Experiment | None = None
-
-    @property
-    def case(self) -> str:
-        """The case of an experiment that this run is; "" if it has none."""
-        return str(self.values[CASE]) if self.experiment and self.experiment.cases else ""
-
-    @property
-    def folder(self) -> Path:
-        """The directory that contains its manifests."""
-        return self.path.parent
-
-    @property
-    def has_steps(self) -> bool:
-        """False for a drill whose levels are all functions."""
-        levels = self.scenario.spec.levels
-        return not levels or not all(level.function for level in levels)
-
-    def with_steps(self) -> Loaded:
-        """Returns itself. Raises ScenarioError if it has no steps to run."""
-        if not self.has_steps:
-            raise ScenarioError(NEEDS_STEPS.format(self.scenario.metadata.name))
-        return self
-
-    def locate(self, *path: str | int) -> str:
-        """`FILE, line N` of a field."""
-        return f"{self.document.source}, line {self.document.line_at(map(str, path))}"
-
-    def expand(self, manifest: str) -> str:
-        """Substitutes the parameters in the text of a manifest."""
-        unchanged = {name for name, each in self.parameters.items() if self.values[name] == each.value_of(each.default)}
-        return expand_manifest(manifest, self.values, self.values.keys() - unchanged)
-
-    def applied_objects(self) -> list[Object]:
-        """The objects in the manifests of all steps. It ignores the errors that `check_command` reports."""
-        terminal = StepTerminal(self.folder, None, self.consent, self.expand)
-        manifests: list[Manifest] = []
-        for line in (line for step in self.scenario.spec.steps for line in step.kubectl):
-            with suppress(KubectlError, ManifestError), lenient_syntax(lambda _: None):
-                manifests += step_manifests(parse_command(line), terminal)
-        return [each.object for each in manifests]
 
 
 def load_scenario(

@@ -225,16 +225,20 @@ class StagedRun:
         doubts.extend(doubts_of_run(self.loaded, self.judged, is_real=self._is_real))
         if doubts and makes_claim(self.loaded):
             self._doubts = list(doubts)
-            if all(entry.verdict is Verdict.MET for entry in (*self.judged, *self._counted)):
+            if all(entry.verdict is Verdict.MET for entry in self._all_judged()):
                 self._verdicts.report_doubts(self._doubts)
+
+    def _all_judged(self) -> list[TrackedExpectation | TrafficExpectation]:
+        return [*self.judged, *self._counted]
 
     def _result(self) -> RunResult:
         lines = self._lines_at_failure if self._lines_at_failure is not None else self._lines
-        verdicts: list[TrackedExpectation | TrafficExpectation] = [*self.judged, *self._counted]
         readings = self._meter.finish() if self._meter is not None else None
         name = self.scenario.metadata.name
         last = lines[-LAST_EVENTS:]
-        return RunResult(name, self.seed, self.now, verdicts, last, self._is_real, readings, self._advice, self._doubts)
+        return RunResult(
+            name, self.seed, self.now, self._all_judged(), last, self._is_real, readings, self._advice, self._doubts
+        )
 
     @property
     def now(self) -> float:

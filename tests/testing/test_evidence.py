@@ -30,7 +30,8 @@ def results(pytester):
     def run_file(text):
         pytester.makepyfile(test_mine=IMPORTS + text)
         without = ("-p", "no:asyncio", "-p", "no:xdist", "-p", "no:cacheprovider", "-p", "no:hypothesispytest")
-        result = pytester.runpytest_inprocess(*without)
+        with OF_TEST.set(None):  # Otherwise the summary of this test would get their lines.
+            result = pytester.runpytest_inprocess(*without)
         reports = [each for each in result.reprec.getreports("pytest_runtest_logreport") if each.when == "call"]
         return {each.nodeid.split("::")[1]: each.longreprtext for each in reports}, result.stdout.str()
 
@@ -53,7 +54,7 @@ def test_checked():
             await cluster.kubectl(UNRUN_JOB)
     run(main)
 
-@simulate(behavior="lifelike")
+@simulate(behavior="plausible")
 async def test_simulated(cluster):
     await cluster.kubectl(UNRUN_JOB)
 
@@ -168,7 +169,7 @@ def test_outside_pytest_a_checked_cluster_weighs_its_own_doubts():
         async with checked_cluster(nodes=1) as cluster:
             cluster.sim.trace.doubts.add(Doubt("it was assumed", "describe it"))
 
-    with OF_TEST.set(None), pytest.raises(NoVerdictError, match="^no verdict: it was assumed; describe it$"):
+    with OF_TEST.set(None), pytest.raises(NoVerdictError, match=r"^no verdict: it was assumed; describe it$"):
         run(main)
 
 
