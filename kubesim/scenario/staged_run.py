@@ -11,7 +11,7 @@ import math
 from collections.abc import Awaitable, Callable
 from contextlib import ExitStack, suppress
 from functools import cache
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -22,12 +22,11 @@ from kubesim.api.resources import LEASES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.traffic import SERVICE_TRAFFIC
 from kubesim.api.yaml_nodes import lenient_syntax
-from kubesim.client.client import Client
 from kubesim.cluster import NotReachedError
 from kubesim.history.imported import IMPORTED, IMPORTED_ABOUT, Source
 from kubesim.history.narration.events import REFUSED, Line, What
 from kubesim.history.narration.narrator import Narrator
-from kubesim.history.recording import ATTEMPT, Change, Lines, Observer, RecordingWriter
+from kubesim.history.recording import ATTEMPT, Change, Lines, RecordingWriter
 from kubesim.history.recording.moments import FAULT, follow
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.presentation.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
@@ -45,11 +44,12 @@ from kubesim.scenario.questions import Question
 from kubesim.scenario.registries import RegistryAction
 from kubesim.scenario.result import RunResult, StepTimeoutError
 from kubesim.scenario.schema import Check, Fault, Step
+from kubesim.scenario.stage import Stage, Viewer
 from kubesim.scenario.step_order import REAL_LAG_SECONDS, beginning_with_a_step, catch_up
 from kubesim.scenario.stops import kinds_named_by
 from kubesim.scenario.traffic import Load, traffic_expectations
 from kubesim.scenario.verdicts import Verdicts
-from kubesim.sim import Record, Simulation, Tasks, because
+from kubesim.sim import Record, Tasks, because
 from kubesim.sim.doubts import Doubt
 
 if TYPE_CHECKING:
@@ -61,28 +61,6 @@ COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
 OVERRUN_SECONDS_MAX = 2 * 3600  # How long a command may outlast the run. Some Pods take an hour to terminate.
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
-
-
-class Viewer(Protocol):
-    """Follows the rows of a run's recording, whether or not that is written."""
-
-    events: frozenset[str]  # The trace records that it needs.
-
-    def add(self, row: Object) -> None:
-        """Processes the next row."""
-
-
-class Stage(Protocol):
-    """The cluster that a scenario runs on: a simulated cluster, or a real one."""
-
-    sim: Simulation
-    client: Client
-    observer: Observer
-
-    async def run_until(
-        self, holds: Callable[[], bool], *, timeout_seconds: float, what: str, needs_heartbeats: bool = True
-    ) -> None:
-        """Waits until `holds()` is true. Raises NotReachedError after `timeout_seconds`."""
 
 
 class StagedRun:
