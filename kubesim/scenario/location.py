@@ -7,6 +7,7 @@ from pathlib import Path
 
 PACKAGE = Path(__file__).resolve().parents[1]
 IN_A_WHEEL = re.compile(r".*[\\/]kubesim[\\/]_(?P<library>scenarios|exercises|courses)[\\/](?P<file>.+)")
+IN_A_CLONE = re.compile(r".*[\\/](?P<library>scenarios|exercises|courses)[\\/](?P<file>.+)")
 
 
 def library_folder(name: str = "scenarios") -> Path:
@@ -16,8 +17,8 @@ def library_folder(name: str = "scenarios") -> Path:
 
 
 def in_this_installation(path: str) -> str:
-    """Finds a built-in file by its path in another installation, such as one with an older Python. Other paths stay."""
-    found = IN_A_WHEEL.fullmatch(path)
+    """Finds a built-in file by its path in another installation, or in a clone that has moved. Other paths stay."""
+    found = IN_A_WHEEL.fullmatch(path) or (None if Path(path).exists() else IN_A_CLONE.fullmatch(path))
     if found is None:
         return path
     file = library_folder(found["library"]) / found["file"]

@@ -41,15 +41,16 @@ def test_settings_are_saved_and_loaded(profile: Profile) -> None:
 @pytest.mark.parametrize(
     ("field", "file", "step"),
     [
-        ("scenario", "_scenarios/04-crash-loop/scenario.yaml", "lesson/crash-loop"),
-        ("exercise", "_exercises/02-service-without-an-answer/exercise.yaml", "exercise/service-without-an-answer"),
-        ("exercise", "_courses/practice/image.yaml", "practice/image"),
+        ("scenario", "scenarios/04-crash-loop/scenario.yaml", "lesson/crash-loop"),
+        ("exercise", "exercises/02-service-without-an-answer/exercise.yaml", "exercise/service-without-an-answer"),
+        ("exercise", "courses/practice/image.yaml", "practice/image"),
     ],
 )
-def test_a_built_in_file_is_found_after_an_upgrade_has_moved_it(
-    profile: Profile, field: str, file: str, step: str
+@pytest.mark.parametrize("installation", ["/venv/lib/python3.11/site-packages/kubesim/_", "/home/ada/clone/"])
+def test_a_built_in_file_is_found_after_its_installation_has_moved(
+    profile: Profile, installation: str, field: str, file: str, step: str
 ) -> None:
-    stored = Settings(**{field: f"/venv/lib/python3.11/site-packages/kubesim/{file}"})
+    stored = Settings(**{field: installation + file})
     current = Settings(**{field: str(file_of(step))})
     profile.save(stored)
     assert profile.settings() == current
@@ -61,7 +62,7 @@ def test_a_built_in_file_is_found_after_an_upgrade_has_moved_it(
 @pytest.mark.parametrize(
     "file",
     [
-        "/home/ada/kubesim/exercises/02-service-without-an-answer/exercise.yaml",
+        "/home/ada/kubesim/exercises/02-mine/exercise.yaml",
         "/venv/lib/python3.11/site-packages/kubesim/_exercises/99-removed/exercise.yaml",
     ],
 )
