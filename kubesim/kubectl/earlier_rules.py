@@ -10,7 +10,7 @@ class EarlierRule(Flag):
 
     NONE = 0
     STATUS_ONLY_PRINTS = auto()  # Without --watch or --timeout, `rollout status` neither waits nor fails.
-    CHANGES_PAUSED_DEPLOYMENT = auto()  # With `rollout restart` and `rollout undo`.
+    CHANGES_PAUSED_DEPLOYMENT = auto()  # With `rollout restart` and `undo`. `pause` and `resume` may be repeated.
     CHANGES_NO_OBJECTS = auto()  # The selector of `scale` or `patch` may match nothing.
     DRAIN_CHECKS_LESS = auto()  # It needs no --delete-emptydir-data, and does not read DaemonSets.
     DEFINITION_IN_SAME_FILE = auto()  # A custom resource may follow its CustomResourceDefinition.

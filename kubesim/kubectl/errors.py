@@ -33,6 +33,10 @@ class RefusedError(KubectlError):
     """The API server rejected an object of a manifest; the message names the file and line."""
 
 
+class NoChangeError(KubectlError):
+    """The object already is as the command would leave it, such as a Deployment that is paused again."""
+
+
 FAILURES = (KubectlError, ApiError, TransportError)
 
 

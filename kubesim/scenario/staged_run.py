@@ -29,6 +29,7 @@ from kubesim.history.narration.narrator import Narrator
 from kubesim.history.recording import ATTEMPT, Change, Lines, RecordingWriter
 from kubesim.history.recording.moments import FAULT, follow
 from kubesim.kubectl import Kubectl, KubectlError, ManifestError
+from kubesim.kubectl.errors import NoChangeError
 from kubesim.presentation.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_MAX, is_heartbeat
 from kubesim.presentation.picture.layout import announce_figure, announce_layout
 from kubesim.scenario.by_name import with_names
@@ -403,6 +404,10 @@ class StagedRun:
             is_expected = step.refused and any(step.refused in text for text in (with_reason(error), *printed))
             may_fail = is_expected or step.may_fail or self.loaded.variation.may_differ
             how = f'was refused, but not with "{step.refused}"' if step.refused else "was refused"
+            if isinstance(error, NoChangeError) and not (may_fail or step.refused):
+                may_fail = True  # A stored scenario may have such a step, and must still run to its end.
+                reason = f'steps.{number}.kubectl: "kubectl {shown}" {how}: {problem}'
+                self.stage.sim.trace.doubts.add(Doubt(reason, "delete the command, or add `mayFail: true` to its step"))
             if may_fail or (step.refused and self.loaded.variation.is_changed_lesson):
                 self.narrator.say("", REFUSED + without_folder(problem, self.loaded.folder), "output")
                 if not may_fail:

@@ -67,9 +67,10 @@ A **step** writes the same objects, and returns a list of lines. The scenario co
 - `delete` does not wait. `wait`, `drain` and `rollout status` wait; `rollout status --watch=false` only prints.
 - The first error is raised, with the file and line of a rejected field. Warnings are not printed.
   `set env` fails if no container matches.
-- What kubectl refuses is an error, except for a repeated `rollout pause` or `rollout resume`.
-- `scale`, `patch`, `rollout pause` and `resume`, and `label` and `annotate` with `--overwrite` do not read the object
-  first, so that a fault hits their write. They do not report that nothing changed.
+- What kubectl refuses is an error. After a repeated `rollout pause` or `resume`, a scenario continues, but has
+  no verdict.
+- `scale`, `patch`, and `label` and `annotate` with `--overwrite` do not read the object first, so that a fault hits
+  their write. They do not report that nothing changed.
 - `rollout restart` writes the object's revision instead of the time, so that runs are reproducible.
 - `config`, `cp`, `edit` and `port-forward` are not available.
 - A step cannot write files and, except with `-f`, can only read files in its own directory.

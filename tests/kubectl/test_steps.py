@@ -123,6 +123,8 @@ rollout restart deployment/paused
 """.strip().splitlines()
 RESTART_STAMP = re.compile(r'(?<=restartedAt": ")[^"]+')
 REJECTED = {
+    "rollout pause deployment/web": "is already paused",
+    "rollout resume deployment/running": "is not paused",
     "rollout restart deployment/web": "can't restart paused deployment",
     "rollout undo deployment/web": "cannot rollback a paused deployment",
     "rollout status deployment/missing": "not found",
@@ -195,6 +197,7 @@ async def test_a_step_fails_with_a_command_that_kubectl_refuses(cluster, folder)
     cluster.kubectl.folder = folder
     for line in (
         "apply -f web.yaml",
+        "create deployment running --image=nginx --replicas=0",
         "set image deployment/web web=nginx:1.27",
         "rollout pause deployment/web",
     ):
@@ -255,6 +258,7 @@ async def test_the_steps_of_a_stored_run_keep_the_earlier_rules(cluster, folder)
     for line, printed in {
         "rollout status deployment/web": "Waiting",
         "rollout status deployment/missing": "",
+        "rollout resume deployment/web": "resumed",
         "rollout pause deployment/web": "paused",
         "rollout undo deployment/web": "rolled back",
         "rollout restart deployment/web": "restarted",

@@ -44,6 +44,8 @@ def words(text):
         ({"fault": {"slow": ["node-1", "control-plane"], "seconds": 9}}, NODES_EXIST, "write latency instead"),
         ({"fault": {"pause": "runtime/node-1"}}, NODES_EXIST, 'no effect on "runtime/node-1"'),
         ({"kubectl": "create job j --image=busybox -- true\nget pods"}, NODES_EXIST, "read as one command"),
+        ({"kubectl": [WEB["kubectl"], *["rollout pause deployment/web"] * 2]}, NODES_EXIST, "is already paused"),
+        ({"kubectl": [WEB["kubectl"], "rollout resume deployment/web"]}, NODES_EXIST, "is not paused"),
     ],
 )
 def test_a_doubt_withholds_the_pass_and_the_report_is_written(call, scenario, tmp_path, step, expectation, doubt):
