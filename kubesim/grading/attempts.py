@@ -18,7 +18,7 @@ from zlib import crc32
 
 from kubesim.lessons.exercise import Exercise, Result, Task
 from kubesim.lessons.exercise.files import write_given_files
-from kubesim.lessons.exercise.progress import points_of
+from kubesim.lessons.exercise.results import is_missed, points_of, undecided_points_of
 from kubesim.lessons.exercise.script import ScriptEnvironment
 from kubesim.lessons.exercise.task import ANSWER
 from kubesim.serve.agent_tools import OF_A_CANDIDATE, client_settings, need_mcp, parse_tools
@@ -89,6 +89,7 @@ class Grade(NamedTuple):
     problem: str = ""
     notes: Sequence[str] = ()  # Explains any deviation from normal grading.
     ignored: Sequence[dict[str, str]] = ()  # The `path` and `reason` of each submitted file that was not used.
+    undecided: int = 0  # The points that are neither earned nor lost.
 
 
 def grade(profile: Profile, each: GradingAttempt) -> Grade:
@@ -127,7 +128,7 @@ def grade_submission(profile: Profile, each: GradingAttempt) -> Grade:
                 goals = ask(profile, "GET", "exercise")["goals"]
             else:
                 goals = wait_for_goals(profile)
-            if all(goal["holds"] for goal in goals) or TaskProgress.of(profile).step <= step:
+            if not any(map(is_missed, goals)) or TaskProgress.of(profile).step <= step:
                 break
     # That directory was deleted.
     goals = [{**goal, "seen": goal["seen"].removesuffix(f" in {files}")} for goal in goals]
@@ -136,13 +137,15 @@ def grade_submission(profile: Profile, each: GradingAttempt) -> Grade:
 
 def grade_goals(each: GradingAttempt, goals: list[dict[str, Any]], problems: list[str], seconds: float = 0) -> Grade:
     """Computes the grade from the results of the goals."""
+    results = [Result(**goal) for goal in goals]
     return Grade(
         student=each.student,
         exercise=each.exercise.name,
         number=each.number,
         seed=each.seed,
         solved=all(goal["holds"] for goal in goals),
-        points=points_of([Result(**goal) for goal in goals]),
+        points=points_of(results),
+        undecided=undecided_points_of(results),
         possible=sum(goal["points"] for goal in goals),
         seconds=round(seconds, 1),
         goals=goals,

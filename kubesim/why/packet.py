@@ -23,6 +23,7 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.traffic import (
     ANSWERED,
     AT_API_SERVER,
+    AT_INGRESS,
     AT_NETWORK,
     AT_ROUTE,
     AT_SERVICE,
@@ -73,6 +74,8 @@ class PacketTrace(msgspec.Struct, frozen=True):
     hops: tuple[Hop, ...]
     code: int = 0
     pod: str = ""  # The Pod that responded, as NAMESPACE/NAME.
+    refusing_pod: str = ""  # The Pod in which no process listens on the port, as NAMESPACE/NAME.
+    failed_service: str = ""  # The Service that had no endpoint for it, as NAMESPACE/NAME.
 
     @property
     def arrived(self) -> bool:
@@ -117,7 +120,12 @@ async def trace_packet(
     if why:
         hops = (*hops, Hop("why", reply.node, why))
     pod = f"{reply.namespace}/{reply.pod}" if reply.pod and reply.outcome in (ANSWERED, CONNECTED) else ""
-    return PacketTrace(source, target, reply.outcome, _verdict(reply, why), hops, reply.code, pod)
+    refusing_pod = f"{reply.namespace}/{reply.pod}" if reply.pod and reply.outcome == REFUSED else ""
+    service = reply.service if reply.hop == AT_SERVICE else ""
+    if reply.hop == AT_INGRESS and reply.route is not None:
+        service = reply.route.service
+    verdict = _verdict(reply, why)
+    return PacketTrace(source, target, reply.outcome, verdict, hops, reply.code, pod, refusing_pod, service)
 
 
 async def look_up(

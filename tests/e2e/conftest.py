@@ -43,6 +43,7 @@ PROGRAMS = {
     "test_etcd_servers": ("etcd", "etcdctl", "kubectl"),
     "test_etcdctl": ("etcd", "etcdctl"),
     "test_exercise": ("kubectl",),
+    "test_undecided": ("kubectl", "bash"),
     "test_explain": ("kubectl",),
     "test_fidelity_timeline": ("kubectl", "bash"),
     "test_fresh_clone": ("git", "make"),

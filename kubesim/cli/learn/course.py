@@ -410,16 +410,17 @@ def serve_lesson(profile: Profile, learned: CourseProgress, *, replace: bool) ->
 
 
 def finish(profile: Profile, path: Path, seconds: float) -> bool:
-    """Checks a profile's exercise. If it is solved, prints the explanation and asks the questions in `path`."""
+    """Checks a profile's exercise. If no goal is missed, prints the explanation and asks the questions in `path`."""
     from kubesim.cli.shared.prose import print_prose
     from kubesim.cli.shared.quiz import Quiz
     from kubesim.cli.shared.timeline import Timeline
     from kubesim.cli.shared.trust import consent_for
     from kubesim.lessons.exercise import load_exercise
+    from kubesim.lessons.exercise.results import is_missed
 
-    goals, solved = exercise.check_goals(profile, seconds)
+    goals = exercise.check_goals(profile, seconds)
     exercise.print_goals(goals)
-    if not solved:
+    if any(map(is_missed, goals)):
         way = "reset` restarts the exercise" if any(goal["lost"] for goal in goals) else "hint` gives a hint"
         exercise.print_for_profile(profile, f"Not yet. `kubesim exercise {way}; `kubesim course next --skip` skips it.")
         if not any(goal.get("temporary") for goal in goals):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from threading import Event
 from typing import TYPE_CHECKING, Any
@@ -13,8 +12,10 @@ import click
 import msgspec
 
 from kubesim.cli.learn.library_list import list_options, print_library
+from kubesim.cli.main import NO_VERDICT
 from kubesim.cli.shared.built_in_names import note_ignored_directory
 from kubesim.cli.shared.completion_items import exercise_names, profile_names
+from kubesim.cli.shared.goal_results import exit_code_of, why_undecided
 from kubesim.cli.shared.script_option import allow_scripts_option, note_allow_scripts
 from kubesim.cli.shared.service_options import Number, classroom_options, data_dir_option, output_option, print_json
 from kubesim.cli.visible import visible
@@ -166,7 +167,9 @@ wait_option = click.option(
 @exercise_options
 @output_option
 def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
-    """Check which goals are reached. The exit code is 1 if the exercise is not solved.
+    """Check which goals are reached.
+
+    The exit code is 1 if a goal is missed, and 2 if none is missed but one is undecided.
 
     \b
     Example:
@@ -175,16 +178,20 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
     """
     profile = Profile(home, profile_name)
     step = step_of(profile)
-    goals, solved = check_goals(profile, seconds)
+    goals = check_goals(profile, seconds)
+    code = exit_code_of(goals)
+    solved = code == 0
     if output == "json":
         print_json({"solved": solved, "goals": goals})
-        return 0 if solved else 1
+        return code
     print_goals(goals)
     if step_of(profile) > step:
         print_question(profile, step + 1)
         click.echo()
     if solved:
         print_for_profile(profile, "Solved. `kubesim exercise solution` explains the cause.")
+    elif code == NO_VERDICT:
+        click.echo("No verdict: no goal is missed, but kubesim cannot decide those marked with ?.")
     elif any(goal["lost"] for goal in goals):
         print_for_profile(profile, "A goal can no longer be reached: `kubesim exercise reset` restarts the exercise.")
     elif any(goal.get("temporary") for goal in goals):
@@ -192,7 +199,7 @@ def check(profile_name: str, home: Path, output: str, seconds: float) -> int:
     elif step_of(profile) == step:
         print_for_profile(profile, "Not yet. `kubesim exercise hint` gives a hint.")
         print_other_causes(profile, goals, seconds)
-    return 0 if solved else 1
+    return code
 
 
 def print_other_causes(profile: Profile, goals: list[dict[str, Any]], waited_seconds: float) -> None:
@@ -214,20 +221,24 @@ def print_other_causes(profile: Profile, goals: list[dict[str, Any]], waited_sec
 
 def print_goals(goals: list[dict[str, Any]]) -> None:
     """Prints the status of each goal, with points if the goals have different weights."""
+    from kubesim.lessons.exercise.results import Result, points_of, undecided_points_of
+
     for goal in goals:
+        if goal.get("undecided"):
+            click.echo(visible(f"? {goal['say']} (undecided: {why_undecided(goal)})"))
+            continue
         seen = f" (now {goal['seen']})" if goal["seen"] else ""
         if goal.get("temporary") or (seen and goal["lost"]):
             seen = f": {goal['seen']}"
         click.echo(f"{'✔' if goal['holds'] else '✘'} {visible(goal['say'] + seen)}")
     if any(goal["points"] != 1 for goal in goals):
-        from kubesim.lessons.exercise.progress import Result, points_of
+        results = [Result(**goal) for goal in goals]
+        undecided = f", and {points} undecided" if (points := undecided_points_of(results)) else ""
+        click.echo(f"{points_of(results)} of {sum(goal['points'] for goal in goals)} points{undecided}")
 
-        reached = points_of([Result(**goal) for goal in goals])
-        click.echo(f"{reached} of {sum(goal['points'] for goal in goals)} points")
 
-
-def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]], bool]:
-    """The goals and whether all are reached. Polls until the timeout while the rest can still be reached."""
+def check_goals(profile: Profile, seconds: float) -> list[dict[str, Any]]:
+    """The result of every goal. Polls until the timeout while the rest can still be reached."""
     from kubesim.cli.cluster.step_progress import ask_with_progress
 
     if seconds and exercise_settings(profile).exercise_scripts:  # The scripts are slow, so they run only once.
@@ -239,7 +250,7 @@ def check_goals(profile: Profile, seconds: float) -> tuple[list[dict[str, Any]],
         if solved or any(goal["lost"] for goal in goals) or not tries_left:
             break
         Event().wait(ASK_SECONDS)
-    return goals, solved
+    return goals
 
 
 def goals_now(profile: Profile) -> list[dict[str, Any]]:
@@ -346,12 +357,13 @@ def test_(name: str) -> int:
     """Test an exercise: its initial state must fail the goals, and its solution must reach them.
 
     Its other solutions must also reach them, and its mistakes must not. This takes a few seconds and needs no running
-    cluster. The exit code is 1 if a check fails.
+    cluster. The exit code is 1 if a check fails, and 2 if there is no verdict.
 
     \b
     Example:
       kubesim exercise test my-exercise/
     """
+    from kubesim.cli.learn.exercise_solutions import try_solutions
     from kubesim.cli.shared.trust import consent_for
     from kubesim.cluster import NotReachedError
     from kubesim.lessons.exercise import find_exercise, load_exercise, read_task
@@ -363,43 +375,9 @@ def test_(name: str) -> int:
         note_ignored_directory(name, path)
         if read_task(path) is not None:
             raise ScenarioError(f"{path}: only an exercise.yaml has a solution that can be tested")
-        return 0 if try_solutions(load_exercise(path, consent_for(path))) else 1
+        return try_solutions(load_exercise(path, consent_for(path)))
     except (NotReachedError, ScenarioError, SimulationError) as error:
         raise click.ClickException(str(error)) from None
-
-
-def try_solutions(found: Exercise) -> bool:
-    """Runs the solution, the alternatives and the mistakes, and prints each result."""
-    from kubesim.cli.learn.solution_shell import shell_for
-    from kubesim.cli.shared.trust import print_flag_notices
-    from kubesim.lessons.exercise import Result
-    from kubesim.lessons.exercise.progress import points_of
-    from kubesim.lessons.exercise.trial import trial, try_repair
-    from kubesim.sim import run
-
-    spec = found.spec
-    print_flag_notices(found.start.scenario.spec.cluster)
-    shell = shell_for(found)
-    untouched = list[Result]()
-    problems = run(lambda: trial(found, untouched=untouched, shell=shell))
-    ending = (
-        f". The solutions need {', '.join(spec.needs)}, so they are not tested"
-        if spec.needs
-        else ", and the solution fixes it"
-    )
-    click.echo(visible("\n".join(f"✘ {each}" for each in problems) or f"✔ The initial state is broken{ending}."))
-    for verdict, repairs in () if spec.needs else (("accepted", spec.other_solutions), ("rejected", spec.mistakes)):
-        for repair in repairs:
-            wrong = run(partial(try_repair, found, repair, shell=shell))
-            problems += wrong
-            click.echo(visible("\n".join(f"✘ {repair.say}: {each}" for each in wrong) or f"✔ {verdict}: {repair.say}"))
-    for goal in untouched:
-        if goal.given:
-            click.echo(visible(f"Already reached at the start: {goal.say}"), err=True)
-    click.echo(
-        f"An empty answer gets {points_of(untouched)} of {sum(each.points for each in untouched)} points.", err=True
-    )
-    return not problems
 
 
 def exercise_settings(profile: Profile) -> Settings:

@@ -158,6 +158,8 @@ def table_of(roster: Roster, caption: str) -> Table:
 def cells(row: dict[str, Any]) -> tuple[str, ...]:
     """One row, as text."""
     speed = "paused" if row["mode"] == "paused" else f"{row['speed']:g}x"
+    goals = f"{sum(goal['holds'] for goal in row['goals'])}/{len(row['goals'])}" if row["goals"] else "-"
+    undecided = sum(goal["undecided"] for goal in row["goals"])
     told = (
         row["cluster"],
         "on" if row["online"] else "off",
@@ -165,7 +167,7 @@ def cells(row: dict[str, Any]) -> tuple[str, ...]:
         f"{row['podsReady']}/{row['pods']}",
         row["date"] or "-",
         speed,
-        f"{sum(goal['holds'] for goal in row['goals'])}/{len(row['goals'])}" if row["goals"] else "-",
+        f"{goals} ({undecided} undecided)" if undecided else goals,
         str(row["hints"] or "-"),
         f"{row['idleSeconds'] // 60}m" if row["online"] else "-",
         trouble_of(row),

@@ -13,6 +13,7 @@ import click
 
 from kubesim.cli.shared.built_in_names import note_ignored_directory
 from kubesim.cli.shared.completion_items import exercise_names
+from kubesim.cli.shared.goal_results import exit_code_of
 from kubesim.cli.shared.script_option import note_allow_scripts
 from kubesim.cli.shared.service_options import Number
 from kubesim.cli.teach.grade_report import ignored_remarks, print_csv, print_grades
@@ -134,7 +135,7 @@ def grade(
     A course's name or directory selects all of its exercises and practices. A lab runs the students' code, which is
     not sandboxed.
 
-    The exit code is 1 if any attempt does not reach all goals.
+    The exit code is 1 if any attempt misses a goal, and 2 if none does but a goal is undecided.
 
     \b
     Example:
@@ -172,7 +173,7 @@ def grade(
         print_grades(grades)
     elif output == "csv":
         print_csv(grades)
-    return 0 if all(each.solved for each in grades) else 1
+    return exit_code_of([goal for each in grades for goal in each.goals])
 
 
 def create_directory(directory: Path) -> None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import click
 
 from kubesim.api import json_codec
+from kubesim.cli.shared.goal_results import why_undecided
 from kubesim.cli.teach.grade_report import remarks_on, why_missed
 
 if TYPE_CHECKING:
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
 
 FILE = "results.json"
 NOT_COUNTED = "This was already true at the start. It counts once you have reached another goal."
+MAY_COUNT = "This was already true at the start. It counts if an undecided goal is reached."
 
 
 class Report(NamedTuple):
@@ -43,9 +45,12 @@ def write_gradescope(directory: Path, reports: Sequence[Report], *, is_one_stude
 
 def write_results(directory: Path, reports: Sequence[Report]) -> None:
     """Writes the results.json of one student."""
+    remarks = remarks_on([each.grade for each in reports])
+    if undecided := sum(each.grade.undecided for each in reports):
+        remarks.insert(0, f"Undecided points, which the score omits and a teacher has to check: {undecided}")
     results = {
         "score": sum(each.grade.points for each in reports),
-        "output": "\n".join(remarks_on([each.grade for each in reports])),
+        "output": "\n".join(remarks),
         "output_format": "text",  # By default, Gradescope renders HTML, and the output quotes the student's files.
         "test_output_format": "text",
         "test_name_format": "text",
@@ -77,10 +82,16 @@ def exercise_report(grade: Grade) -> Report:
     """One test for each goal. Students read the output, so it omits `found`, which can reveal the solution."""
     tests = []
     for goal in grade.goals:
+        name = f"{grade.exercise}: {goal['say']}"
         passed = goal["holds"] and grade.points > 0
+        if goal.get("undecided") or (goal["holds"] and not passed and grade.undecided):
+            # The format has only the statuses passed and failed, but a test may omit its status and its score.
+            output = MAY_COUNT if goal["holds"] else f"Undecided: {why_undecided(goal)}."
+            tests.append({"name": f"{name} (undecided)", "max_score": goal["points"], "output": output})
+            continue
         reason = NOT_COUNTED if goal["holds"] else why_missed({**goal, "found": "", "given": False})
         output = "" if passed else reason
-        tests.append(gradescope_test(f"{grade.exercise}: {goal['say']}", goal["points"], output, passed=passed))
+        tests.append(gradescope_test(name, goal["points"], output, passed=passed))
     return Report(grade, tests)
 
 

@@ -225,6 +225,7 @@ def shared_results(path: Path) -> str:
 def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
     """Replays a student's download: prints the terminal, the goals, and whether the final state matches."""
     from kubesim.cli.learn.exercise import print_goals
+    from kubesim.cli.shared.goal_results import exit_code_of
     from kubesim.grading.journal_replay import read_journal, replay
     from kubesim.site.browser.journal import OpeningError
 
@@ -235,12 +236,13 @@ def run_journal(path: Path, shared: Path | None, *, quiet: bool) -> int:
     click.echo(visible(f"{path}: {ended.step or shared or 'three nodes'}, {ended.seconds:.0f} s of virtual time"))
     for line in [] if quiet else ESCAPE.sub("", ended.terminal).split("\n"):
         click.echo(visible(f"│ {line.rstrip().rpartition(chr(13))[2]}"))  # The shell redraws an edited line.
+    code = exit_code_of(ended.sheet.get("goals", ()))
     if ended.sheet:
         print_goals(ended.sheet["goals"])
-        click.echo(f"{'Solved' if ended.sheet['solved'] else 'Not solved'}; hints used: {len(ended.sheet['hints'])}.")
+        click.echo(f"{('Solved', 'Not solved', 'No verdict')[code]}; hints used: {len(ended.sheet['hints'])}.")
     if ended.is_same:
         click.echo(f"The final etcd state is identical to the browser's (SHA-256 {ended.digest[:16]}).")
     for note in ended.notes():
         click.echo(visible(f"Note: {note}."))
     is_trusted = ended.is_same or ended.is_other_build
-    return 0 if is_trusted and ended.sheet.get("solved", True) else FAILED
+    return code if is_trusted else FAILED

@@ -21,6 +21,7 @@ from kubesim.grading.submissions.solutions import SCRIPT, given_contents, plan_s
 from kubesim.grading.submissions.students import Roster, read_student
 from kubesim.lessons.exercise import Exercise, Task
 from kubesim.lessons.exercise.library import exercises as library_exercises
+from kubesim.lessons.exercise.results import is_missed
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import Profile
 
@@ -164,7 +165,7 @@ def grade_submission(submission: Submission, seconds_max: float | None, profile:
         problem = "none of the submitted files can be graded" if ignored else "nothing was submitted"
         best = not_graded(GradingAttempt(submission.student, submission.exercise), problem)
     else:
-        chosen = max(grades, key=lambda name: (grades[name].solved, grades[name].points))
+        chosen = max(grades, key=lambda name: (grades[name].solved, grades[name].points, grades[name].undecided))
         best = grades[chosen]
         others = unused_files(submission, chosen)
         ignored = [*ignored, *(Ignored(name, f"{chosen or 'the answer'} was graded instead") for name in others)]
@@ -194,7 +195,7 @@ def notes_without_script(submission: Submission, result: Grade) -> list[str]:
     exercise = submission.exercise
     if result.solved or not isinstance(exercise, Exercise):
         return []
-    missed = (goal for goal, each in zip(exercise.spec.expect, result.goals, strict=True) if not each["holds"])
+    missed = (goal for goal, each in zip(exercise.spec.expect, result.goals, strict=True) if is_missed(each))
     answers = dict.fromkeys(goal.file.path for goal in missed if goal.file and goal.file.values)
     notes = [
         f"{path} was compared with a new cluster, whose generated names, addresses and Pod placement differ from the "

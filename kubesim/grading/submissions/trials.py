@@ -1,6 +1,6 @@
 """Tries the files whose paths name no exercise on the exercises for which their student has submitted nothing.
 
-Such a file counts for at most one exercise, and only if it solves it, because it can meet single goals by chance.
+Such a file counts for at most one exercise, and only if it misses no goal, because it can meet single goals by chance.
 A copy of the teacher's manifest can even solve one by chance, so it counts only if the student's edits are needed.
 """
 
@@ -13,6 +13,7 @@ from typing import NamedTuple
 from kubesim.grading.attempts import Grade
 from kubesim.grading.submissions.exercises import UNNAMED
 from kubesim.grading.submissions.grading import Submission, grade_submission
+from kubesim.lessons.exercise.results import is_missed
 from kubesim.serve.profiles.profile import Profile
 
 UNSOLVED = f"{UNNAMED}, and the student's work in it solves none of those without a submission"
@@ -64,8 +65,14 @@ class StudentGrader:
                 continue
             outcome.tried.update(paths)
             result = grade_submission(submission, self._seconds_max, profile)
-            if result.solved and not (unedited and grade_submission(unedited, self._seconds_max, profile).solved):
+            control = unedited and may_solve(result) and grade_submission(unedited, self._seconds_max, profile)
+            if may_solve(result) and not (control and may_solve(control) and control.points >= result.points):
                 note = f"graded {', '.join(paths)}, although no path names this exercise"
                 outcome.grades[exercise] = result._replace(notes=[*result.notes, note])
                 outcome.counted.update(paths)
         return outcome
+
+
+def may_solve(grade: Grade) -> bool:
+    """Whether every goal holds or is undecided."""
+    return not any(map(is_missed, grade.goals))

@@ -14,7 +14,8 @@ from functools import partial
 from kubesim.cluster import SimCluster
 from kubesim.lessons.exercise.cluster_copy import ClusterSnapshot, node_state, stopped_components
 from kubesim.lessons.exercise.load import Exercise
-from kubesim.lessons.exercise.progress import Progress, Result
+from kubesim.lessons.exercise.progress import Progress
+from kubesim.lessons.exercise.results import Result
 from kubesim.lessons.exercise.schema import Goal
 from kubesim.sim import NANOSECONDS_PER_SECOND
 from kubesim.sim.nested import run_nested
@@ -56,14 +57,16 @@ class DurabilityCheck:
         return bool(self._goals)
 
     async def confirm(self, results: list[Result]) -> list[Result]:
-        """Takes the current results. If all goals hold, marks those that do not hold in the copy."""
-        if not self.is_enabled or not all(result.holds for result in results):
+        """Takes the current results. If no goal is missed, marks those that hold, but not in the copy."""
+        if not self.is_enabled or any(result.is_missed for result in results):
             return results
         candidate = self.capture()
         async with self._lock:
             failures = await self.check(self._latest or candidate)  # Skips states that were superseded while waiting.
         return [
-            result._replace(holds=False, temporary=True, seen=failures[index]) if index in failures else result
+            result._replace(holds=False, temporary=True, seen=failures[index])
+            if index in failures and result.holds
+            else result
             for index, result in enumerate(results)
         ]
 
@@ -118,17 +121,17 @@ async def evaluate(copy: SimCluster, exercise: Exercise, goals: Mapping[int, Goa
     await copy.run_for(60 * STARTUP_MINUTES_MIN)
     minutes = STARTUP_MINUTES_MIN
     results = await progress.begin()
-    while minutes < STARTUP_MINUTES_MAX and not all(result.holds for result in results):
+    while minutes < STARTUP_MINUTES_MAX and any(result.is_missed for result in results):
         await copy.run_for(60)
         minutes += 1
         results = await progress.results()
     progress.require_continuously()
     last_minute = minutes + STABLE_MINUTES
-    while minutes < last_minute and all(result.holds for result in results):
+    while minutes < last_minute and not any(result.is_missed for result in results):
         await copy.run_for(60)
         minutes += 1
         results = await progress.results()
-    failed = {index: result for index, result in zip(goals, results, strict=True) if not result.holds}
+    failed = {index: result for index, result in zip(goals, results, strict=True) if result.is_missed}
     return {index: failure_message(result, minutes) for index, result in failed.items()}
 
 

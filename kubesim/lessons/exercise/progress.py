@@ -8,7 +8,7 @@ batch. Active checks (a request, a permission) run on demand.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -27,11 +27,16 @@ from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.isolation import first_breach
 from kubesim.lessons.exercise.load import Exercise
 from kubesim.lessons.exercise.permissions import current_grants, first_violation
+from kubesim.lessons.exercise.results import Result, doubts_of
 from kubesim.lessons.exercise.schema import Access, Command, File, Goal, Permissions, Request
 from kubesim.lessons.exercise.unchanged import ProtectedObjects
+from kubesim.lessons.exercise.undecided.fields import Facts
+from kubesim.lessons.exercise.undecided.goals import Observed, deciding_result
+from kubesim.lessons.exercise.undecided.tracking import Unknown, UnknownResults, behaviors_in, without_quoting
 from kubesim.proxy.path_log import undrawn_requests
 from kubesim.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
 from kubesim.sim import Clock
+from kubesim.sim.doubts import Doubt, Doubts
 
 COMMAND_SECONDS = 10
 RECOVERY_SECONDS_MAX = 300
@@ -40,31 +45,6 @@ HISTORY = ("always", "never", "eventually")
 KINDS_OF_GOALS = {"isolated": (PODS, NAMESPACES, NETWORK_POLICIES)}
 PATH_DOT = re.compile(r"\.(?![^\[]*\])")  # Not in a key, as in `labels[app.kubernetes.io/name]`.
 SEEN_BY_SENDER = {REFUSED: "connection refused", "unresolved": "the DNS name does not resolve"}
-
-
-class Result(NamedTuple):
-    """The result of one goal.
-
-    `lost`: it can only be reached after a reset. `seen`: the actual state. `given`: it held at the start and only has
-    to be preserved. `found`: the relevant fields, for the teacher only because they would reveal the solution.
-    `temporary`: it holds, but failed the durability check.
-    """
-
-    say: str
-    holds: bool
-    lost: bool = False
-    seen: str = ""
-    points: int = 1
-    given: bool = False
-    found: str = ""
-    temporary: bool = False
-
-
-def points_of(results: Sequence[Result]) -> int:
-    """The points earned. Goals that held at the start count only once another is reached, so idling earns nothing."""
-    held = [each for each in results if each.holds]
-    has_worked = len(held) == len(results) or any(not each.given for each in held)
-    return sum(each.points for each in held) if has_worked else 0
 
 
 class GoalHistory(NamedTuple):
@@ -76,6 +56,7 @@ class GoalHistory(NamedTuple):
     has_failed: bool
     seen: str
     found: str
+    doubt: Sequence[str] = ()  # The reason and the remedy, if it may have held.
 
 
 class TrackedGoal:
@@ -98,26 +79,38 @@ class TrackedGoal:
         self.keeps_failure = False
         self._holds = self._has_held = self._has_failed = False
         self._seen = self._found = ""
+        self._doubt: Doubt | None = None
+        self.has_had_object = False  # Whether its check has ever selected one, regardless of `where`.
         self.has_passed = False  # The last result, if it is an active check.
 
     def history(self) -> GoalHistory:
         """The state to store for a restart."""
         holds = self.has_passed if self.check is None else self._holds
-        return GoalHistory(self.is_given, holds, self._has_held, self._has_failed, self._seen, self._found)
+        doubt = (self._doubt.reason, self._doubt.remedy) if self._doubt else ()
+        return GoalHistory(self.is_given, holds, self._has_held, self._has_failed, self._seen, self._found, doubt)
 
     def restore(self, history: GoalHistory) -> None:
         """Continues from an earlier run."""
-        self.is_given, self._holds, self._has_held, self._has_failed, self._seen, self._found = history
+        self.is_given, self._holds, self._has_held, self._has_failed, self._seen, self._found, doubt = history
+        self._doubt = Doubt(doubt[0], doubt[1]) if doubt else None
 
-    def look(self, world: World) -> None:
-        """Evaluates the check against the current objects."""
+    def look(self, facts: Facts) -> None:
+        """Evaluates the check against the current objects. An undecided moment is no part of the goal's history."""
+        world = facts.world
         if self.keeps_failure and not self._holds:
             return
         if self.check is not None:
             self._holds = self.check.holds(world)
+            self.has_had_object = self.has_had_object or self.check.has_subject(world)
             self._seen = "" if self._holds else present_status(self.check, world)
             if not self.result().lost and self._holds == (self.goal.kind == "never"):
                 self._found = fields_found(self.check, world)
+            if (unknown := deciding_result(self.goal, facts, Observed())) is not None:
+                self._doubt = unknown.doubt
+                return
+            # `eventually` may have held for an object that no longer exists, unless another has taken its place.
+            if self.goal.kind != "eventually" or self.check.named(world) is not None:
+                self._doubt = None
             self._has_held |= self._holds
             self._has_failed |= not self._holds
         elif self.protected and not self._has_failed:
@@ -135,10 +128,12 @@ class TrackedGoal:
         """The current result. Active checks have not run yet."""
         if self.goal.kind in ("always", "never"):
             lost = self._has_held if self.goal.kind == "never" else self._has_failed
-            return self.found(not lost)._replace(lost=lost)
+            return self.found(not lost)._replace(lost=lost).with_doubt(None if lost else self._doubt)
         if self.protected and self._has_failed:
             return self.found(holds=False, seen=self._seen)._replace(lost=True)
-        return self.found(self._has_held if self.goal.kind == "eventually" else self._holds, self._seen)
+        if self.goal.kind == "eventually":
+            return self.found(self._has_held, self._seen).with_doubt(None if self._has_held else self._doubt)
+        return self.found(self._holds, self._seen).with_doubt(self._doubt)
 
     def found(self, holds: bool, seen: str = "") -> Result:
         """Builds a result with the goal's text and points."""
@@ -151,29 +146,46 @@ class TrackedGoal:
 class Progress:
     """Evaluates one exercise on one cluster after `begin`. `files` is the student's working directory.
 
-    After a restart, pass the `initial` state of the earlier run, and its `history` to `begin`.
+    After a restart, pass the `initial` state of the earlier run, and its `history` and `unknown_results` to `begin`.
+    `is_author`: the exercise is being tested, so every behavior counts as a part of it.
     """
 
     def __init__(
-        self, cluster: SimCluster, exercise: Exercise, files: Workspace = Path(), initial: InitialState | None = None
+        self,
+        cluster: SimCluster,
+        exercise: Exercise,
+        files: Workspace = Path(),
+        initial: InitialState | None = None,
+        *,
+        is_author: bool = False,
     ) -> None:
         self.initial = initial or InitialState()
         self._cluster = cluster
         self._files = files
         self._gives = exercise.spec.gives
+        self._shown_texts = [exercise.spec.question, *exercise.spec.hints, *self._gives.values()]
+        self._is_author = is_author
+        self._unknown = UnknownResults(cluster.sim.trace.doubts, None, {})
         self.other_files: Callable[[str], str | None] = lambda _: None  # Reads files from a page's shell.
         self._goals = [TrackedGoal(goal, cluster.sim.clock, self.initial) for goal in exercise.spec.expect]
         self._kinds = {resource.kind for watched in self._goals for resource in watched.kinds}
         self._is_timed = any(watched.check.is_timed for watched in self._goals if watched.check is not None)
         self._looking = False
         self.was_solved = False  # Whether all goals have held at once. Active checks only count when they run.
+        self.doubts = Doubts()  # Those of the moments at which no goal was missed, but not all held.
         self.on_solved: Callable[[], object] = lambda: None  # Called whenever all goals hold.
 
-    async def begin(self, history: Mapping[str, GoalHistory] | None = None) -> list[Result]:
+    async def begin(
+        self, history: Mapping[str, GoalHistory] | None = None, unknown: Unknown | None = None
+    ) -> list[Result]:
         """Evaluates the goals for the first time, and starts to watch the kinds that they need."""
         observer = self._cluster.observer
         await observer.follow_all(kind for watched in self._goals for kind in watched.kinds)
         self._complete_initial_state()
+        given = [without_quoting(text) for text in (*self._shown_texts, *(self.initial.behaviors or ()))]
+        self._unknown = UnknownResults(
+            self._cluster.sim.trace.doubts, None if self._is_author else given, unknown or {}
+        )
         earlier = {watched: history[key] for key, watched in self._by_key().items() if history and key in history}
         await self._wait_for_recovery(earlier)
         for watched, each in earlier.items():
@@ -188,6 +200,21 @@ class Progress:
     def history(self) -> dict[str, GoalHistory]:
         """The state of each goal, for `begin` after a restart."""
         return {key: watched.history() for key, watched in self._by_key().items()}
+
+    def unknown_results(self) -> Unknown:
+        """The containers whose programs have not run, for `begin` after a restart."""
+        return self._unknown.save()
+
+    def goals_without_objects(self) -> list[Goal]:
+        """The goals that test or count certain objects, none of which has existed."""
+        checks = ((each.goal, each.goal.check) for each in self._goals if not each.has_had_object)
+        return [
+            goal
+            for goal, check in checks
+            if check is not None
+            and (check.where or check.count == 0)
+            and ("/" in check.get or check.selector or check.namespace not in ("default", "*"))
+        ]
 
     def _by_key(self) -> dict[str, TrackedGoal]:
         """The goals by their number and text, so that an edited exercise does not get the history of another goal."""
@@ -211,6 +238,8 @@ class Progress:
         observer = self._cluster.observer
         observer.flush()
         server = self._cluster.apiserver
+        if self.initial.behaviors is None:
+            self.initial.behaviors = behaviors_in(observer.latest)
         for watched in self._goals:
             for each in watched.protected:
                 self.initial.objects.setdefault(each.key, each.select(observer.latest))
@@ -228,6 +257,7 @@ class Progress:
     async def results(self) -> list[Result]:
         """The current result of every goal."""
         self._cluster.observer.flush()
+        self._unknown.refresh(self._cluster.observer.latest)
         self._look()
         results = [await self._result(watched) for watched in self._goals]
         for watched, result in zip(self._goals, results, strict=True):
@@ -238,8 +268,8 @@ class Progress:
     async def _result(self, watched: TrackedGoal) -> Result:
         goal = watched.goal
         if goal.request is not None:
-            answered, seen = await self._send(goal.request)
-            return watched.found(answered == goal.request.answered, seen)
+            observed, seen = await self._send(goal.request)
+            return watched.found(observed.holds, seen).with_doubt(self._doubt_about(goal, observed))
         if goal.access is not None:
             return watched.found(self._is_allowed(goal.access) == goal.access.allowed)
         if goal.isolated is not None:
@@ -251,12 +281,29 @@ class Progress:
         if goal.file is not None:
             holds, seen = self._judge(goal.file)
             found = "" if holds or seen or goal.otherwise else self._missed_fields(goal.file)
-            return watched.found(holds, seen)._replace(found=found)
+            observed = Observed(holds, has_file=bool(goal.file.values) and self._has_file(goal.file.path))
+            return watched.found(holds, seen)._replace(found=found).with_doubt(self._doubt_about(goal, observed))
         if goal.command is not None:
             holds, printed = await self._run(goal.command)
             is_explained = holds or goal.command.where or goal.otherwise
-            return watched.found(holds)._replace(found="" if is_explained else quoted("the command's output", printed))
+            found = "" if is_explained else quoted("the command's output", printed)
+            return watched.found(holds)._replace(found=found).with_doubt(self._doubt_about(goal, Observed(holds)))
         return watched.result()
+
+    def _doubt_about(self, goal: Goal, observed: Observed) -> Doubt | None:
+        self._unknown.refresh(self._cluster.observer.latest)  # The check itself may have taken time.
+        unknown = deciding_result(goal, self._facts(), observed)
+        return None if unknown is None else unknown.doubt
+
+    def _facts(self) -> Facts:
+        world = self._cluster.observer.latest
+        return Facts(world, self._unknown.by_object(world), clock=self._cluster.sim.clock)
+
+    def _has_file(self, path: str) -> bool:
+        try:
+            return self.other_files(path) is not None or read(self._files, path) is not None
+        except UnicodeError:
+            return False
 
     def _judge(self, goal: File) -> tuple[bool, str]:
         """Judges a file in the student's directory and in a page's shell. One answer is enough, and so is one edit."""
@@ -293,10 +340,10 @@ class Progress:
         )
         return holds, printed
 
-    async def _send(self, request: Request) -> tuple[bool | None, str]:
-        """Sends a request. Returns whether it succeeded, and what the sender saw.
+    async def _send(self, request: Request) -> tuple[Observed, str]:
+        """Sends a request. Returns whether the goal holds and where the request ended, and what the sender saw.
 
-        The first value is None for a missing sender or an invalid target, which do not prove that traffic is blocked.
+        A missing sender or an invalid target does not prove that traffic is blocked.
         """
         # Most exercises send no request.
         from kubesim.why.packet import InvalidTargetError, TraceError, sender_of, trace_packet
@@ -304,14 +351,17 @@ class Progress:
         try:
             sender_of(self._cluster, request.from_, request.namespace)
         except TraceError as error:
-            return None, str(error)
+            return Observed(), str(error)
         try:
             trace = await trace_packet(self._cluster, request.from_, request.to, request.namespace, hidden=True)
         except TraceError as error:
-            return (None if isinstance(error, InvalidTargetError) else False), str(error)
+            return Observed(not request.answered and not isinstance(error, InvalidTargetError)), str(error)
+        is_answered = trace.arrived and trace.code < 400
+        pod = trace.pod or trace.refusing_pod
+        observed = Observed(is_answered == request.answered, pod=pod, service=trace.failed_service)
         if trace.arrived:
-            return trace.code < 400, f"HTTP {trace.code}" if trace.code else "connected"
-        return False, SEEN_BY_SENDER.get(trace.outcome, "no answer")
+            return observed, f"HTTP {trace.code}" if trace.code else "connected"
+        return observed, SEEN_BY_SENDER.get(trace.outcome, "no answer")
 
     def _is_allowed(self, access: Access) -> bool:
         what, _, subresource = access.resource.partition("/")
@@ -331,9 +381,10 @@ class Progress:
         return first_violation(goal, server.authorizer.index, self.initial.grants, role)
 
     def _changed(self, change: Change) -> None:
+        self._unknown.see(change, self._cluster.observer.latest)
         for watched in self._goals:
             if watched.is_about_history and any(resource.kind == change.kind for resource in watched.kinds):
-                watched.look(self._cluster.observer.latest)
+                watched.look(self._facts())
         if not self._looking and (self._is_timed or change.kind in self._kinds):
             self._looking = True
             loop = self._cluster.sim.loop
@@ -341,14 +392,18 @@ class Progress:
 
     def _look(self) -> None:
         self._looking = False
+        facts = self._facts()
         for watched in self._goals:
-            watched.look(self._cluster.observer.latest)
-        self._note_if_solved(watched.result() for watched in self._goals)
+            watched.look(facts)
+        self._note_if_solved([watched.result() for watched in self._goals])
 
-    def _note_if_solved(self, results: Iterable[Result]) -> None:
+    def _note_if_solved(self, results: Sequence[Result]) -> None:
         if all(result.holds for result in results):
             self.was_solved = True
             self.on_solved()
+        elif not any(result.is_missed for result in results):
+            for doubt in doubts_of(results):
+                self.doubts.add(doubt)
 
 
 def fields_found(check: ParsedCheck, world: World) -> str:

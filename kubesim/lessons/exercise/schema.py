@@ -272,7 +272,7 @@ class ExerciseSpec(Model):
     )
     needs: Lines = Field(
         default=[],
-        description="Other programs that the student needs, such as `helm`. If set, only the initial state is tested.",
+        description="Other programs that the student needs, such as `helm`. `exercise test` needs them too.",
     )
     expect: list[Goal] = Field(min_length=1, description="The goals.")
     check_durability: bool = Field(

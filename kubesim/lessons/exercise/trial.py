@@ -1,13 +1,14 @@
 """Tests an exercise, using a new cluster in virtual time for each attempt.
 
 The initial state must be broken. The solution and all alternative solutions must reach every goal. A mistake must never
-count as solved, even briefly, because a student who sees "Solved" stops working.
+count as solved, even briefly, because a student who sees "Solved" stops working. A doubt matters if it is about a step
+of the setup, or if only undecided goals stand between an attempt and its verdict.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
@@ -20,12 +21,14 @@ from kubesim.kubectl import Kubectl, KubectlError, ManifestError
 from kubesim.lessons.exercise.durability import Candidate, DurabilityCheck
 from kubesim.lessons.exercise.files import resolve_values
 from kubesim.lessons.exercise.load import PREPARE_SECONDS, Exercise, check_solution_files
-from kubesim.lessons.exercise.progress import Progress, Result
+from kubesim.lessons.exercise.progress import Progress
+from kubesim.lessons.exercise.results import Result, doubts_of
 from kubesim.lessons.exercise.schema import Mistake, Repair
 from kubesim.scenario import ScenarioError
 from kubesim.scenario.nodes import cluster_of, nodes_of
 from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import because
+from kubesim.sim.doubts import Doubt
 
 if TYPE_CHECKING:
     from kubesim.kubectl.shell import StudentShell
@@ -68,7 +71,8 @@ class Attempt:
         self._exercise = exercise
         self.shell = shell or shell_on(cluster, files)
         self._script_seconds = STEPPING_SECONDS if shell else PATIENCE_SECONDS
-        self.progress = Progress(cluster, exercise, self.shell.read)
+        self.progress = Progress(cluster, exercise, self.shell.read, is_author=True)
+        self.doubts: list[Doubt] = []  # Those of the undecided goals that a solution should have reached.
         self._durability = DurabilityCheck(cluster, exercise)
         self._candidates: list[Candidate] = []
         if self._durability.is_enabled:
@@ -88,7 +92,7 @@ class Attempt:
         return problems
 
     async def missed(self) -> list[Result]:
-        """The goals that do not hold now, or that fail the durability check."""
+        """The goals that do not hold now, are undecided, or fail the durability check."""
         return [each for each in await self._results() if not each.holds]
 
     async def was_solved(self) -> bool:
@@ -101,14 +105,17 @@ class Attempt:
         return False
 
     async def unsolved(self, looks: Sequence[float]) -> list[str]:
-        """Waits until all goals pass the durability check, or else hold twice in a row. Returns those that do not."""
+        """Waits until all goals pass the durability check, or else hold twice in a row. Returns those missed."""
         held = False
         for seconds in looks:
             await self.cluster.run_for(seconds)
-            missed = {index: each for index, each in enumerate(await self._results()) if not each.holds}
-            if not missed and (held or self._durability.is_enabled):
+            results = await self._results()
+            missed = {index: each for index, each in enumerate(results) if each.is_missed}
+            holds = all(each.holds for each in results)
+            if holds and (held or self._durability.is_enabled):
                 break
-            held = not missed
+            held = holds
+        self.doubts += doubts_of(results)
         return [self._describe_missed(index, each) for index, each in missed.items()]
 
     async def _results(self) -> list[Result]:
@@ -158,9 +165,14 @@ async def trial(
     *,
     seed: int | None = None,
     untouched: list[Result] | None = None,
+    doubts: list[Doubt] | None = None,
     shell: ShellFactory | None = None,
 ) -> list[str]:
-    """The problems with the initial state and the solution. `untouched` receives the results of an empty answer."""
+    """The problems with the initial state and the solution. It omits a solution that `needs` other programs.
+
+    `untouched` receives the results of an empty answer, and `doubts` those that matter.
+    """
+    doubts = [] if doubts is None else doubts
     check_solution_files(exercise)
     async with attempt_at(exercise, seed, {}, shell) as attempt:
         for _ in range(PATIENCE_SECONDS // COMMAND_SECONDS):
@@ -170,23 +182,44 @@ async def trial(
             untouched += results
         if await attempt.was_solved():
             return [ALREADY_SOLVED]
+        doubts += (each for each in attempt.cluster.sim.trace.doubts if each.container is None)
+        doubts += attempt.progress.doubts
         if exercise.spec.needs:
             return []
         problems = await solve(attempt.cluster, exercise)
         for name, parts in exercise.spec.files.items():
             attempt.shell.write(name, "\n".join(resolve_values(parts, attempt.cluster.observer.latest)))
         looks = LOOKS_AT_A_REPAIR if exercise.spec.check_durability else (PATIENCE_SECONDS,)
-        return [*problems, *await attempt.type(exercise.spec.scripts), *await attempt.unsolved(looks)]
+        problems += [*await attempt.type(exercise.spec.scripts), *await attempt.unsolved(looks)]
+        doubts += [*attempt.doubts, *doubts_in_selections(exercise, attempt.progress)]
+        return problems
+
+
+def doubts_in_selections(exercise: Exercise, progress: Progress) -> Iterator[Doubt]:
+    """The goals that hold only because their objects never existed, unless a mistake shows that they can fail."""
+    tested = [mistake.misses for mistake in exercise.spec.mistakes if mistake.misses]
+    for goal in progress.goals_without_objects():
+        if not goal.say.startswith(tuple(tested)):
+            reason = f'the goal "{goal.say}" proves nothing, because it has never selected an object'
+            yield Doubt(reason, "correct its name, selector or namespace, or add a mistake that `misses` it")
 
 
 async def try_repair(
-    exercise: Exercise, repair: Repair, *, seed: int | None = None, shell: ShellFactory | None = None
+    exercise: Exercise,
+    repair: Repair,
+    *,
+    seed: int | None = None,
+    doubts: list[Doubt] | None = None,
+    shell: ShellFactory | None = None,
 ) -> list[str]:
     """Tests an alternative solution or a mistake. Returns the problems if it is wrongly rejected or accepted."""
+    doubts = [] if doubts is None else doubts
     async with attempt_at(exercise, seed, exercise.manifests(), shell) as attempt:
         problems = await attempt.type(repair.run)
         if not isinstance(repair, Mistake):
-            return [*problems, *await attempt.unsolved(LOOKS_AT_A_REPAIR)]
+            problems += await attempt.unsolved(LOOKS_AT_A_REPAIR)
+            doubts += attempt.doubts
+            return problems
         for seconds in LOOKS_AT_A_MISTAKE:
             await attempt.cluster.run_for(seconds)
             missed = [each for each in await attempt.missed() if each.say.startswith(repair.misses)]
@@ -194,6 +227,9 @@ async def try_repair(
                 break
         if await attempt.was_solved():
             return [*problems, "it is accepted as a solution, at least briefly"]
+        doubts += attempt.progress.doubts
+        if not any(each.is_missed for each in missed):
+            doubts += doubts_of(missed)
         return problems if missed else [*problems, f'it does not fail the goal "{repair.misses}"']
 
 

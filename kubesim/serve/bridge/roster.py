@@ -25,6 +25,7 @@ class Goal(msgspec.Struct, frozen=True):
 
     say: str
     holds: bool
+    undecided: bool = False
 
 
 class Student(msgspec.Struct, frozen=True, rename="camel"):
@@ -82,6 +83,7 @@ class ClusterSeen:
         stopped = [str(each.get("name", "")) for each in self.components.values() if each.get("state") != "running"]
         goals = self.student.goals
         is_solved = bool(goals) and all(goal.holds for goal in goals)
+        is_working = any(not goal.holds and not goal.undecided for goal in goals)
         return {
             "cluster": self.name,
             "online": self.online,
@@ -100,7 +102,7 @@ class ClusterSeen:
             "podsWaiting": sum(not pod.get("ready") and pod.get("phase") != "Succeeded" for pod in self.pods.values()),
             "troubles": self.troubles(),
             "solved": is_solved,
-            "stuck": bool(goals) and not is_solved and self.student.idle_seconds >= STUCK_SECONDS,
+            "stuck": is_working and self.student.idle_seconds >= STUCK_SECONDS,
             **msgspec.to_builtins(self.student),
         }
 

@@ -31,7 +31,8 @@ class SavedExercise(msgspec.Struct, frozen=True):
     goals: dict[str, Object] = {}  # The fields of each `GoalHistory`.
     handed_in: dict[str, str] = {}  # The answer files that `kubesim shell` has sent.
     position: Position = Position()
-    is_solved: bool = False  # At the last check of the goals.
+    is_solved: bool = False  # No goal was missed at the last check.
+    unknown_results: dict[str, list[Object]] = {}  # The fields of each `UnknownResult`, by the UID of an object.
 
 
 class Checkpoint(msgspec.Struct, frozen=True):

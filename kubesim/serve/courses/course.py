@@ -17,6 +17,7 @@ from kubesim.api.stored import Object
 from kubesim.lessons.course import LIBRARY, Catalog, is_scenario, overview
 from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.files import write_given_files
+from kubesim.lessons.exercise.results import is_missed
 from kubesim.scenario import ScenarioError, load_scenario
 from kubesim.scenario.nodes import nodes_of
 from kubesim.serve.checkpoint.reading import read_checkpoint
@@ -49,7 +50,7 @@ def is_unfinished(profile: Profile) -> bool:
         return profile.has_state() and not has_run_by_itself
     if profile.pid() is None:
         return profile.has_state() and not _was_solved(profile)
-    return not all(goal["holds"] for goal in ask(profile, "GET", "exercise")["goals"])
+    return any(map(is_missed, ask(profile, "GET", "exercise")["goals"]))
 
 
 def _was_solved(profile: Profile) -> bool:

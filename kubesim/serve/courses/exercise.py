@@ -26,6 +26,8 @@ from kubesim.lessons.exercise.initial_state import InitialState
 from kubesim.lessons.exercise.parts import Part
 from kubesim.lessons.exercise.progress import GoalHistory
 from kubesim.lessons.exercise.trial import play_start
+from kubesim.lessons.exercise.undecided.tasks import TaskDoubts
+from kubesim.lessons.exercise.undecided.tracking import UnknownResult
 from kubesim.scenario import Loaded, ScenarioError
 from kubesim.scenario.check import parse_check
 from kubesim.serve.checkpoint.state import Position, SavedExercise
@@ -72,6 +74,7 @@ class ServedExercise:
         self._profile = profile
         self._progress: Progress | None = None
         self._durability: DurabilityCheck | None = None
+        self._task_doubts: TaskDoubts | None = None
         self._initial_state = b""
         self._position = Position()
         self._shell: StudentShell | None = None
@@ -124,19 +127,26 @@ class ServedExercise:
         self._position = saved.position
         self._is_solved = saved.is_solved
         self._handed_in = dict(saved.handed_in)
-        if isinstance(self._exercise, Exercise):
+        unknown = msgspec.convert(saved.unknown_results, dict[str, tuple[UnknownResult, ...]])
+        if isinstance(self._exercise, Task):
+            self._task_doubts = TaskDoubts(cluster, self._exercise, unknown)
+        else:
             files = files or Path(self._profile.settings().exercise_files)
             self._progress = Progress(cluster, self._exercise, files, InitialState.decode(saved.initial_state))
             self._progress.other_files = self._answer_in_shell
             self._durability = DurabilityCheck(cluster, self._exercise)
-            await self._progress.begin({key: GoalHistory(**fields) for key, fields in saved.goals.items()})
+            await self._progress.begin({key: GoalHistory(**fields) for key, fields in saved.goals.items()}, unknown)
             self._initial_state = self._progress.initial.encode()
 
     def save(self) -> SavedExercise:
         """The student's progress, for `begin` after a restart."""
         history = self._progress.history() if self._progress is not None else {}
         goals = {key: each._asdict() for key, each in history.items()}
-        return SavedExercise(self._initial_state, goals, dict(self._handed_in), self._position, self._is_solved)
+        tracker = self._progress or self._task_doubts
+        unknown = msgspec.to_builtins(tracker.unknown_results()) if tracker is not None else {}
+        return SavedExercise(
+            self._initial_state, goals, dict(self._handed_in), self._position, self._is_solved, unknown
+        )
 
     def move_to(self, body: dict[str, Any]) -> dict[str, Any]:
         """Stores the student's `Position` in a practice."""
@@ -151,7 +161,8 @@ class ServedExercise:
         exercise = self._exercise
         if isinstance(exercise, Task):
             standing = TaskProgress.of(self._profile)
-            goals: Sequence[Result] = standing.goals(exercise)
+            assert self._task_doubts is not None, "it has begun"
+            goals: Sequence[Result] = self._task_doubts.apply(standing.goals(exercise))
             title = exercise.title
             question = exercise.question(standing.step)
         else:
@@ -169,7 +180,8 @@ class ServedExercise:
             "goals": [goal._asdict() for goal in goals],
             "hints": hints[:given],
             "hintsLeft": len(hints[given:]),
-            **self._ending(is_solved=all(goal.holds for goal in goals)),
+            "solved": all(goal.holds for goal in goals),
+            **self._ending(is_done=not any(goal.is_missed for goal in goals)),
         }
 
     async def page_sheet(self) -> dict[str, Any]:
@@ -179,7 +191,7 @@ class ServedExercise:
             texts = [sheet["question"], sheet["because"], *sheet["hints"]]
         else:  # The sheet's own texts are for a terminal, where commands need the profile.
             spec = self._exercise.spec
-            written = [spec.question, spec.because if sheet["solved"] else "", *spec.hints[: len(sheet["hints"])]]
+            written = [spec.question, spec.because if sheet["done"] else "", *spec.hints[: len(sheet["hints"])]]
             texts = list(map(self._page_text, written))
         question, because, *hints = map(render, texts)
         goals = [render_inline(goal["say"]) for goal in sheet["goals"]]
@@ -197,20 +209,20 @@ class ServedExercise:
         prediction = part.prediction and render_question(part.prediction.as_data())
         return {"title": part.title, "before": before, "prediction": prediction, "after": after}
 
-    def _ending(self, *, is_solved: bool) -> dict[str, Any]:
-        """The fields that are shown once all goals are reached. It then also marks its step as done."""
-        self._is_solved = is_solved
+    def _ending(self, *, is_done: bool) -> dict[str, Any]:
+        """The fields that are shown once no goal is missed. It then also marks its step as done."""
+        self._is_solved = is_done
         if isinstance(self._exercise, Task):
-            return {"solved": is_solved, "guided": False, "gives": [], "because": "", "ask": []}
-        if is_solved and not self._is_ticked:
+            return {"done": is_done, "guided": False, "gives": [], "because": "", "ask": []}
+        if is_done and not self._is_ticked:
             self._is_ticked = not mark_loaded_step_done(self._profile)  # After an error, the next request tries again.
         spec = self._exercise.spec
         return {
-            "solved": is_solved,
+            "done": is_done,
             "guided": spec.guided,
             "gives": list(spec.gives),
-            "because": unwrap_paragraphs(spec.because) if is_solved else "",
-            "ask": [question.as_data() for question in spec.ask if is_solved],
+            "because": unwrap_paragraphs(spec.because) if is_done else "",
+            "ask": [question.as_data() for question in spec.ask if is_done],
         }
 
     def _text(self, text: str) -> str:

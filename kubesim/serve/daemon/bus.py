@@ -145,7 +145,7 @@ class Bus:
     async def _say_student(self) -> None:
         with suppress(ApiError, TransportError, ServiceError):  # The student may have stopped the apiserver.
             sheet = await self._control.handle(BUS, "POST", f"{PREFIX}exercise", {})
-            goals = [{"say": goal["say"], "holds": goal["holds"]} for goal in sheet.get("goals", ())]
+            goals = [{key: goal[key] for key in ("say", "holds", "undecided")} for goal in sheet.get("goals", ())]
             if (reached := sum(goal["holds"] for goal in goals)) > self._reached:
                 self._reached, self._moved_seconds = reached, wall_seconds()
             idle = int(wall_seconds() - self._moved_seconds) // IDLE_STEP_SECONDS * IDLE_STEP_SECONDS

@@ -147,8 +147,17 @@ def test_a_course_does_not_advise_waiting_after_a_temporary_fix(home: Path, monk
     assert not advice.called
 
 
+def test_an_undecided_goal_does_not_block_a_course(home: Path, monkeypatch) -> None:
+    goals = [Result("Runs", holds=False, undecided=True)._asdict()]
+    monkeypatch.setattr("kubesim.cli.learn.exercise.goals_now", lambda _: goals)
+    monkeypatch.setattr("kubesim.cli.shared.quiz.Quiz", Mock())
+    assert finish(Profile(home), exercises()["killed-at-work"], 0)
+
+
 def test_a_solution_that_cannot_finish_is_the_authors_error(call: Call, monkeypatch) -> None:
-    monkeypatch.setattr("kubesim.cli.learn.exercise.try_solutions", Mock(side_effect=SimulationError("livelock")))
+    monkeypatch.setattr(
+        "kubesim.cli.learn.exercise_solutions.try_solutions", Mock(side_effect=SimulationError("livelock"))
+    )
     assert call("exercise", "test", "killed-at-work") == (2, "", "Error: livelock\n")
 
 

@@ -16,7 +16,7 @@ from kubesim.cli.teach.grade_report import print_csv, print_grades
 from kubesim.grading import attempts
 from kubesim.grading.attempts import Grade, GradingAttempt
 from kubesim.grading.jobs import Job, run_jobs
-from kubesim.lessons.exercise.progress import Result, points_of
+from kubesim.lessons.exercise.results import Result, points_of
 from kubesim.lessons.exercise.script import ScriptEnvironment, ScriptResult
 from kubesim.serve.profiles.home import home_of_environment
 from kubesim.serve.profiles.profile import Profile
@@ -192,3 +192,21 @@ def test_the_progress_line_is_cleared_before_a_line_of_json(monkeypatch, capsys)
     monkeypatch.setattr("kubesim.grading.jobs.run_jobs", lambda _, __, show: show(Mock(_asdict=dict), 1))
     run([Mock()], 1, "json")
     assert "\r{}\n" in capsys.readouterr().out
+
+
+def test_undecided_points_are_listed_apart_from_missed_ones(capsys: pytest.CaptureFixture[str]) -> None:
+    goals = [
+        Result("Exists", holds=True),
+        Result("Succeeds", holds=False, points=2, undecided=True, reason="not run", remedy="check it"),
+    ]
+    attempt = GradingAttempt("ana", exercise_named("impatient-probe"))
+    graded = attempts.grade_goals(attempt, [each._asdict() for each in goals], [], 60)
+    print_grades([graded])
+    printed = capsys.readouterr().out
+    assert ("1/3 (2 undecided)" in printed, "MISSED" in printed) == (True, False)
+    assert "Succeeds    not run; check it\n" in printed
+    print_csv([graded])
+    assert capsys.readouterr().out == (
+        "student,impatient-probe,points,possible,percent,undecided,remarks\n"
+        "ana,1,1,3,33,2,impatient-probe: Succeeds (undecided: not run; check it)\n"
+    )

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 
 import pytest
 
+from tests.cli.learn.test_exercise_solutions import EXISTS, SUCCEEDED, UNKNOWN, exercise
 from tests.e2e.conftest import Served
 from tests.e2e.support.browser import Browser
 from tests.e2e.support.live_pages import open_workspace, run_all_parts, share_packages
@@ -84,6 +86,19 @@ def test_an_exercise_has_16_rows_and_its_goals_are_checked_off(
     unstarted.kubesim("exercise", "reset")
     student.sees("few replicas goals met: 1 of 2")
     assert browser.pale_texts() == []
+
+
+def test_an_undecided_goal_has_its_reason_and_is_not_solved(
+    unstarted: Served, browser: Browser, tmp_path: Path
+) -> None:
+    unstarted.kubesim("exercise", "start", exercise(tmp_path, EXISTS, SUCCEEDED))
+    student = open_workspace(browser, unstarted, "-p", "exercise")
+    unstarted.kubectl(*shlex.split(UNKNOWN))
+    student.sees("A report goals met: 1 of 2, 1 undecided")
+    browser.reads("[data-holds=undecided]", "Undecided: kubesim did not run")
+    browser.reads(".solved", "You can continue.")
+    Path("/tmp/grades-shot.png").write_bytes(browser.picture())
+    assert (serious_violations(browser), browser.pale_texts(), browser.complaints) == ([], [], [])
 
 
 def test_a_users_cluster_shows_only_the_figure_until_a_command_needs_more(unstarted: Served, browser: Browser) -> None:

@@ -193,3 +193,9 @@ def test_submitted_solutions_are_graded_correctly(name: str, student: Served, ca
         (not isinstance(repair, Mistake), "") for repair in repairs
     ]
     assert idle["points"] == 0
+
+
+@pytest.mark.full("programs")
+def test_the_solutions_that_need_helm_pass_the_exercises_test(student: Served, call: Call) -> None:
+    tested = call("exercise", "test", "chart-with-other-values")
+    assert (tested.code, tested.out.count("✔")) == (0, 6), tested.out

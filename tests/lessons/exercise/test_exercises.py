@@ -9,7 +9,7 @@ import pytest
 
 from kubesim.lessons.course import file_of, files, read_course
 from kubesim.lessons.exercise import Result, exercises, find_exercise, load_exercise
-from kubesim.lessons.exercise.progress import points_of
+from kubesim.lessons.exercise.results import points_of
 from kubesim.lessons.exercise.trial import trial, try_repair
 from kubesim.sim import run as run_on_virtual_time
 
@@ -20,7 +20,8 @@ BY_THEMSELVES = [name for name, path in exercises().items() if "\n  needs:" not 
 @pytest.mark.parametrize("name", exercises())
 def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
     exercise, untouched = load_exercise(find_exercise(name)), list[Result]()
-    assert run_on_virtual_time(lambda: trial(exercise, untouched=untouched)) == []
+    doubts = []
+    assert (run_on_virtual_time(lambda: trial(exercise, untouched=untouched, doubts=doubts)), doubts) == ([], [])
     assert (len(untouched), points_of(untouched)) == (len(exercise.spec.expect), 0)
     assert len(exercise.spec.other_solutions) >= 2
     assert len([mistake for mistake in exercise.spec.mistakes if mistake.misses]) >= 2
@@ -30,7 +31,9 @@ def test_the_initial_state_fails_and_the_solution_passes(name: str) -> None:
 def test_alternative_solutions_pass_and_known_mistakes_fail(name: str) -> None:
     exercise = load_exercise(find_exercise(name))
     for repair in (*exercise.spec.other_solutions, *exercise.spec.mistakes):
-        assert run_on_virtual_time(partial(try_repair, exercise, repair)) == [], repair.say
+        doubts = []
+        problems = run_on_virtual_time(partial(try_repair, exercise, repair, doubts=doubts))
+        assert (problems, doubts) == ([], []), repair.say
 
 
 @pytest.mark.parametrize(
@@ -38,7 +41,8 @@ def test_alternative_solutions_pass_and_known_mistakes_fail(name: str) -> None:
 )
 def test_the_commands_of_a_practice_exercise_reach_its_goals(step: str) -> None:
     """The exercises of the first class need a served cluster, so tests/e2e covers them."""
-    assert run_on_virtual_time(partial(trial, load_exercise(file_of(step)))) == []
+    doubts = []
+    assert (run_on_virtual_time(partial(trial, load_exercise(file_of(step)), doubts=doubts)), doubts) == ([], [])
 
 
 def test_a_hint_names_the_pod_replica_set_or_claim_to_describe() -> None:

@@ -17,6 +17,7 @@ from kubesim.grading.journal_replay import OTHER_BUILD, decode_journal, replay
 from kubesim.lessons.course import read_course
 from kubesim.site.browser.generated_values import GeneratedValues
 from kubesim.site.browser.links import pack_directory
+from tests.cli.learn.test_exercise_solutions import SUCCEEDED, UNKNOWN, exercise
 from tests.site.browser.page import Page
 
 Visit = Callable[..., Page]
@@ -143,3 +144,16 @@ def test_names_and_addresses_that_the_student_chose_are_not_adapted(visit: Visit
     values.follow(cluster)
     adapted = [values.in_argument("api-https", cluster), values.in_manifest("clusterIP: 10.96.0.9", "clusterIP: 10.9")]
     assert adapted == ["api-https", "clusterIP: 10.96.0.9"]
+
+
+def test_an_undecided_goal_finishes_the_step_and_its_download_has_no_verdict(visit: Visit, tmp_path: Path) -> None:
+    directory = tmp_path / "mine"
+    directory.mkdir()
+    exercise(directory, SUCCEEDED)
+    page = visit(shared=pack_directory(directory))
+    page.type(f"kubectl {UNKNOWN}; sleep 60")
+    sheet = page.ask("do/exercise")
+    assert (sheet["solved"], sheet["done"], sheet["goals"][0]["undecided"]) == (False, True, True)
+    (tmp_path / "ana.json").write_text(page.ask("journal"))
+    code, said = call("run", tmp_path / "ana.json", "--shared", directory, "--quiet")
+    assert (code, "? It succeeded (undecided: " in said, "No verdict;" in said) == (2, True, True)

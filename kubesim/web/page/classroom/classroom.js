@@ -38,17 +38,17 @@ function machines({ nodes, nodesReady, nodesDown }) {
 }
 
 function goalsOf({ goals }) {
-  const text = goals.map(({ say, holds }) => `${holds ? "Reached" : "Not yet"}: ${say}`).join("\n");
-  return make("span", { class: "machines", role: "img", "aria-label": text, title: text }, ...goals.slice(0, NODES_DRAWN_MAX).map(({ holds }) => mark(holds ? "met" : "open")));
+  const text = goals.map(({ say, holds, undecided }) => `${holds ? "Reached" : undecided ? "Undecided" : "Not yet"}: ${say}`).join("\n");
+  return make("span", { class: "machines", role: "img", "aria-label": text, title: text }, ...goals.slice(0, NODES_DRAWN_MAX).map(({ holds, undecided }) => mark(holds ? "met" : undecided ? "unknown" : "open")));
 }
 
 function card(row) {
-  const missing = row.goals.find((goal) => !goal.holds)?.say;
-  const state = !row.online ? "ending" : row.solved ? "met" : isInTrouble(row) ? "failed" : missing || row.podsWaiting ? "waiting" : "running";
+  const missing = row.goals.find((goal) => !goal.holds && !goal.undecided)?.say, undecided = row.goals.find((goal) => goal.undecided)?.say;
+  const state = !row.online ? "ending" : row.solved ? "met" : isInTrouble(row) ? "failed" : undecided && !missing ? "unknown" : missing || row.podsWaiting ? "waiting" : "running";
   const aside = [row.otherSchema && "another version of kubesim", row.dropped && `${many(row.dropped, "message")} dropped`];
   const pods = row.pods ? `${row.podsReady} of ${many(row.pods, "Pod")} ready` : "no Pods";
   const pace = row.mode === "paused" ? "paused" : row.speed && row.speed !== 1 && `speed ${row.speed}`;
-  const told = !row.online ? "offline" : row.solved ? "solved" : some(row.troubles) ?? (missing ? `Not yet: ${missing}` : pods);
+  const told = !row.online ? "offline" : row.solved ? "solved" : some(row.troubles) ?? (missing ? `Not yet: ${missing}` : undecided ? `Undecided: ${undecided}` : pods);
   const small = [row.online && row.idleSeconds >= 60 && idle(row), row.hints && many(row.hints, "hint"), pace, row.exercise || (told !== pods && pods), ...aside].filter(Boolean).join(" · ");
   return make("li", { class: `student ${row.online ? "" : "is-off"} ${isInTrouble(row) ? "is-in-trouble" : ""} ${row.stuck ? "is-stuck" : ""}` },
     make("h3", {}, mark(state), make("span", {}, row.cluster), row.goals.length ? goalsOf(row) : machines(row)),

@@ -15,7 +15,7 @@ async function ask(path, body) {
   if (path === "do/course/go") return keep().then(() => go(body));
   if (isKeeping() && path === "do/exercise/position") rememberTask({ position: body });
   const answer = await askCluster(path, body);
-  if (link.step && path === "do/exercise" && answer.solved) saveFinished(link.step);
+  if (link.step && path === "do/exercise" && answer.done) saveFinished(link.step);
   if (isKeeping() && path === "do/exercise") rememberTask(answer);
   return answer;
 }

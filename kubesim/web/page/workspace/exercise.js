@@ -179,10 +179,11 @@ class TaskPane {
 }
 
 /**
- * @param {{holds: boolean, seen: string, lost: boolean}} goal
+ * @param {{holds: boolean, seen: string, lost: boolean, undecided?: boolean, reason: string, remedy: string}} goal
  * @param {import("../shared/prose.js").Prose} text
  */
-function goalItem({ holds, seen, lost }, text) {
+function goalItem({ holds, seen, lost, undecided, reason, remedy }, text) {
+  if (undecided) return undecidedItem(`Undecided: ${reason}; ${remedy}.`, text);
   const unmet = lost ? "failed" : "open";
   const words = make(
     "span",
@@ -193,6 +194,12 @@ function goalItem({ holds, seen, lost }, text) {
   if (seen) words.append(make("small", {}, seen));
   if (lost) words.append(make("small", {}, "This cannot be undone. Reset the exercise to start over."));
   return make("li", { "data-holds": String(holds) }, mark(holds ? "met" : unmet), words);
+}
+
+/** @param {string} why @param {import("../shared/prose.js").Prose} text */
+function undecidedItem(why, text) {
+  const words = make("span", {}, ...proseElements(text), make("small", {}, why));
+  return make("li", { "data-holds": "undecided" }, mark("unknown"), words);
 }
 
 /**
@@ -218,6 +225,7 @@ function hintButton(shownCount, hintsLeft, refresh) {
  * @property {number} hintsLeft
  * @property {boolean} guided
  * @property {boolean} solved
+ * @property {boolean} done No goal is missed, but some may be undecided.
  * @property {any[]} ask
  * @property {Record<string, any[]>} prose
  */
@@ -228,27 +236,31 @@ function hintButton(shownCount, hintsLeft, refresh) {
  */
 function drawExercise(pane, sheet, refresh) {
   const { practice } = pane;
-  const { title, goals, guided, solved, prose } = sheet;
+  const { title, goals, guided, solved, done, prose } = sheet;
   const isAtEnd = practice?.isAtEnd ?? true;
-  const isFinished = practice?.isFinished(solved) ?? solved;
+  const isFinished = practice?.isFinished(done) ?? done;
+  const isSolved = isFinished && solved;
 
   const metCount = goals.filter((goal) => goal.holds).length;
-  const progress = practice ? "" : `goals met: ${metCount} of ${goals.length}`;
-  const status = isFinished ? "solved" : progress;
-  const drawTitle = () => [title, " ", make("small", { class: isFinished && "is-solved" }, status)];
-  if (pane.put("title", status, drawTitle)) showSolved(isFinished);
+  const undecidedCount = goals.filter((goal) => goal.undecided).length;
+  const undecided = undecidedCount ? `, ${undecidedCount} undecided` : "";
+  const progress = practice ? "" : `goals met: ${metCount} of ${goals.length}${undecided}`;
+  const status = isSolved ? "solved" : progress;
+  const drawTitle = () => [title, " ", make("small", { class: isSolved && "is-solved" }, status)];
+  if (pane.put("title", status, drawTitle)) showSolved(isSolved);
   if (!practice) pane.put("prose", prose.question, () => proseElements(prose.question));
 
-  const shownGoals = !practice || (isAtEnd && !isFinished) ? goals : [];
+  const shownGoals = !practice || (isAtEnd && !isSolved) ? goals : [];
   pane.put("goals", shownGoals, () => shownGoals.map((goal, index) => goalItem(goal, prose.goals[index])));
   drawActions(pane, sheet, isFinished, refresh);
-  if (practice) drawSkipped(pane, practice, isAtEnd && !solved);
+  if (practice) drawSkipped(pane, practice, isAtEnd && !done);
 
-  const hints = isAtEnd && !solved ? prose.hints : [];
+  const hints = isAtEnd && !done ? prose.hints : [];
   if (pane.put("hints", hints, () => hints.map((hint) => make("li", { class: "prose" }, ...proseElements(hint))))) {
     pane.scrollTo(pane.parts.hints.lastElementChild);
   }
-  if (!pane.put("ending", isFinished, () => (isFinished ? ending(prose.because, sheet.ask) : []))) return;
+  const drawEnding = () => (isFinished ? ending(prose.because, sheet.ask, isSolved) : []);
+  if (!pane.put("ending", [isFinished, isSolved], drawEnding)) return;
   pane.watchEnding();
   if (!(guided && practice?.hasObservation)) pane.scrollTo(pane.parts.ending.firstElementChild);
 }
@@ -272,26 +284,27 @@ function drawSkipped(pane, practice, isStuck) {
  * When the student is done, the main button leads to an ending that is out of view, and then to the next step.
  * @param {TaskPane} pane @param {Sheet} sheet @param {boolean} isFinished @param {Refresh} refresh
  */
-function drawActions(pane, { solved, hintsLeft, ask: questions, prose }, isFinished, refresh) {
+function drawActions(pane, { done, hintsLeft, ask: questions, prose }, isFinished, refresh) {
   const { practice, next, parts } = pane;
   const isAtEnd = practice?.isAtEnd ?? true;
   const isDone = isFinished && (practice?.hasRun ?? true);
 
-  pane.isUnsolved = !solved;
+  pane.isUnsolved = !done;
   next.hidden = !isAtEnd;
-  parts.help.hidden = solved ? !isFinished || pane.hasSeenEnding : !isAtEnd;
-  pane.put("help", [solved, prose.hints.length, hintsLeft], () => [
-    solved ? endingButton(pane, questions) : hintButton(prose.hints.length, hintsLeft, refresh),
+  parts.help.hidden = done ? !isFinished || pane.hasSeenEnding : !isAtEnd;
+  pane.put("help", [done, prose.hints.length, hintsLeft], () => [
+    done ? endingButton(pane, questions) : hintButton(prose.hints.length, hintsLeft, refresh),
   ]);
   parts.help.firstElementChild?.classList.toggle("is-main", isDone && !pane.hasSeenEnding);
   next.classList.toggle("is-main", isDone && pane.hasSeenEnding);
 }
 
-/** @param {import("../shared/prose.js").Prose} summary @param {any[]} questions */
-function ending(summary, questions) {
-  const solved = make("h4", {}, "Solved.");
+/** @param {import("../shared/prose.js").Prose} summary @param {any[]} questions @param {boolean} isSolved */
+function ending(summary, questions, isSolved) {
+  const heading = make("h4", {}, isSolved ? "Solved." : "A goal is undecided. You can continue.");
+  const classes = isSolved ? "solved prose" : "solved is-undecided prose";
   return [
-    make("div", { class: "solved prose", role: "status" }, solved, ...proseElements(summary)),
+    make("div", { class: classes, role: "status" }, heading, ...proseElements(summary)),
     ...questions.map((question) => questionCard(question)),
   ];
 }

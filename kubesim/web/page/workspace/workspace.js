@@ -83,7 +83,7 @@ export class Workspace {
   async #askForTask(path, body) {
     const answer = await this.#connection.ask(path, body);
     // A practice's text may continue after its goals are reached.
-    if (path === "do/exercise" && answer.solved && !answer.guided) this.#announce("solved");
+    if (path === "do/exercise" && answer.done && !answer.guided) this.#announce("solved");
     if (path === "do/lesson" && answer.question) this.#announce(answer.question.question);
     return answer;
   }
