@@ -14,17 +14,21 @@ from pathlib import Path
 
 COMMANDS = {"scenario": ("run", "--quiet", "--no-ask"), "exercise": ("exercise", "test")}
 OPTIONS = ("--strict", "--allow-scripts")
+NO_VERDICT = 2
 
 
 def check_files(kind: str, files: Sequence[str]) -> int:
-    """Checks the lessons or exercises of the files until one does not pass, and returns its exit code."""
+    """Checks the lessons or exercises of the files until one fails. Its exit code outranks a missing verdict."""
+    result = 0
     options = [each for each in files if each in OPTIONS]  # pre-commit passes the hook's `args` first.
     for step in affected_steps(kind, [Path(each) for each in files if each not in options]):
         path = os.path.join(os.curdir, step)  # Otherwise a name that starts with a dash would be an option.
         if code := subprocess.call([sys.executable, "-P", "-m", "kubesim.cli.main", *COMMANDS[kind], *options, path]):
             print(f"{step} did not pass (exit code {code})", file=sys.stderr)
-            return code
-    return 0
+            if code != NO_VERDICT:
+                return code
+            result = code
+    return result
 
 
 def affected_steps(kind: str, changed: Sequence[Path]) -> list[Path]:

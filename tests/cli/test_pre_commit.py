@@ -87,3 +87,10 @@ def test_a_hook_fails_with_the_reason_if_a_lesson_has_no_verdict(capfd: pytest.C
     file.write_text(file.read_text().replace("eventually: {get: pod/web,", "never: {get: pods, selector: app=wbe,"))
     assert check_files("scenario", [str(file)]) == 2
     assert "no verdict" in "".join(capfd.readouterr()).lower()
+
+
+@pytest.mark.parametrize(("codes", "expected"), [([2, 1], 1), ([2, 0], 2)])
+def test_a_missing_verdict_does_not_hide_a_later_failure(monkeypatch, codes: list[int], expected: int) -> None:
+    monkeypatch.setattr("kubesim.cli.pre_commit.affected_steps", lambda *_: [Path("a"), Path("b")])
+    monkeypatch.setattr("subprocess.call", lambda _: codes.pop(0))
+    assert check_files("exercise", []) == expected

@@ -26,6 +26,7 @@ from kubesim.scenario.placeholders import unfilled_placeholders
 from kubesim.scenario.rounds import run_all_rounds
 from kubesim.serve.pinned_packages import SiteError
 from kubesim.sim import SimulationError, run
+from kubesim.sim.doubts import Doubt, no_verdict
 from kubesim.site.builder.experiments import all_outcomes, warning_about
 from kubesim.site.builder.steps import publish_step
 
@@ -127,7 +128,8 @@ class StepCheck:
         locate = partial(exercise.start.locate, "spec")
         shell = shell_for(exercise)
         solution = "question" if spec.guided else next(field for field in SOLUTION_FIELDS if getattr(spec, field))
-        for problem in run(partial(trial, exercise, shell=shell)):
+        doubts: list[Doubt] = []
+        for problem in run(partial(trial, exercise, doubts=doubts, shell=shell)):
             field = "expect" if problem == ALREADY_SOLVED else solution
             if any(problem.startswith(f'"kubectl {line}" failed') for line in spec.solution):
                 field = "solution"
@@ -135,11 +137,13 @@ class StepCheck:
             self.errors.append(problem if is_located else f"{locate(field)}: {field}: {problem}")
         if spec.needs:
             self.warnings.append(f"{locate('needs')}: the solutions need {', '.join(spec.needs)}, and are not tested")
-            return
-        for field, repairs in (("otherSolutions", spec.other_solutions), ("mistakes", spec.mistakes)):
+        others = (("otherSolutions", spec.other_solutions), ("mistakes", spec.mistakes))
+        for field, repairs in () if spec.needs else others:
             for index, repair in enumerate(repairs):
-                problems = run(partial(try_repair, exercise, repair, shell=shell))
+                problems = run(partial(try_repair, exercise, repair, doubts=doubts, shell=shell))
                 self.errors += [f"{locate(field, index)}: {field}.{index}: {each}" for each in problems]
+        if doubts and not self.errors:
+            self.errors.append(f"{locate('expect')}: {no_verdict(doubts)}")
 
 
 def _unedited_notes(loaded: Loaded) -> Iterator[str]:

@@ -60,3 +60,11 @@ def test_a_solution_is_run_if_its_programs_are_installed(call: Call, tmp_path: P
     assert call("exercise", "test", exercise(tmp_path, EXISTS, needs="jq", solution="create configmap b")).code == 1
     refused = call("exercise", "test", exercise(tmp_path, EXISTS, needs="jq", script="jq --version"))
     assert (refused.code, "runs its solutions on this machine" in refused.err) == (2, True)
+
+
+def test_a_course_does_not_pass_with_an_exercise_that_has_no_verdict(call: Call, tmp_path: Path) -> None:
+    assert call("new", "course", str(tmp_path / "class")).code == 0
+    directory = next((tmp_path / "class").glob("*/exercise.yaml")).parent
+    exercise(directory, SUCCEEDED, solution=UNKNOWN)
+    checked = call("course", "check", str(tmp_path / "class"))
+    assert (checked.code, NOT_RUN in checked.out) == (1, True), checked

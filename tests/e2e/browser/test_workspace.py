@@ -97,7 +97,6 @@ def test_an_undecided_goal_has_its_reason_and_is_not_solved(
     student.sees("A report goals met: 1 of 2, 1 undecided")
     browser.reads("[data-holds=undecided]", "Undecided: kubesim did not run")
     browser.reads(".solved", "You can continue.")
-    Path("/tmp/grades-shot.png").write_bytes(browser.picture())
     assert (serious_violations(browser), browser.pale_texts(), browser.complaints) == ([], [], [])
 
 

@@ -49,3 +49,11 @@ def test_the_student_port_accepts_posts_for_its_room_and_exposes_no_data() -> No
 
     with asyncio.Runner() as runner:
         runner.run(main())
+
+
+def test_a_student_with_an_undecided_goal_is_neither_finished_nor_stuck() -> None:
+    roster = Roster("")
+    student = {"schema": 1, "goals": [{"say": "Runs", "holds": False, "undecided": True}], "idleSeconds": 3600}
+    roster.ingest("kubesim/ada/student", json.dumps(student).encode())
+    (row,) = roster.rows()
+    assert (row["solved"], row["stuck"], row["goals"][0]["undecided"]) == (False, False, True)
