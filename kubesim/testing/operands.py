@@ -77,9 +77,13 @@ def _definition_of(code: CodeType) -> Definition:
     nodes = ast.walk(ast.parse("".join(getlines(code.co_filename))))  # From the outside in.
     if code.co_name != "<lambda>":
         named = [node for node in nodes if isinstance(node, ast.FunctionDef) and node.name == code.co_name]
-        return [node for node in named if [*node.decorator_list, node][0].lineno == code.co_firstlineno][-1]
+        return [node for node in named if _first_line(node) == code.co_firstlineno][-1]
     spans = [((first, begin), (last, end)) for first, last, begin, end in code.co_positions() if first and last and end]
     return [node for node in nodes if isinstance(node, ast.Lambda) and all(_contains(node.body, *s) for s in spans)][-1]
+
+
+def _first_line(node: ast.FunctionDef) -> int:
+    return node.decorator_list[0].lineno if node.decorator_list else node.lineno
 
 
 def _contains(node: ast.expr, start: tuple[Any, ...], end: tuple[Any, ...]) -> bool:
