@@ -10,7 +10,7 @@ Upstream: pkg/scheduler/eventhandlers.go and framework/events.go.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 
 from kubesim.api.services import TERMINAL_PHASES
@@ -77,6 +77,19 @@ class EventHandlers:
             on_add=partial(self._queue.move_all_to_active_or_backoff_queue, ClusterEvent.STORAGE_CLASS_ADD, None),
             on_update=partial(self._queue.move_all_to_active_or_backoff_queue, ClusterEvent.STORAGE_CLASS_UPDATE),
         )
+
+    def listen_resource_claims(self, pods: Informer, claims: Callable[[], Informer]) -> None:
+        """Watches ResourceClaims as soon as a Pod names one. Upstream always does, but few clusters have any."""
+        is_watching = False
+
+        def watch_for(pod: Stored) -> None:
+            nonlocal is_watching
+            if not is_watching and pod.object["spec"].get("resourceClaims"):
+                is_watching = True
+                event = ClusterEvent.RESOURCE_CLAIM_ADD
+                claims().add_handler(on_add=partial(self._queue.move_all_to_active_or_backoff_queue, event, None))
+
+        pods.add_handler(on_add=watch_for, on_update=lambda _, new: watch_for(new))
 
     # -- nodes ----------------------------------------------------------------------------------------
 

@@ -19,6 +19,7 @@ from kubesim.api.resources import (
     PERSISTENT_VOLUME_CLAIMS,
     PERSISTENT_VOLUMES,
     PODS,
+    RESOURCE_CLAIMS,
     STORAGE_CLASSES,
     VOLUME_ATTACHMENTS,
 )
@@ -121,6 +122,7 @@ class Scheduler:
         self._decisions.is_standby = self.config.leader_elect
         pods = self._pods()
         self.handlers.listen(pods, self.informers.of(NODES))
+        self.handlers.listen_resource_claims(pods, lambda: self.informers.of(RESOURCE_CLAIMS))
         storage_resources = (
             PERSISTENT_VOLUME_CLAIMS,
             PERSISTENT_VOLUMES,

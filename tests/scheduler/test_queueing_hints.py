@@ -34,6 +34,7 @@ REGISTERED = {
         "NODE_ADD", "NODE_LABEL", "CLAIM_CHANGE", "VOLUME_CHANGE", "STORAGE_CLASS_ADD", "STORAGE_CLASS_UPDATE",
         "CSI_NODE_CHANGE", "STORAGE_CAPACITY_CHANGE"},
     "VolumeZone": {"NODE_ADD", "NODE_LABEL", "CLAIM_CHANGE", "VOLUME_CHANGE", "STORAGE_CLASS_ADD"},
+    "DynamicResources": {"RESOURCE_CLAIM_ADD"},  # Upstream has more, because it also allocates devices.
     "DefaultPreemption": {"ASSIGNED_POD_DELETE"},
 }  # fmt: skip
 

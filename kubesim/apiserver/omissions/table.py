@@ -21,7 +21,7 @@ REMOTE_VOLUMES = (
     "iscsi|fc|cephfs|rbd|glusterfs|flexVolume|flocker|quobyte|scaleIO|storageos|portworxVolume|cinder|"
     "awsElasticBlockStore|gcePersistentDisk|azureDisk|azureFile|vsphereVolume|photonPersistentDisk"
 )
-NO_DEVICES = "no device is allocated, and Pods are scheduled and started without waiting for their ResourceClaims"
+NO_DEVICES = "no device is allocated, and a Pod waits only until the ResourceClaims that it names exist"
 NO_NFS_SERVER = "the server is not contacted, so the mount always succeeds and shows only what Pods wrote to that path"
 NO_DATA_SOURCE = "nothing is cloned or restored, and the volume starts empty"
 NO_ENFORCEMENT = "the profile must exist on the node, but it restricts nothing"

@@ -91,6 +91,7 @@ STAGES: dict[str, tuple[str, ...]] = {
     "10-cluster.yaml": ("Namespace", "PriorityClass", "RuntimeClass", "StorageClass", "CSIDriver", "IngressClass"),
     "20-config.yaml": (
         "ServiceAccount", "ConfigMap", "Secret", "PersistentVolume", "PersistentVolumeClaim", "Service",
+        "ResourceClaim",
     ),
     "30-pods.yaml": ("Pod",),
     "40-replica-sets.yaml": ("ControllerRevision", "ReplicaSet", "ReplicationController"),
@@ -99,7 +100,7 @@ STAGES: dict[str, tuple[str, ...]] = {
         "PodDisruptionBudget", "LimitRange", "ResourceQuota", "HorizontalPodAutoscaler", "NetworkPolicy", "Ingress",
     ),
 }  # fmt: skip
-KINDS = {kind for kinds in STAGES.values() for kind in kinds}
+KINDS = {kind for kinds in STAGES.values() for kind in kinds} - {"ResourceClaim"}  # Those are only placeholders.
 # Kinds that the simulated control plane creates itself, or that no simulated component reads.
 MADE_ANEW = {"Event", "Endpoints", "EndpointSlice", "Lease", "CSINode", "VolumeAttachment", "ComponentStatus"}
 SYSTEM_NAMESPACES = {"default", "kube-system", "kube-public", "kube-node-lease"}

@@ -32,6 +32,7 @@ from kubesim.importing.cluster.errors import ImportingError
 from kubesim.importing.cluster.export_time import export_time_ns
 from kubesim.importing.cluster.objects import resource_of
 from kubesim.importing.cluster.world import SNAPSHOT_KINDS, key_of, snapshot_of, without_bookkeeping
+from kubesim.scheduler.decisions.queueing import PRE_ENQUEUE
 from kubesim.sim import DecisionRecord, run
 from kubesim.sim.clock import UNIX_EPOCH, VIRTUAL_EPOCH, wall_now
 
@@ -112,6 +113,8 @@ async def _decide(objects: list[tuple[Resource, Object]], newest_ns: int, about:
         await cluster.run_for(RUN_SECONDS)
     finally:
         await cluster.stop()
+    # Until the scheduler has listed the ResourceClaims, it reports them as missing.
+    records = [record for record in records if record.rule is not PRE_ENQUEUE]
     first = {record.slot: record for record in reversed(records)}  # Later ones wait for writes that never arrive.
     scope = about.get(SCOPE) or _assumed_scope({row.kind for row, _ in objects})
     for record in records:

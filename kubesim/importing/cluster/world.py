@@ -14,6 +14,7 @@ import msgspec
 from kubesim.api.manifest import manifest_of, without
 from kubesim.api.meta import controller_of, field
 from kubesim.api.pod_references import pod_references
+from kubesim.api.resources import RESOURCE_CLAIMS
 from kubesim.api.services import LAST_APPLIED, MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.cluster.default_storage import DEFAULT_STORAGE_OBJECTS, STORED_CLASS
@@ -75,6 +76,7 @@ def assemble(objects: Sequence[Object]) -> World:
     made += missing_priority_classes(unfinished, made)
     made += missing_runtime_classes(unfinished, made)
     made += secret_placeholders(made)
+    made += resource_claim_placeholders(made)
     made += missing_namespaces(made)
     has_default_storage = any(map(is_default_storage_class, made))
     if has_default_storage:
@@ -155,6 +157,7 @@ def snapshot_of(objects: list[Object]) -> tuple[Object, ...]:
         return ()
     # Admission rejects new Pods without these, and an import may have left them out.
     required = missing_service_accounts(kept, with_default=True) + missing_priority_classes(kept, kept)
+    required += resource_claim_placeholders(kept)
     return tuple(map(without_bookkeeping, kept + required + missing_namespaces(kept)))
 
 
@@ -179,6 +182,7 @@ def check_structure(obj: Object) -> None:
     try:
         controller_of(obj)
         secret_placeholders([manifest_of(obj)])
+        resource_claim_placeholders([obj])
         for part in ("spec", "status"):
             (obj.get(part) or {}).get("conditions")
         if obj["kind"] == "Node":
@@ -341,6 +345,21 @@ def missing_runtime_classes(taken: Sequence[Object], made: Sequence[Object]) -> 
         }
         for name, overhead in overheads.items()
         if name not in there
+    ]
+
+
+def resource_claim_placeholders(made: Sequence[Object]) -> list[Object]:
+    """A ResourceClaim without devices for each one that is named. The scheduler waits until it exists."""
+    named = {
+        (key_of(obj)[1], claim["resourceClaimName"])
+        for obj in made
+        for spec in pod_specs(obj)
+        for claim in spec.get("resourceClaims") or ()
+        if claim.get("resourceClaimName")
+    }
+    head = {"apiVersion": RESOURCE_CLAIMS.api_version, "kind": RESOURCE_CLAIMS.kind}
+    return [
+        {**head, "metadata": {"name": name, "namespace": namespace}, "spec": {}} for namespace, name in sorted(named)
     ]
 
 

@@ -57,7 +57,7 @@ WITHOUT_EFFECT = {
     "TaintToleration": ("preScore",),
     "NodeResourcesFit": ("preFilter", "preScore"),
     "VolumeBinding": ("preScore", "score"),
-    "DynamicResources": ("preEnqueue", "filter", "reserve", "preBind"),
+    "DynamicResources": ("filter", "reserve", "preBind"),
     "NodeDeclaredFeatures": (MULTI_POINT, "preFilter", "filter"),
 }
 

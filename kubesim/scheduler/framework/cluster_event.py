@@ -42,6 +42,7 @@ class ClusterEvent(Enum):
     STORAGE_CAPACITY_CHANGE = "CSIStorageCapacityChange"
     STORAGE_CLASS_ADD = "StorageClassAdd"
     STORAGE_CLASS_UPDATE = "StorageClassUpdate"
+    RESOURCE_CLAIM_ADD = "ResourceClaimAdd"
     UNSCHEDULED_POD_ADD = "UnschedulablePodAdd"
     POD_UPDATE = "PodUpdate"
     POD_LABEL = "PodLabelUpdate"

@@ -1,4 +1,4 @@
-"""DynamicResources: a placeholder for dynamic resource allocation. It does not handle ResourceClaims.
+"""DynamicResources: a Pod waits until the ResourceClaims that it names exist. No devices are allocated.
 
 kube-scheduler runs this plugin in every profile, so it is visible even without ResourceClaims: its PostFilter message
 is part of each FailedScheduling event, and it gives every node a score of 0. If an earlier PreFilter plugin rejects the
@@ -11,17 +11,19 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubesim.scheduler.framework.cluster_event import EventWithHint
+from kubesim.api.resources import RESOURCE_CLAIMS
+from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import (
     ALL_NODES,
     Diagnosis,
     PostFilterPlugin,
+    PreEnqueuePlugin,
     PreFilterPlugin,
     PreFilterResult,
     ScorePlugin,
 )
-from kubesim.scheduler.framework.status import SKIP, Status, failed, unschedulable
+from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, failed, unresolvable, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
@@ -30,11 +32,19 @@ NO_NEW_CLAIMS = unschedulable("no new claims to deallocate")
 NO_STATE = failed("not found")
 
 
-class DynamicResources(PreFilterPlugin, PostFilterPlugin, ScorePlugin):
-    """Reproduces upstream's results for Pods without ResourceClaims."""
+class DynamicResources(PreEnqueuePlugin, PreFilterPlugin, PostFilterPlugin, ScorePlugin):
+    """Apart from PreEnqueue, it has upstream's results for a Pod without ResourceClaims."""
 
     name = "DynamicResources"
     node_local = True
+
+    def pre_enqueue(self, pod: PodInfo) -> Status:
+        """Rejects a Pod whose ResourceClaim is missing. It ignores templates, which no controller here acts on."""
+        for claim in pod.pod.spec.resource_claims:
+            key = f"{pod.stored.namespace}/{claim.resource_claim_name}"
+            if claim.resource_claim_name and self.handle.informer(RESOURCE_CLAIMS).get(key) is None:
+                return unresolvable(f'could not find ResourceClaim "{key}"')
+        return SUCCESS
 
     def pre_filter(self, state: CycleState, pod: PodInfo, snapshot: Snapshot) -> tuple[PreFilterResult, Status]:
         """Records that PreFilter ran, and skips Filter."""
@@ -56,5 +66,5 @@ class DynamicResources(PreFilterPlugin, PostFilterPlugin, ScorePlugin):
         return 0
 
     def events(self) -> Sequence[EventWithHint]:
-        """Registers for no events, because this plugin never rejects a Pod."""
-        return ()
+        """Registers for new ResourceClaims."""
+        return (EventWithHint(ClusterEvent.RESOURCE_CLAIM_ADD),)

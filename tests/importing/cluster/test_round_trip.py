@@ -17,6 +17,7 @@ from kubesim.kubelet import KubeletConfiguration, NodeConfig
 from kubesim.scenario import load_scenario
 from kubesim.scenario.nodes import cluster_of
 from kubesim.scenario.runner import ScenarioRun
+from kubesim.sim import run
 from kubesim.why import RecordingHistory
 from kubesim.why.overview import overview
 
@@ -515,3 +516,11 @@ def test_missing_classes_are_rebuilt_from_the_pods_of_jobs() -> None:
     pod["metadata"]["ownerReferences"] = [{"kind": "Job", "name": "train", "uid": "1", "controller": True}]
     classes = assemble([exported("Node", "a"), pod]).stages["10-cluster.yaml"]
     assert [each["metadata"]["name"] for each in classes] == ["batch", "nvidia"]
+
+
+def test_the_resource_claim_of_a_pod_is_assumed_to_exist(tmp_path: Path) -> None:
+    pod = exported("Pod", "gpu", "default", containers=LARGE, resourceClaims=[{"name": "a", "resourceClaimName": "b"}])
+    assert run(lambda: imported_places(tmp_path, exported("Node", "node-1"), pod)) == {"gpu": "node-1"}
+    rows = record_snapshot(tmp_path / "snapshot.json")
+    assert "scheduler." in str(rows)
+    assert "could not find ResourceClaim" not in str(rows)
