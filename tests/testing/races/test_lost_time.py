@@ -123,7 +123,7 @@ def test_a_failure_has_the_applied_delay_and_says_if_the_wait_may_be_too_short(b
         with pytest.raises(AssertionError) as raised:
             world.run(body(world.cluster))
         world.explain(raised.value, is_reported=True)
-    note = raised.value.__notes__[0]
+    *_, note, _story = raised.value.__notes__
     assert f"controller-manager saw changes to Deployments {first_delay} late" in note
     assert ("the wait may be too short" in note, "in a race" in note) == (is_slow, not is_slow)
 
