@@ -96,7 +96,7 @@ def _exiting(terminated: Object) -> Object:
 def _has_ended_badly(container: ExportedContainer) -> bool:
     """Whether a terminated container keeps its Pod unready: it failed soon after its start, or is not restarted."""
     terminated = container.status["state"]["terminated"]
-    has_failed = terminated.get("exitCode") != 0
+    has_failed: bool = terminated.get("exitCode") != 0
     if container.is_init:
         return has_failed
     policy = container.spec.get("restartPolicy") or field(container.pod, "spec.restartPolicy")
