@@ -140,7 +140,7 @@ def test_the_result_keeps_the_last_lines_before_a_failure(tmp_path: Path) -> Non
     spec += " {at: 50s, say: later}]\n"
     spec += "  expect: [{eventually: {get: pod/b}, by: 20s, say: b is there}]\n"
     result, lines = played(tmp_path, spec)
-    assert not result.ok
+    assert result.has_failed
     assert result.judged[0].at_seconds == 20.0
     assert any(line.text == "Pod a is Running and ready" for line in result.last_lines)
     assert all(line.seconds <= 20 for line in result.last_lines)

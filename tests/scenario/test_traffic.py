@@ -60,7 +60,7 @@ def test_failed_requests_are_counted_by_cause(folder: Path) -> None:
     down = {"at": "20s", "kubectl": "scale deployment web --replicas=0"}
     up = {"at": "25s", "kubectl": "scale deployment web --replicas=1"}
     result, told = play(folder, {"rate": 2, "failed": {"max": 0}}, down, up)
-    assert not result.ok
+    assert result.has_failed
     assert [entry.text for entry in result.judged] == ["no requests from load failed"]
     assert told[0].startswith("requests fail: ")
     assert "requests succeed again" in told[1]
@@ -142,7 +142,7 @@ def test_a_load_curve_is_followed_from_a_low_rate(folder: Path) -> None:
 
 
 def test_a_limit_on_failures_is_not_met_without_a_request(folder: Path) -> None:
-    assert not play(folder, {"rate": 1, "failed": {"max": 0}}, until="1s")[0].ok
+    assert play(folder, {"rate": 1, "failed": {"max": 0}}, until="1s")[0].has_failed
 
 
 def test_an_https_url_does_not_reach_port_80(folder: Path) -> None:

@@ -35,4 +35,4 @@ def test_a_counterexample_keeps_the_rules_of_its_test(pytester: pytest.Pytester,
     (file,) = Path(".kubesim").rglob("scenario.yaml")
     assert ("strictImages: false" in file.read_text()) != is_strict
     result = run(lambda: run_scenario(load_scenario(file), lambda _: None))
-    assert (result.ok, result.advice) == (False, "")
+    assert (result.has_failed, result.advice) == (True, "")

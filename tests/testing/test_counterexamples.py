@@ -75,13 +75,13 @@ async def run_web(cluster):
     await cluster.run_for(5)
 
 
-def test_a_stored_counterexample_fails_until_its_manifest_is_fixed():
+def test_a_stored_counterexample_fails_and_has_no_verdict_after_its_manifest_is_fixed():
     directory = shutil.copytree(STORED, Path("spread"))
     manifest = directory / "manifests/deployment-web.yaml"
     for is_fixed, text in ((False, "nodes have 2, 1 and 0"), (True, "does not reach the state")):
         spec, result = run_saved(directory)
         rows = list(decode_lines(simulate(load_scenario(directory / "scenario.yaml"), 7, Outline()).splitlines()))
-        assert result.ok == is_fixed
+        assert (result.has_failed, result.is_undecided) == (not is_fixed, is_fixed)
         assert observe_counterexample(rows, spec.counterexample).is_met != is_fixed
         stops, _ = stops_of(rows, draws=False)
         say = stops[-1].words.say
@@ -108,7 +108,7 @@ def test_a_scenario_has_copies_of_files_and_follows_the_write_that_the_test_wait
     spec, result = run_saved(SAVED / "no-pods")
     assert (spec.counterexample.property, spec.counterexample.message) == ("No pods", "a Pod exists")
     assert spec.replayable
-    assert not result.ok
+    assert result.has_failed
     assert (result.judged[0].text, result.advice) == ("No pods", "")
 
 
@@ -136,7 +136,7 @@ def test_a_copy_has_the_name_of_its_file_or_directory():
         "apply -f manifests/configmap-c5.yaml",
         "apply -f manifests/shop.yaml",
     ]
-    assert (result.ok, result.advice) == (False, "")
+    assert (result.has_failed, result.advice) == (True, "")
     assert not earlier.exists()
 
 
@@ -184,7 +184,7 @@ def test_a_run_with_another_seed_leaves_the_property_to_the_test():
     assert result.judged[0].text == 'This run reaches the state in which the test of "No pods" failed'
     assert "does not decide the property. To decide it, make any changes in the test too" in result.advice
     assert result.advice.endswith(f":\n  pytest {spec.counterexample.test}")
-    assert not result.ok
+    assert result.has_failed
 
 
 def is_bound(pod):
@@ -265,7 +265,7 @@ def test_a_broken_condition_in_a_checked_cluster_is_saved():
         await run_web(cluster)
 
     assert "saved as a scenario" in notes_of(body)
-    assert not run_saved(SAVED / "no-pods")[1].ok
+    assert run_saved(SAVED / "no-pods")[1].has_failed
 
 
 def test_a_failure_directly_after_a_write_is_saved_with_the_state_that_the_test_has_read():
@@ -277,7 +277,7 @@ def test_a_failure_directly_after_a_write_is_saved_with_the_state_that_the_test_
     assert "saved as a scenario" in notes_of(body)
     spec, result = run_saved(SAVED / "no-pods")
     assert spec.counterexample.state["Deployment/web"]["pods"] == 1, "the replacement came later"
-    assert not result.ok
+    assert result.has_failed
 
 
 def test_a_command_after_a_wait_of_one_instant_is_a_later_step():
@@ -326,7 +326,7 @@ def test_a_condition_that_fails_within_an_instant_is_saved():
         Web.run_seeds([0])
     recording = io.BytesIO()
     loaded = load_scenario(SAVED / "web-never-two-pods/scenario.yaml")
-    assert not run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording)).ok
+    assert run(lambda: run_scenario(loaded, lambda _: None, trace_to=recording)).has_failed
     stops, _ = stops_of(decode_lines(recording.getvalue().splitlines()))
     assert stops[-1].frames[-1].state.unscheduled_count == 2, "the figure has the state that the test saw"
 
@@ -363,7 +363,7 @@ def test_a_shrunk_run_keeps_its_faults_and_its_failed_and_interrupted_commands()
     assert spec.steps[-2].may_fail
     assert spec.steps[-1].interrupt_after == 100
     assert not spec.replayable
-    assert not result.ok
+    assert result.has_failed
 
 
 def test_the_last_stop_counts_missing_and_terminating_pods():
@@ -421,7 +421,7 @@ def test_a_run_with_the_default_storage_is_saved_as_a_scenario():
     assert "saved as a scenario" in notes_of(claim)
     saved, result = run_saved(SAVED / "no-pods")
     assert saved.replay.host_path_storage
-    assert not result.ok
+    assert result.has_failed
 
 
 @pytest.mark.parametrize(("options", "file"), [({}, "scenario.yaml"), ({"without": ["proxy"]}, "recording.jsonl.gz")])

@@ -184,4 +184,4 @@ def test_the_counterexample_replays_to_the_time_at_which_the_wait_failed(tmp_pat
     assert spec.counterexample.property == "all three are ready within 30 s"
     assert "the loss of node-2" in spec.counterexample.message
     assert spec.counterexample.message.endswith("cluster.count('pods', ready=True) was 2 at 0:50.000")
-    assert not run(lambda: run_scenario(loaded, lambda _: None)).ok
+    assert run(lambda: run_scenario(loaded, lambda _: None)).has_failed

@@ -32,7 +32,7 @@ def test_a_stored_counterexample_is_not_marked_as_edited_and_still_breaks_its_pr
     """Its fingerprint covers the parsed steps, so renaming a field or a flag inside kubesim fails this test."""
     loaded = load_scenario(STORED / directory / "scenario.yaml")
     result = run(lambda: run_scenario(loaded, lambda _: None))
-    assert (result.ok, result.judged[0].text, result.advice) == (False, broken, "")
+    assert (result.has_failed, result.judged[0].text, result.advice) == (True, broken, "")
 
 
 def test_a_stored_counterexample_keeps_its_test_and_what_the_test_read() -> None:

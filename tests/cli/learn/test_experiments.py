@@ -124,13 +124,14 @@ def test_an_error_in_another_case_is_reported_before_the_run(call, tmp_path):
 
 
 @pytest.mark.parametrize("command", ["run --quiet", "sweep --jobs=1 --vary=replicas=0,2"])
-def test_a_measurement_that_cannot_count_anything_gives_one_warning(call, tmp_path, command):
+def test_a_measurement_that_cannot_count_anything_leaves_no_verdict(call, tmp_path, command):
     misspelled = {"title": "New", "times": {"see": "created pod", "where": {"nmae": "web"}}, "atMost": 1}
     early = {"title": "Failed", "failedRequests": "users", "until": 4.1, "atMost": 1}
     write_experiment(tmp_path, {"until": 11}, measurements=[misspelled, early])
     done = call(*command.split(), "scenario.yaml")
-    assert done.err.count("unknown value 'nmae'") == 1
-    assert done.err.count('"Failed" covers no request') == 1
+    assert done.code == 2
+    assert done.out.count("unknown value 'nmae'") == 1
+    assert done.out.count('"Failed" covers no request') == 1
 
 
 def test_a_plot_shows_a_time_that_no_run_has_reached(call, tmp_path):

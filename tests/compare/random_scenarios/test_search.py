@@ -151,7 +151,7 @@ def test_a_difference_is_shrunk_and_saved_as_a_scenario_that_only_the_other_clus
     assert subject in [difference.subject for difference in smallest.differences]
     saved = load_scenario(search.save(smallest, tmp_path / "random-1"))
     assert run_with(fault, saved)[0].ok
-    assert not run_with(no_fault, saved)[0].ok
+    assert run_with(no_fault, saved)[0].has_failed
 
 
 def test_a_saved_scenario_is_valid_if_the_other_cluster_already_had_a_value_before_its_step(search_with, tmp_path):
@@ -160,7 +160,7 @@ def test_a_saved_scenario_is_valid_if_the_other_cluster_already_had_a_value_befo
     (comparison,) = search.compare({"random": case})
     saved = load_scenario(search.save(comparison, tmp_path / "random-1"))
     assert run_with(no_collector, saved)[0].ok
-    assert not run_with(no_fault, saved)[0].ok
+    assert run_with(no_fault, saved)[0].has_failed
 
 
 def test_a_difference_that_does_not_repeat_is_a_race(search_with):

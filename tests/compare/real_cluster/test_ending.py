@@ -276,7 +276,7 @@ async def test_a_cluster_that_is_always_slow_gets_more_time(target) -> None:
 
 async def test_an_expectation_that_fails_counts_only_without_a_short_stall(target) -> None:
     loaded = target.scenario({"say": "hello"}, until="20s", expect=AVAILABLE)
-    assert not (await target.replay(loaded)).ok
+    assert (await target.replay(loaded)).has_failed
     target.between(5, 11, state="stalled")
     with pytest.raises(LostConnectionError, match=r"had no response for \d s"):
         await target.replay(loaded)

@@ -112,8 +112,8 @@ def test_a_real_run_that_misses_the_state_reports_no_success(saved):
             return await StagedRun(loaded, timeline.show_line, cluster, None).play()
 
     timeline.verdicts(run(play), 1)
-    assert "? This run does not reach" in output.getvalue()
-    assert "The property was not checked" in output.getvalue()
+    assert "? No verdict: this run does not reach" in output.getvalue()
+    assert "\nNo verdict (" in output.getvalue()
     assert "✔" not in output.getvalue()
 
 

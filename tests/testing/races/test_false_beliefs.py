@@ -34,7 +34,7 @@ def test_a_false_belief_is_refuted_by_one_late_watch(pytester, name, seed):
     result.stdout.fnmatch_lines(lines, consecutive=True)
     (saved,) = pytester.path.glob(".kubesim/*/*")
     if name != "own_controller":  # No scenario can run it.
-        assert not run(lambda: run_scenario(load_scenario(saved / "scenario.yaml"), lambda _: None)).ok
+        assert run(lambda: run_scenario(load_scenario(saved / "scenario.yaml"), lambda _: None)).has_failed
 
 
 @pytest.mark.parametrize(

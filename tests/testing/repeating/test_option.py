@@ -191,7 +191,7 @@ def test_a_failure_on_the_real_cluster_alone_is_searched_for_a_race_and_saved(se
         spec = loaded.scenario.spec
         assert spec.steps[0].fault.late_events == "controller-manager"
         assert "ReplicaSet" in spec.counterexample.read_objects
-    assert not run(lambda: run_scenario(loaded, lambda _: None)).ok
+    assert run(lambda: run_scenario(loaded, lambda _: None)).has_failed
 
 
 @pytest.mark.full("real-time")

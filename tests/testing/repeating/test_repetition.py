@@ -87,7 +87,7 @@ def test_a_command_that_is_refused_because_of_a_stale_cache_confirms_a_race_whic
     loaded = load_scenario(Path(notes.partition("kubesim run ")[2].split()[0], "scenario.yaml"))
     fault = loaded.scenario.spec.steps[0].fault
     assert (fault.late_events, fault.only) == CONTROLLERS
-    assert not run(lambda: run_scenario(loaded, lambda _: None)).ok
+    assert run(lambda: run_scenario(loaded, lambda _: None)).has_failed
 
 
 def test_no_race_is_searched_for_if_the_test_forbids_it(repeat):
