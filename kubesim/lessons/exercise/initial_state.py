@@ -1,4 +1,4 @@
-"""What goals such as `unchanged` compare with. It is stored, so that a restart does not reset it."""
+"""What the goals `unchanged` and `permissions` compare with. It is stored, so that a restart does not reset it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ class InitialState(msgspec.Struct):
     objects: dict[str, dict[str, Object]] = {}  # For each selection, the objects by key.
     grants: dict[str, list[Grant]] = {}  # By subject.
     roles: dict[str, tuple[PolicyRule, ...]] = {}  # The rules of ClusterRoles, by name.
-    behaviors: list[str] | None = None  # The values of the annotation `kubesim.dev/behavior`.
 
     def encode(self) -> bytes:
         """Returns the stored form."""

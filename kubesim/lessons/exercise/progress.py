@@ -32,7 +32,7 @@ from kubesim.lessons.exercise.schema import Access, Command, File, Goal, Permiss
 from kubesim.lessons.exercise.unchanged import ProtectedObjects
 from kubesim.lessons.exercise.undecided.fields import Facts
 from kubesim.lessons.exercise.undecided.goals import Observed, deciding_result
-from kubesim.lessons.exercise.undecided.tracking import Unknown, UnknownResults, behaviors_in, without_quoting
+from kubesim.lessons.exercise.undecided.tracking import Unknown, UnknownResults
 from kubesim.proxy.path_log import undrawn_requests
 from kubesim.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
 from kubesim.sim import Clock
@@ -147,7 +147,7 @@ class Progress:
     """Evaluates one exercise on one cluster after `begin`. `files` is the student's working directory.
 
     After a restart, pass the `initial` state of the earlier run, and its `history` and `unknown_results` to `begin`.
-    `is_author`: the exercise is being tested, so every behavior counts as a part of it.
+    `is_author`: the exercise is being tested, so a doubt has the remedy for its author.
     """
 
     def __init__(
@@ -163,9 +163,8 @@ class Progress:
         self._cluster = cluster
         self._files = files
         self._gives = exercise.spec.gives
-        self._shown_texts = [exercise.spec.question, *exercise.spec.hints, *self._gives.values()]
         self._is_author = is_author
-        self._unknown = UnknownResults(cluster.sim.trace.doubts, None, {})
+        self._unknown = UnknownResults(cluster.sim.trace.doubts, {})
         self.other_files: Callable[[str], str | None] = lambda _: None  # Reads files from a page's shell.
         self._goals = [TrackedGoal(goal, cluster.sim.clock, self.initial) for goal in exercise.spec.expect]
         self._kinds = {resource.kind for watched in self._goals for resource in watched.kinds}
@@ -182,10 +181,7 @@ class Progress:
         observer = self._cluster.observer
         await observer.follow_all(kind for watched in self._goals for kind in watched.kinds)
         self._complete_initial_state()
-        given = [without_quoting(text) for text in (*self._shown_texts, *(self.initial.behaviors or ()))]
-        self._unknown = UnknownResults(
-            self._cluster.sim.trace.doubts, None if self._is_author else given, unknown or {}
-        )
+        self._unknown = UnknownResults(self._cluster.sim.trace.doubts, unknown or {}, is_author=self._is_author)
         earlier = {watched: history[key] for key, watched in self._by_key().items() if history and key in history}
         await self._wait_for_recovery(earlier)
         for watched, each in earlier.items():
@@ -238,8 +234,6 @@ class Progress:
         observer = self._cluster.observer
         observer.flush()
         server = self._cluster.apiserver
-        if self.initial.behaviors is None:
-            self.initial.behaviors = behaviors_in(observer.latest)
         for watched in self._goals:
             for each in watched.protected:
                 self.initial.objects.setdefault(each.key, each.select(observer.latest))

@@ -23,12 +23,12 @@ JOB_SUCCEEDED = "{get: job/report, where: {status.succeeded: 1}}"
 BEHAVIOR = {"kubesim.dev/behavior": '{"runsFor": "1s", "exitCode": 0}'}
 
 
-def exercise_with(directory: Path, goals: Mapping[str, str] | list[str], fields: str = "question: Run it.") -> Exercise:
+def exercise_with(directory: Path, goals: Mapping[str, str] | list[str]) -> Exercise:
     expect = ", ".join(f"{{say: {json.dumps(goal)}, {goal}}}" for goal in goals)
     (directory / "exercise.yaml").write_text(
         "apiVersion: kubesim.dev/v1alpha1\nkind: Exercise\nmetadata: {name: mine}\n"
         "spec: {title: Programs, cluster: {nodes: 1}, until: 5s, hints: [Look.], solution: create configmap note,"
-        f" because: It is so., {fields}, expect: [{expect}]}}\n"
+        f" because: It is so., question: Run it., expect: [{expect}]}}\n"
     )
     return load_exercise(directory / "exercise.yaml")
 
@@ -171,29 +171,9 @@ async def test_a_new_template_ends_the_doubt(tmp_path: Path, kind: str) -> None:
         assert await states(attempt, progress, workload(SUCCEEDS)) == {goal: "holds"}
 
 
-@pytest.mark.parametrize("container", [UNKNOWN, FAILS])
-async def test_a_students_behavior_earns_no_point(tmp_path: Path, container: dict) -> None:
-    exercise = exercise_with(tmp_path, [f"now: {JOB_SUCCEEDED}"])
-    async with attempt_at(exercise, None, {}) as attempt:
-        progress = await student(attempt, exercise)
-        await states(attempt, progress, job("report", container, annotations=BEHAVIOR))
-        (result,) = await progress.results()
-        assert (result.holds, result.undecided) == (False, True)
-        assert result.remedy.startswith("remove the annotation")
-        assert await attempt.missed() == []
-
-
-@pytest.mark.parametrize(
-    "fields",
-    [
-        "question: " + json.dumps("Annotate it with `{runsFor: 1s, exitCode: 0}`."),
-        f"question: Run it., prepare: [{json.dumps(job('earlier', UNKNOWN, annotations=BEHAVIOR))}]",
-    ],
-    ids=["question", "setup"],
-)
-async def test_a_behavior_that_the_exercise_provides_counts(tmp_path: Path, fields: str) -> None:
+async def test_a_behavior_ends_the_doubt(tmp_path: Path) -> None:
     goal = f"now: {JOB_SUCCEEDED}"
-    exercise = exercise_with(tmp_path, [goal], fields)
+    exercise = exercise_with(tmp_path, [goal])
     async with attempt_at(exercise, None, {}) as attempt:
         progress = await student(attempt, exercise)
         assert await states(attempt, progress, job("report", UNKNOWN, annotations=BEHAVIOR)) == {goal: "holds"}

@@ -10,7 +10,7 @@ from kubesim.lessons.exercise.results import Result
 from kubesim.lessons.exercise.task import Check, Task
 from kubesim.lessons.exercise.undecided.fields import Facts
 from kubesim.lessons.exercise.undecided.goals import results_in_script
-from kubesim.lessons.exercise.undecided.tracking import Unknown, UnknownResults, without_quoting
+from kubesim.lessons.exercise.undecided.tracking import Unknown, UnknownResults
 from kubesim.sim.doubts import Doubt
 
 NO_CHECKS = Doubt("nothing was checked, because no step has a verification script", "add `verify` to a step")
@@ -24,9 +24,7 @@ class TaskDoubts:
         checks = [(check,) for step in task.steps for check in step.checks]
         self._has_checks = bool(checks)
         self._scripts = list(map(script_of, [step.checks for step in task.steps] if task.in_order else checks))
-        setup = (Check("", script) for step in task.steps for script in step.setup)
-        given = [without_quoting(text) for text in (script_of(setup), *(step.text for step in task.steps))]
-        self._unknown = UnknownResults(cluster.sim.trace.doubts, given, saved)
+        self._unknown = UnknownResults(cluster.sim.trace.doubts, saved)
         observer.listen(lambda change: self._unknown.see(change, observer.latest), needs_heartbeats=False)
 
     def unknown_results(self) -> Unknown:

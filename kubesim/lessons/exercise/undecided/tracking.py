@@ -1,25 +1,22 @@
 """Tracks the containers whose result is unknown, and the objects whose status they determine.
 
-A result is unknown if the runtime has recorded a doubt. It is also unknown if the student has given the container a
-behavior, because that states a result instead of producing it.
+A result is unknown if the runtime has recorded a doubt about that container.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 
 import msgspec
 
 from kubesim.api.meta import controller_of, field
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import DELETED
-from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, BehaviourError, annotated_behaviours
 from kubesim.history.recording import Change
 from kubesim.history.where import World
 from kubesim.sim.doubts import Doubt, Doubts
 
 STUDENTS_REMEDY = "use a program that kubesim can run, such as a shell command, or let a teacher check this goal"
-POD_METADATA = ("metadata", "spec.template.metadata", "spec.jobTemplate.spec.template.metadata")
 KEEP_RESULTS = ("Job", "CronJob")  # Their status still counts a Pod that has been deleted.
 OWNERS_MAX = 4  # Owner references can form a cycle.
 
@@ -46,13 +43,12 @@ Unknown = Mapping[str, tuple[UnknownResult, ...]]  # By the UID of a Pod, or of 
 class UnknownResults:
     """The unknown results in one cluster. `saved` is what `save` returned before a restart.
 
-    `given_behaviors` are the annotations that the exercise provides. It is None for the exercise's author, whose
-    behaviors all count, and who gets the remedy of the doubt itself.
+    Only the exercise's author is advised to add a behavior, because that would not check a student's program.
     """
 
-    def __init__(self, doubts: Doubts, given_behaviors: Collection[str] | None, saved: Unknown) -> None:
+    def __init__(self, doubts: Doubts, saved: Unknown, *, is_author: bool = False) -> None:
         self._doubts = doubts
-        self._given = given_behaviors
+        self._is_author = is_author
         self._kept = dict(saved)  # For Pods and KEEP_RESULTS.
 
     def save(self) -> Unknown:
@@ -93,12 +89,8 @@ class UnknownResults:
     def _results_in(self, pod: Stored) -> Iterator[UnknownResult]:
         for doubt in self._doubts.of_pod(pod.uid):
             if doubt.container is not None:
-                remedy = doubt.remedy if self._given is None else STUDENTS_REMEDY
+                remedy = doubt.remedy if self._is_author else STUDENTS_REMEDY
                 yield unknown_result(pod.object, doubt.container.container, doubt.reason, remedy)
-        for name in () if self._given is None else containers_with_behavior(pod.object, self._given):
-            reason = f"the annotation {BEHAVIOUR_ANNOTATION} replaces the program of the container {name} in {pod.name}"
-            result = unknown_result(pod.object, name, reason, "remove the annotation, or let a teacher check this goal")
-            yield msgspec.structs.replace(result, may_succeed_more=True)
 
 
 def joined(earlier: tuple[UnknownResult, ...], later: tuple[UnknownResult, ...]) -> tuple[UnknownResult, ...]:
@@ -142,30 +134,3 @@ def unknown_result(pod: Object, name: str, reason: str, remedy: str) -> UnknownR
         writes_files=bool(written),
         may_succeed_more=is_sidecar or not written.isdisjoint(mounted),
     )
-
-
-def containers_with_behavior(pod: Object, given: Collection[str]) -> list[str]:
-    """The containers that have started with a behavior from the annotation, unless a `given` text contains that."""
-    annotation = (pod["metadata"].get("annotations") or {}).get(BEHAVIOUR_ANNOTATION)
-    if not annotation or any(without_quoting(annotation) in text for text in given):
-        return []
-    try:
-        behaviours = annotated_behaviours(annotation)
-    except BehaviourError:  # Its containers do not start.
-        return []
-    statuses = [*(field(pod, "status.initContainerStatuses") or ()), *(field(pod, "status.containerStatuses") or ())]
-    started = [each["name"] for each in statuses if each.get("lastState") or "waiting" not in each.get("state", {})]
-    chosen = {name: behaviours.get(name) or behaviours.get("") for name in started}
-    return [name for name, behaviour in chosen.items() if behaviour is not None and not behaviour.has_only_calls]
-
-
-def behaviors_in(world: World) -> list[str]:
-    """The annotations of all Pods and Pod templates."""
-    objects = (stored.object for known in world.values() for stored in known.values())
-    annotations = (field(obj, f"{path}.annotations") or {} for obj in objects for path in POD_METADATA)
-    return list(dict.fromkeys(each[BEHAVIOUR_ANNOTATION] for each in annotations if BEHAVIOUR_ANNOTATION in each))
-
-
-def without_quoting(text: str) -> str:
-    """A text without the spaces, quotes and escapes that differ between JSON, YAML and a shell."""
-    return "".join(each for each in text if not each.isspace() and each not in "\"'\\")
