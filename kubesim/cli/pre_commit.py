@@ -41,7 +41,9 @@ def affected_steps(kind: str, changed: Sequence[Path]) -> list[Path]:
 
 
 def _nearest(file: Path, name: str) -> Path | None:
-    return next((directory / name for directory in file.parents if (directory / name).is_file()), None)
+    """Another program's file of that name owns no files. An invalid file of kubesim does, so that the hook fails."""
+    steps = (step for directory in file.parents if (step := directory / name).is_file())
+    return next((step for step in steps if step == file or b"kubesim.dev/" in step.read_bytes()), None)
 
 
 def _is_step(file: Path, kind: str) -> bool:

@@ -229,13 +229,19 @@ def with_mcp(word: str, profile: Profile) -> str:
 
 
 def wait_for_goals(profile: Profile) -> list[dict[str, Any]]:
-    """Gives the cluster a few virtual minutes to reach the goals, and returns their results."""
+    """Gives the cluster a few virtual minutes to reach the goals, and returns their results.
+
+    An undecided goal may still come to hold. But it is not lost by waiting, as when its Job is deleted after its TTL.
+    """
+    undecided: list[dict[str, Any]] = []
     for _ in range(LOOKS_MAX):
         goals: list[dict[str, Any]] = ask(profile, "GET", "exercise")["goals"]
         if all(goal["holds"] or goal["lost"] for goal in goals):
-            break
+            return goals
+        if all(goal["lost"] or not is_missed(goal) for goal in goals):
+            undecided = goals
         ask(profile, "POST", "skip", {"seconds": WAIT_SECONDS})
-    return goals
+    return undecided or goals
 
 
 def stop(profile: Profile) -> None:

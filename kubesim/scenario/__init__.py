@@ -8,14 +8,16 @@ from kubesim.scenario.library import find_scenario, library
 
 if TYPE_CHECKING:
     from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
-    from kubesim.scenario.load import Loaded, load_scenario
+    from kubesim.scenario.load import load_scenario
+    from kubesim.scenario.loaded import Loaded
     from kubesim.scenario.result import RunResult
     from kubesim.scenario.runner import run_scenario
     from kubesim.scenario.schema import Scenario
 else:
     __getattr__ = by_need(__name__, {
         "expectations": "TrackedExpectation TrafficExpectation Verdict",
-        "load": "Loaded load_scenario",
+        "load": "load_scenario",
+        "loaded": "Loaded",
         "result": "RunResult",
         "runner": "run_scenario",
         "schema": "Scenario",

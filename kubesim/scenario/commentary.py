@@ -13,7 +13,7 @@ from kubesim.history.narration.events import Line
 from kubesim.presentation.stops.commentary import count_lines_before
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
 from kubesim.scenario.live_stops import LiveStops
-from kubesim.scenario.load import Loaded
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.questions import Question
 from kubesim.scenario.result import RunResult
 from kubesim.scenario.staged_run import StagedRun

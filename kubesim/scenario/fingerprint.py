@@ -13,7 +13,7 @@ from kubesim.kubectl import parse_command
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.scenario.defaults import has_earlier_defaults, settings_of
-from kubesim.scenario.load import Loaded
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.schema import Spec, Step
 from kubesim.scenario.variation import TEXTS_OF_A_STEP
 

@@ -16,7 +16,7 @@ from kubesim.presentation.stops.occurrences import RECORD_TYPES, record_events
 from kubesim.presentation.stops.selection import Omission, Selector
 from kubesim.presentation.stops.storyboard import Stop, Storyboard
 from kubesim.presentation.turns.question import role_named
-from kubesim.scenario.load import Loaded
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.staged_run import recorded_events
 
 

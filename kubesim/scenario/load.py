@@ -33,7 +33,7 @@ from kubesim.scenario.expansion import expand_scenario, substitute_parameters
 from kubesim.scenario.fault_checks import check_fault, control_plane_hosts
 from kubesim.scenario.kubelets import configuration
 from kubesim.scenario.levels import WITHOUT_STEPS, has_only_functions, problems_in_levels
-from kubesim.scenario.loaded import Loaded as Loaded
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.location import library_folder
 from kubesim.scenario.model import Model
 from kubesim.scenario.nodes import node_names, scheduler_of

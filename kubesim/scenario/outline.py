@@ -9,7 +9,7 @@ from pydantic import Field
 from kubesim.api.masking import MASK, masked_command, masked_step, masked_where
 from kubesim.api.stored import Object
 from kubesim.phrases import pluralize
-from kubesim.scenario.load import Loaded
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.model import Model
 from kubesim.scenario.schema import Check, Counterexample, Expectation, Spec
 from kubesim.scenario.traffic import describe_expectations

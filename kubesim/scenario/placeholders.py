@@ -19,7 +19,7 @@ from kubesim.kubectl.command import unknown
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.scenario.documents import read_document
-from kubesim.scenario.load import Loaded
+from kubesim.scenario.loaded import Loaded
 
 TEXT_FIELD = re.compile(
     r"spec\.(?!(cluster|gives|files)\.|.*\.(where|values|default)\.)"

@@ -14,7 +14,8 @@ from kubesim.scenario.drills.functions import run_function
 from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.levels import SEED, FieldPath, Level
 from kubesim.scenario.live_stops import LiveStops
-from kubesim.scenario.load import Loaded, load_scenario
+from kubesim.scenario.load import load_scenario
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.overrides import parameter_overrides
 from kubesim.scenario.runner import run_scenario
 from kubesim.sim import SimulationError, run

@@ -39,7 +39,8 @@ from kubesim.scenario.doubts import doubts_of_run, makes_claim
 from kubesim.scenario.earlier_steps import earlier_rules_of
 from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
-from kubesim.scenario.load import Loaded, RejectedError
+from kubesim.scenario.load import RejectedError
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.packets import PacketStep
 from kubesim.scenario.questions import Question
 from kubesim.scenario.registries import RegistryAction

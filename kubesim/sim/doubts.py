@@ -69,6 +69,11 @@ class Doubts:
         return len(self._doubts)
 
 
+def assumptions(doubts: Iterable[Doubt]) -> list[str]:
+    """The lines for a run that has failed, perhaps because of an exit code that it has assumed."""
+    return [f"assumed: {doubt}" for doubt in doubts if doubt.container is not None][:SHOWN_MAX]
+
+
 def no_verdict(doubts: Iterable[Doubt]) -> str:
     """The message of a run that would pass: one line for a single doubt, and otherwise a list."""
     texts = [str(doubt) for doubt in dict.fromkeys(doubts)]

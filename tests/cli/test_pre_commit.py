@@ -23,6 +23,8 @@ spec:
 POD = "{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: 'nginx:1.27'}]}}\n"
 FILES = {
     "README.md": "",
+    "other/README.md": "",
+    "other/scenario.yaml": "name: my load test",
     "single.yaml": SCENARIO.replace("FILE", "course/app.yaml"),
     "course/app.yaml": POD,
     "course/common/app.yaml": POD,
@@ -49,7 +51,7 @@ def _repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(
     ("kind", "changed", "steps"),
     [
-        ("scenario", "README.md course/unused.yaml course/e/exercise.yaml", ""),
+        ("scenario", "README.md other/README.md course/unused.yaml course/e/exercise.yaml", ""),
         ("scenario", "course/a/scenario.yaml", "a"),
         ("scenario", "course/a/scenario.yaml course/a/manifests/app.yaml", "a c"),
         ("scenario", "course/app.yaml", "b d"),

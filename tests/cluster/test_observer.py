@@ -96,9 +96,12 @@ async def test_a_condition_begins_after_the_writes_before_it(cluster):
     await cluster.kubectl.run("create secret generic token")
     always(lambda c: c.get("configmaps", "settings"))
     never(lambda c: c.get("configmaps", "old"))
-    leads_to(lambda c: c.get("configmaps", "old"), lambda _: False, within=1)
+    leads_to(
+        lambda c: c.get("configmaps", "old") or c.get("configmaps", "new"), lambda c: c.get("configmaps", "new"), 1
+    )
     await cluster.run_for(10)
     assert cluster.observer.unpublished_write() == 0
+    await cluster.kubectl.run("create configmap new")
 
 
 async def test_a_stored_run_reads_only_what_is_published():

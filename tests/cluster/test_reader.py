@@ -199,8 +199,9 @@ async def test_the_schema_of_a_custom_kind_decides_which_values_can_match(cluste
 async def test_an_owner_can_have_a_kind(cluster):
     await cluster.kubectl("create deployment web --image=nginx --replicas=2")
     await cluster.kubectl("create job web --image=nginx")
+    await cluster.kubectl("create cronjob web --image=nginx --schedule=@yearly")
     await cluster.run_for(10)
-    counts = {"web": 3, "deployment/web": 2, "deploy/web": 2, "Deployment.apps/web": 2, "job/web": 1, "sts/web": 0}
+    counts = {"web": 3, "deployment/web": 2, "deploy/web": 2, "Deployment.apps/web": 2, "job/web": 1, "cj/web": 0}
     assert {owner: len(cluster.pods(owner=owner)) for owner in counts} == counts
     with pytest.raises(UnknownKindError, match='did you mean "deployment"'):
         cluster.pods(owner="deploymnt/web")

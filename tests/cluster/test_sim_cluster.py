@@ -73,7 +73,7 @@ async def test_run_until_returns_as_soon_as_the_condition_holds(cluster: SimClus
 
 
 async def test_a_run_until_timeout_names_the_condition(cluster: SimCluster) -> None:
-    with pytest.raises(NotReachedError, match=r"^timed out after 20 virtual seconds waiting for a fourth node$"):
+    with pytest.raises(NotReachedError, match=r"^timed out after 20 virtual seconds waiting for a fourth node\n"):
         await cluster.run_until(lambda: len(cluster.all(NODES)) == 4, timeout_seconds=20, what="a fourth node")
     assert cluster.sim.clock.now() == 30.0
 

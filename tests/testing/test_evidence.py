@@ -75,7 +75,7 @@ def test_seeds():
 
 
 def test_a_failure_with_a_doubt_stays_that_failure(results):
-    failures, _ = results("""
+    failures, output = results("""
 async def test_fails(cluster):
     await cluster.kubectl(UNRUN_JOB)
     await cluster.run_for(30)
@@ -83,6 +83,7 @@ async def test_fails(cluster):
 """)
     assert "my message" in failures["test_fails"]
     assert "no verdict" not in failures["test_fails"]
+    assert "assumed: kubesim did not run" in output
 
 
 def test_an_owner_must_exist_at_some_time_in_some_example(results):

@@ -156,12 +156,14 @@ def _unedited_notes(loaded: Loaded) -> Iterator[str]:
 
 
 def _errors_of_run(loaded: Loaded) -> Iterator[str]:
-    """What fails `kubesim run --strict`: omitted stops and unmet expectations."""
+    """What fails `kubesim run --strict`: omitted stops, unmet expectations and doubts."""
     stops = LiveStops(loaded)
     result = run(partial(run_scenario, loaded, lambda _: None, viewer=stops))
     stops.storyboard.take(is_complete=True)
     for omission in stops.storyboard.omissions:
         yield describe_omission(loaded, omission)
+    if result.is_undecided:
+        yield f"{loaded.locate('spec', 'expect')}: {no_verdict(result.doubts)}"
     for entry in result.judged:
         if entry.verdict is Verdict.MET:
             continue

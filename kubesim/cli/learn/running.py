@@ -35,6 +35,7 @@ from kubesim.scenario.result import StepTimeoutError
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
+from kubesim.sim.doubts import assumptions
 
 if TYPE_CHECKING:
     from kubesim.cli.learn.stop_printer import StopPrinter
@@ -183,6 +184,8 @@ class RunPrinter:
         if result.has_failed and not self._is_changed_lesson:
             failed = [entry for entry in result.judged if entry.verdict is Verdict.FAILED]
             self.timeline.failures(failed, result.last_lines)
+            for line in assumptions(result.doubts):
+                self.timeline.advice(line)
         if result.advice:
             self.timeline.advice(result.advice)
         return result

@@ -35,6 +35,8 @@ def result_cells(runs: Sequence[Outcome]) -> list[str]:
     solved = sum(each.meets_goals for each in runs)
     if solved:
         cells.append("yes" if solved == len(runs) else f"{solved} of {len(runs)} seeds")
+    elif any(each.no_verdict for each in runs):
+        cells.append("no verdict")
     return cells
 
 

@@ -14,6 +14,8 @@ from kubesim.testing.what_if import Answer, Capacity, Move, NotRunning
 NONE = "-"
 HEADS = ("POD", "FROM", "SUCCESSOR", "TO", "STATE", "AFTER")
 
+NOT_RUNNING = "inconclusive, because some Pods were not running before the change"
+
 
 def print_answer(answer: Answer) -> None:
     """Prints which Pod moves where; then the Pods that fit nowhere, and why."""
@@ -68,7 +70,7 @@ def summary(answer: Answer) -> str:
     if answer.not_running and forever and not is_scaling:
         return f"{answer.question}: blocked; {forever} never evicted, and some Pods were not running before the change"
     if answer.not_running:
-        return f"{answer.question}: inconclusive, because some Pods were not running before the change"
+        return f"{answer.question}: {NOT_RUNNING}"
     if answer.no_pods:
         return f"{answer.question}: inconclusive, because the application has no Pods; check that it is deployed"
     if not answer.moves and not answer.blocked:

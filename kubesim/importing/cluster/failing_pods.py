@@ -27,9 +27,6 @@ RESTARTING = ("CrashLoopBackOff", "RunContainerError", "PostStartHookError")
 STARTING_SECONDS_MAX = 600  # The default of a Deployment's progressDeadlineSeconds.
 STABLE_SECONDS = 600  # The kubelet resets the restart backoff of a container that has run for so long.
 LOOP_RESTARTS_MIN = 2
-# A ready container may have recovered, for example after it had waited for its database.
-READY_LOOP_RESTARTS_MIN = 5
-RUN_TIME_SPREAD = 2  # One run of a crash loop can take this many times as long as the previous one.
 
 
 class ExportedContainer(NamedTuple):
@@ -79,7 +76,7 @@ def _failing_behaviour(container: ExportedContainer, now_ns: int) -> Object | No
     if "running" not in state:
         return _exiting(last_exit) if field(state, "waiting.reason") in RESTARTING else None
     running_seconds = _seconds_between(field(state, "running.startedAt"), now_ns)
-    if _is_in_crash_loop(container, running_seconds):
+    if _is_in_crash_loop(container, running_seconds, now_ns):
         return _exiting(last_exit)
     if container.is_init:
         return {} if running_seconds > STARTING_SECONDS_MAX else None  # By default, a behavior never exits.
@@ -106,17 +103,16 @@ def _has_ended_badly(container: ExportedContainer) -> bool:
     return (has_failed or is_repeated) and _run_seconds(terminated) < STABLE_SECONDS
 
 
-def _is_in_crash_loop(container: ExportedContainer, running_seconds: float) -> bool:
-    """Whether a running container is between two exits."""
-    restarts = container.status.get("restartCount", 0)
-    last_exit = field(container.status, "lastState.terminated") or {}
-    last_seconds = _run_seconds(last_exit)
-    if max(last_seconds, running_seconds) >= STABLE_SECONDS or (container.is_init and last_exit.get("exitCode") == 0):
+def _is_in_crash_loop(container: ExportedContainer, running_seconds: float, now_ns: int) -> bool:
+    """Whether a running container is between two exits. A ready one counts as ready, as for a real eviction."""
+    status = container.status
+    last_exit = field(status, "lastState.terminated") or {}
+    if status.get("ready") or status.get("restartCount", 0) < LOOP_RESTARTS_MIN:
         return False
-    if not container.status.get("ready"):
-        return bool(restarts >= LOOP_RESTARTS_MIN)
-    has_outlived_last_run = running_seconds > RUN_TIME_SPREAD * (last_seconds + 1)  # Times are in whole seconds.
-    return bool(last_exit and restarts >= READY_LOOP_RESTARTS_MIN and not has_outlived_last_run)
+    if container.is_init and last_exit.get("exitCode") == 0:
+        return False
+    never_starts = status.get("started") is False and _is_overdue(container.pod, now_ns)
+    return never_starts or max(_run_seconds(last_exit), running_seconds) < STABLE_SECONDS
 
 
 def _fails_readiness_probe(container: ExportedContainer, running_seconds: float) -> bool:
@@ -134,10 +130,13 @@ def _start_error(container: ExportedContainer, now_ns: int) -> Waiting | None:
     """The state of a container that could not start, or that was being created for longer than a start takes."""
     waiting = field(container.status, "state.waiting") or {}
     reason = waiting.get("reason")
-    is_overdue = _seconds_between(_unready_since(container.pod), now_ns) > STARTING_SECONDS_MAX
-    if not reason or (reason in STARTING and not is_overdue):
+    if not reason or (reason in STARTING and not _is_overdue(container.pod, now_ns)):
         return None
     return Waiting(container.spec.get("image", ""), reason, waiting.get("message", ""))
+
+
+def _is_overdue(pod: Object, now_ns: int) -> bool:
+    return _seconds_between(_unready_since(pod), now_ns) > STARTING_SECONDS_MAX
 
 
 def _unready_since(pod: Object) -> str | None:

@@ -14,8 +14,9 @@ from kubesim.lessons.exercise.whole_words import find_entry, pattern_of
 from kubesim.scenario.typed_answer import CONTEXT, Mention, Verdict, is_beside_or, is_bound, is_negated
 
 COLUMN_GAPS = re.compile(r"\t| {3}| {2}.+ {2}")
-# Case matters in anything else, such as the flag -A or the quantity 100M.
+KUBECTL_LINE = re.compile(r"kubectl |Error from server|error: |No resources found")  # A command, or its message.
 NAME = re.compile(r"[^\W\d_][\w -]*")
+WORDS = re.compile(r"[^\W\d_]+(?:[ -](?:[^\W\d_]+|[0-9]+))*")  # Case matters in anything else: -A, 100M or S3cret.
 NOT_INSIDE_A_WORD = r"(?!(?<=[^\W_])[^\W_])"
 
 QUANTITY = re.compile(r"[0-9]+(?:\.[0-9]+)?[A-Za-z%]*")
@@ -23,11 +24,12 @@ RANGE = re.compile(rf"(?:{QUANTITY.pattern})?-{QUANTITY.pattern}\.?")  # Also a 
 # The rest of the term that contains an entry, such as `lobby/` in lobby/greeter.
 TERM_START = re.compile(r"[\w/.:-]*$")
 TERM_END = re.compile(r"[\w/.:-]*")
+REMARK = re.compile(r"(?is)\((?!\s*or\b).*")  # In brackets after an entry. But "4 (or 5)" offers a choice.
 QUOTES_AND_BRACKETS = re.compile(r"""["`*“”()\[\]]|\B'|'\B""")
 
 # A hyphen continues a name. But `kube-scheduler` is the scheduler, and a generated suffix names a Pod of a workload.
 NAME_BEFORE = re.compile(r"\w(?<!\bkube)-$")
-NAME_AFTER = re.compile(r"-(?![bcdfghjklmnpqrstvwxz2456789]{5,10}\b)\w")
+NAME_AFTER = re.compile(r"-(?![bcdfghjklmnpqrstvwxz2456789]{5,10}\b|[0-9]{8}\b)\w")
 
 LISTED_MIN = 3
 LIST_SEPARATORS = re.compile(r"[\s,;]+")
@@ -44,7 +46,7 @@ class Entry(NamedTuple):
 def judge_text(text: str, entries: Sequence[Entry], forbidden: Sequence[str]) -> Verdict:
     """Whether a text states all entries and has no forbidden word. It is unclear if it only mentions an entry."""
     text = text.strip()
-    is_typed = "\n" not in text and not COLUMN_GAPS.search(text)
+    is_typed = "\n" not in text and not COLUMN_GAPS.search(text) and not KUBECTL_LINE.match(text)
     required = [entry.text for entry in entries]
     ignores_case = is_typed and not all(any(find_entry(text, each)) for each in required)
     found = {entry: _mentions(text, entry.text, ignores_case=ignores_case) for entry in entries}
@@ -63,7 +65,7 @@ def judge_text(text: str, entries: Sequence[Entry], forbidden: Sequence[str]) ->
 def _mentions(text: str, entry: str, *, ignores_case: bool) -> list[Mention]:
     """The occurrences of an entry. A field path such as `.spec.nodeName` needs its exact spelling."""
     mentions = []
-    for match in find_entry(text, entry, ignores_case=ignores_case and NAME.fullmatch(entry) is not None):
+    for match in find_entry(text, entry, ignores_case=ignores_case and WORDS.fullmatch(entry) is not None):
         start, end = match.span()
         before = text[max(0, start - CONTEXT) : start]
         if not (ignores_case and before.endswith(".") and entry not in match[0]):
@@ -118,7 +120,7 @@ def _whole_term(mention: Mention) -> Mention:
     before = TERM_START.sub("", mention.before, count=1)
     after = TERM_END.sub("", mention.after, count=1)
     term = mention.before.removeprefix(before) + mention.text + mention.after.removesuffix(after)
-    return Mention(term, _plain(before), _plain(after))
+    return Mention(term, _plain(before), _plain(REMARK.sub("", after)))
 
 
 def _plain(context: str) -> str:

@@ -352,7 +352,9 @@ class Progress:
             return Observed(not request.answered and not isinstance(error, InvalidTargetError)), str(error)
         is_answered = trace.arrived and trace.code < 400
         pod = trace.pod or trace.refusing_pod
-        observed = Observed(is_answered == request.answered, pod=pod, service=trace.failed_service)
+        observed = Observed(
+            is_answered == request.answered, is_answered=is_answered, pod=pod, service=trace.failed_service
+        )
         if trace.arrived:
             return observed, f"HTTP {trace.code}" if trace.code else "connected"
         return observed, SEEN_BY_SENDER.get(trace.outcome, "no answer")

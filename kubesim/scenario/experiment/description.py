@@ -9,7 +9,7 @@ from kubesim.scenario.experiment.charts import bar_seconds, chart_window, layout
 from kubesim.scenario.experiment.measurements import goal_text
 from kubesim.scenario.experiment.outcomes import experiment_of
 from kubesim.scenario.experiment.settings import Setting, settings_in
-from kubesim.scenario.load import Loaded
+from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.parameters import as_text
 
 

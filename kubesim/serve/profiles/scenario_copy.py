@@ -30,6 +30,13 @@ def current_path(stored: str, profile_folder: Path) -> str:
     return in_this_installation(stored)
 
 
+def original_path(current: str, profile_folder: Path) -> str:
+    """The reverse of `current_path` for a file in the copy. A profile stores it, so that the original can return."""
+    copy = (profile_folder / COPY_DIRECTORY).absolute()
+    path = Path(current)
+    return str(path.anchor / path.relative_to(copy)) if path.is_relative_to(copy) else current
+
+
 class ScenarioInputs:
     """Notes the files that a scenario or an exercise reads. Load it with `consent`, which allows the same as before."""
 
@@ -69,7 +76,7 @@ def _is_built_in(file: Path) -> bool:
 
 
 def _small_directory(directory: Path) -> list[Path]:
-    """All files of a directory, unless it is too large. Steps, scripts and pages read more files than loading does."""
+    """A directory's visible files, unless it is too large. Steps, scripts and pages read more than loading does."""
     files = list(islice(_files_in(directory), FILES_MAX + 1))
     return files if len(files) <= FILES_MAX and sum(file.stat().st_size for file in files) <= BYTES_MAX else []
 
@@ -79,7 +86,7 @@ def _files_in(directory: Path) -> Iterator[Path]:
         if (parent.name.startswith(".") and parent != directory) or (parent / "profile.json").exists():
             directories.clear()  # Such as .git, or a profile in a data directory that the scenario's contains.
             continue
-        files = (parent / name for name in names)
+        files = (parent / name for name in names if not name.startswith("."))
         yield from (
             file for file in files if file.is_file() and is_inside(file, directory) and os.access(file, os.R_OK)
         )

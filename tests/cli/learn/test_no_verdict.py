@@ -62,6 +62,7 @@ def test_a_failure_with_a_doubt_stays_a_failure(call, scenario):
     ran = call("run", scenario([UNRUN_JOB], [JOB_SUCCEEDS, {"always": {"get": "nodes", "count": 4}}]))
     assert ran.code == 1
     assert "No verdict" not in ran.out
+    assert "assumed: kubesim did not run" in ran.out
 
 
 def test_never_without_where_expects_an_absence(call, scenario):

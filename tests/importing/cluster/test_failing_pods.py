@@ -73,8 +73,8 @@ FAILING = {
     "memory": (pod(LOOP, lastState=exited(137, reason="OOMKilled")), "Running", ("OOMKilled",)),
     "just-exited": (pod(exited(2)), "Running", ("CrashLoopBackOff", "code 2")),
     "just-restarted": (pod(running(3), restartCount=9, lastState=exited()), "Running", ("CrashLoopBackOff",)),
-    "briefly-ready": (
-        pod(running(3), probe={}, ready=True, restartCount=9, lastState=exited()),
+    "slow-startup-loop": (
+        pod(running(700), 7200, started=False, restartCount=8, lastState=exited(137, 900)),
         "Running",
         ("CrashLoopBackOff",),
     ),
@@ -101,6 +101,7 @@ STARTING = {
     "after-a-reboot": pod(running(20), restartCount=7, lastState=exited(255, 7200)),
     "rare-crash": pod(exited(137, 7200), restartCount=7),
     "recovered": pod(running(120), ready=True, restartCount=7, lastState=exited()),
+    "just-recovered": pod(running(3), ready=True, restartCount=9, lastState=exited()),
     "initializing": pod(running(20), init={}),
     "initialized": pod(exited(0), init={}),
     "healthy": HEALTHY,

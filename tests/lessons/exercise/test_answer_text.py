@@ -141,3 +141,19 @@ def test_texts_that_look_the_same_are_equal(text: str, entry: str) -> None:
 )
 def test_a_file_that_equals_its_entry_is_right(entry: str) -> None:
     assert verdict(entry, entry) == "right"
+
+
+@pytest.mark.parametrize(
+    ("entry", "text", "expected"),
+    [
+        ("list", 'Error from server (Forbidden): User "kim" cannot list resource "pods"', "right"),
+        ("context", "kubectl config get-contexts", "right"),
+        ("no", "No resources found in default namespace.", "wrong"),
+        ("137", "Exit code 137 (OOMKilled or SIGKILL)", "right"),
+        ("4", "4 (or 5)", "unclear"),
+        ("backup", "pod/backup-29012345-x7k2p", "right"),
+        ("S3cretPass", "s3cretpass", "wrong"),
+    ],
+)
+def test_the_rules_for_a_typed_line_spare_output_remarks_and_passwords(entry: str, text: str, expected: str) -> None:
+    assert verdict(text, entry) == expected

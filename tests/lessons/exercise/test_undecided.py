@@ -23,12 +23,12 @@ JOB_SUCCEEDED = "{get: job/report, where: {status.succeeded: 1}}"
 BEHAVIOR = {"kubesim.dev/behavior": '{"runsFor": "1s", "exitCode": 0}'}
 
 
-def exercise_with(directory: Path, goals: Mapping[str, str] | list[str]) -> Exercise:
+def exercise_with(directory: Path, goals: Mapping[str, str] | list[str], fields: str = "question: Run it.") -> Exercise:
     expect = ", ".join(f"{{say: {json.dumps(goal)}, {goal}}}" for goal in goals)
     (directory / "exercise.yaml").write_text(
         "apiVersion: kubesim.dev/v1alpha1\nkind: Exercise\nmetadata: {name: mine}\n"
         "spec: {title: Programs, cluster: {nodes: 1}, until: 5s, hints: [Look.], solution: create configmap note,"
-        f" because: It is so., question: Run it., expect: [{expect}]}}\n"
+        f" because: It is so., {fields}, expect: [{expect}]}}\n"
     )
     return load_exercise(directory / "exercise.yaml")
 
@@ -93,7 +93,11 @@ async def test_a_doubt_concerns_only_the_goals_about_the_result_of_its_job(tmp_p
         "command: {run: kubectl wait --for condition=complete job report}": "undecided",
         "command: {run: kubectl get job/report -o json, where: {status.succeeded: 1}}": "undecided",
         "file: {path: count.txt, contains: {get: job/report, field: status.succeeded}}": "undecided",
+        "command: {run: kubectl get job report -o yaml | grep Complete}": "undecided",
+        "command: {run: kubectl get job report, prints: 1/1}": "undecided",
         "now: {get: job/report}": "holds",
+        "command: {run: kubectl get job report}": "holds",
+        "command: {run: kubectl describe job report | grep Parallelism}": "holds",
         f"now: {{get: job/report, where: {{{image}: 'node:22'}}}}": "holds",
         "now: {get: job/report, where: {anyOf: [{status.succeeded: 1}, {spec.backoffLimit: 0}]}}": "holds",
         "now: {get: job/other, where: {status.succeeded: 1}}": "holds",
@@ -135,7 +139,7 @@ async def test_an_init_container_concerns_the_status_of_all_owners_of_its_pod(tm
         "request: {from: node-1, to: site}": "undecided",
         "command: {run: kubectl exec deployment/site -- cat /usr/share/nginx/html/index.html}": "undecided",
         "now: {get: deployment/web, where: {status.replicas: 1}}": "holds",
-        "request: {from: node-1, to: web}": "holds",
+        "request: {from: node-1, to: web}": "undecided",
         "command: {run: kubectl exec deployment/web -- true}": "holds",
         "now: {get: deployment/web, where: {status.availableReplicas: 2}}": "missed",
         "request: {from: node-1, to: 'web:81'}": "missed",

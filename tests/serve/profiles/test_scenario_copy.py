@@ -38,6 +38,7 @@ FILES = {
     "mine/config/scheduler.yaml": SCHEDULER,
     "mine/config/mine.py": PLUGIN,
     "mine/.git/config": "",
+    "mine/.env": "",
     "shared.yaml": CONFIG_MAP,
     "private.yaml": CONFIG_MAP,
 }
@@ -65,6 +66,15 @@ def start(profile: Profile, consent: Consent = TRUSTED) -> Description:
 
 def copied_names(profile: Profile) -> set[str]:
     return {file.name for file in (profile.folder / "scenario").rglob("*") if file.is_file() and file.suffix != ".pyc"}
+
+
+def test_a_cluster_uses_the_original_again_when_it_returns(profile: Profile, source: Path) -> None:
+    start(profile)
+    moved = source.rename(source.with_name("moved"))
+    start(profile)
+    (moved / "mine" / "scenario.yaml").write_text(SCENARIO.replace("First", "Second"))
+    moved.rename(source)
+    assert start(profile).scenario.scenario.spec.title == "Second"
 
 
 def test_a_cluster_starts_from_the_files_of_its_last_start(profile: Profile, source: Path) -> None:

@@ -15,7 +15,7 @@ from kubesim.api.meta import field
 from kubesim.history.where import Where
 from kubesim.lessons.exercise.schema import File, Goal
 from kubesim.lessons.exercise.undecided.fields import Facts, named_object, outcome_of, results_in_field
-from kubesim.lessons.exercise.undecided.scripts import STATUS, reads_of
+from kubesim.lessons.exercise.undecided.scripts import reads_of
 from kubesim.lessons.exercise.undecided.tracking import UnknownResult
 from kubesim.scenario.check import ParsedCheck, parse_check
 
@@ -25,6 +25,7 @@ class Observed(NamedTuple):
 
     holds: bool = False
     has_file: bool = False
+    is_answered: bool = False
     pod: str = ""  # The Pod that has answered or refused a request.
     service: str = ""  # The Service that had no endpoint for it.
 
@@ -37,8 +38,8 @@ def deciding_result(goal: Goal, facts: Facts, observed: Observed) -> UnknownResu
     if goal.check is not None and goal.unchanged is None:
         found = _in_check(parse_check(goal.check, facts.clock), facts)
     elif goal.command is not None:
-        tests_status = any(map(STATUS.search, goal.command.where))
-        found = results_in_script(goal.command.run, facts, holds=observed.holds, tests_status=tests_status)
+        expected = f"{goal.command.prints} {goal.command.where}"
+        found = results_in_script(goal.command.run, facts, holds=observed.holds, expected=expected)
     elif goal.file is not None and observed.has_file:
         found = _in_file(goal.file, facts)
     elif goal.request is not None:
@@ -46,9 +47,9 @@ def deciding_result(goal: Goal, facts: Facts, observed: Observed) -> UnknownResu
     return next(found, None)
 
 
-def results_in_script(script: str, facts: Facts, *, holds: bool, tests_status: bool = False) -> Iterator[UnknownResult]:
+def results_in_script(script: str, facts: Facts, *, holds: bool, expected: str = "") -> Iterator[UnknownResult]:
     """The unknown results that a script reads. Files that it has found are evidence, but missing files are not."""
-    for subject, stored, container in reads_of(script, facts.world, tests_status=tests_status):
+    for subject, stored, container in reads_of(script, facts.world, expected):
         for result in facts.unknown.get(stored.uid, ()):
             if subject == "files":
                 is_read = result.writes_files and not holds
@@ -81,12 +82,12 @@ def _in_file(file: File, facts: Facts) -> Iterator[UnknownResult]:
 
 
 def _in_request(observed: Observed, facts: Facts) -> Iterator[UnknownResult]:
-    """An init container does not respond, but it may write what the server needs."""
+    """An init container does not respond. But the server starts only after its success, and may need its files."""
     service = facts.world.get("Service", {}).get(observed.service)
     selector = service and field(service.object, "spec.selector")
     for key, pod in facts.world.get("Pod", {}).items():
         labels = pod.object["metadata"].get("labels") or {}
         is_backend = service and selector and pod.namespace == service.namespace and selector.items() <= labels.items()
         for result in facts.unknown.get(pod.uid, ()) if key == observed.pod or is_backend else ():
-            if not result.is_init or (result.may_succeed_more and not observed.holds):
+            if not result.is_init or observed.is_answered or result.may_succeed_more:
                 yield result

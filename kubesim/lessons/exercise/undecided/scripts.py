@@ -18,7 +18,8 @@ from kubesim.kubectl.command import targets
 
 KUBECTL = re.compile(r"\bkubectl\s+((?:'[^']*'|\"[^\"]*\"|\$\([^)]*\)|\\\n|[^|;&<>\n)`'\"])*)")
 WORD = re.compile(r"(?:'[^']*'|\"[^\"]*\"|\$\([^)]*\)|[^\s'\"])+")
-STATUS = re.compile(r"\bstatus\b")
+# With one of these, a check that prints an object is about its result. Otherwise it is about its spec or its existence.
+RESULT = re.compile(r"(?i)\b(?:status|succeed|fail|complete|running|ready|available|exit ?code|[0-9]+/[0-9]+)")
 SHORT_FLAGS = {"-n": "namespace", "-l": "selector", "-c": "container", "-o": "output"}
 FLAGS_WITH_VALUE = (*SHORT_FLAGS.values(), "context", "kubeconfig", "for", "timeout", "tail", "field-selector")
 
@@ -37,16 +38,15 @@ class Read(NamedTuple):
     container: str
 
 
-def reads_of(script: str, world: World, *, tests_status: bool = False) -> Iterator[Read]:
-    """The reads of a script. `tests_status`: the goal tests a status in the script's output."""
-    tests_status = tests_status or STATUS.search(script) is not None
+def reads_of(script: str, world: World, expected: str = "") -> Iterator[Read]:
+    """The reads of a script. `expected` is what the goal looks for in its output."""
+    tests_result = RESULT.search(f"{script}\n{expected}") is not None
     for command in KUBECTL.findall(script):
         words, flags = parse_command(command)
         verb_length = 2 if words[:1] == ["rollout"] else 1
         verb = " ".join(words[:verb_length])
         subject = SUBJECT_OF_VERB.get(verb)
-        prints_table = flags.get("output", "wide") == "wide"
-        if subject is None or (verb == "get" and not prints_table and not tests_status):
+        if subject is None or (verb in ("get", "describe") and not tests_result):
             continue
         named = words[verb_length:]
         if subject != "status":  # These verbs take one Pod, or one workload as KIND/NAME.
