@@ -1,6 +1,7 @@
 """Adds to the error of a condition what broke it, and the line of the test.
 
 Both are notes. The error's message stays the same for all runs that break one condition, so it identifies the failure.
+A counterexample does not store the notes, because a value may come from a Secret.
 """
 
 from __future__ import annotations
@@ -38,7 +39,6 @@ def broken(message: str, claim: str, observation: str, line: str) -> BrokenInvar
 
 def with_observation[Error: BrokenInvariantError | NotReachedError](error: Error, observation: str, line: str) -> Error:
     """Returns the error with its notes."""
-    error.observation = observation
     error.add_note(observation)
     if line:
         error.add_note(f"the condition is at {line}")

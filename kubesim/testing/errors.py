@@ -21,7 +21,6 @@ class BrokenInvariantError(AssertionError):
     """An invariant of the cluster or the operator was violated."""
 
     claim = ""  # What a test's condition states.
-    observation = ""  # The values that broke it.
 
 
 class MistakeError(AssertionError):

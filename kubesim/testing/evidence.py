@@ -24,16 +24,16 @@ class Evidence:
     """What some runs of a test have shown. One run that has a witness is enough."""
 
     doubts: list[Doubt] = field(default_factory=list)
-    # For each owner and each cause that the test names: its doubt, or None if a run has seen it.
-    sought: dict[str, Doubt | None] = field(default_factory=dict)
+    sought: dict[str, Doubt] = field(default_factory=dict)  # The owners and causes that the test names.
+    seen: set[str] = field(default_factory=set)  # The keys of those that a run has seen.
     # For each line that has read `pods()`: whether it only ever looped over an empty result.
     loops: dict[str, bool] = field(default_factory=dict)
 
     def add(self, other: Evidence) -> None:
         """Adds the evidence of further runs."""
         self.doubts += [doubt for doubt in other.doubts if doubt not in self.doubts]
-        for subject, doubt in other.sought.items():
-            self.sought[subject] = doubt and self.sought.get(subject, doubt)
+        self.sought |= other.sought
+        self.seen |= other.seen
         for line, is_empty in other.loops.items():
             self.loops[line] = is_empty and self.loops.get(line, True)
 
@@ -46,7 +46,7 @@ class Evidence:
     def weigh(self, *, needs_witnesses: bool = True) -> None:
         """Raises NoVerdictError if there is a doubt. Without `needs_witnesses`, other runs may have them."""
         __tracebackhide__ = True
-        unseen = filter(None, self.sought.values()) if needs_witnesses else ()
+        unseen = [doubt for key, doubt in self.sought.items() if needs_witnesses and key not in self.seen]
         if doubts := [*self.doubts, *unseen]:
             from kubesim.sim.doubts import no_verdict
 

@@ -15,7 +15,7 @@ from kubesim.cluster.waiting import NotReachedError, OwnCondition, check_takes_n
 from kubesim.phrases import join_names
 from kubesim.testing.broken_conditions import calling_line, observe, with_observation
 
-REACTION_SECONDS = 1  # For the controllers, after a node has been marked.
+AFTER_NOTICE_SECONDS = 1  # For the controllers, after a node has been marked.
 
 
 def unnoticed_losses(observer: Observer, nodes: Collection[str], is_unreachable: Callable[[str], bool]) -> list[str]:
@@ -51,12 +51,15 @@ class UserWait(NamedTuple):
             return
         check_takes_no_argument(holds)
         try:
-            if (lost := self.find_losses()) and is_true(holds()):
+            if lost := self.find_losses():
+                await finish_instant(self.cluster.observer)  # A status may lag behind the test's last write.
+            if lost and is_true(holds()):
                 await self._wait_after_loss(lost, holds, timeout_seconds, options)
             else:
                 await self.ordinary(holds, timeout_seconds=timeout_seconds, **options)
         except NotReachedError as error:
-            with_observation(error, observe(self.cluster, holds), calling_line())
+            error.observation = observe(self.cluster, holds)
+            with_observation(error, error.observation, calling_line())
             raise
 
     async def _wait_after_loss(
@@ -67,7 +70,7 @@ class UserWait(NamedTuple):
         await self._wait_while(lambda: is_true(holds()) and bool(self.find_losses()), self.detection_seconds, options)
         if not self.find_losses():
             rest = began + self.detection_seconds - clock.now()
-            await self._wait_while(lambda: is_true(holds()), min(REACTION_SECONDS, rest), options)
+            await self._wait_while(lambda: is_true(holds()), min(AFTER_NOTICE_SECONDS, rest), options)
         passed = clock.now() - began
         try:
             await self.ordinary(holds, timeout_seconds=max(0, timeout_seconds - passed) + self.spare_seconds, **options)

@@ -7,13 +7,12 @@ from functools import partial
 from traceback import walk_stack
 
 from kubesim.api import resources
-from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored
 from kubesim.client.observer import Change, Observer
 from kubesim.cluster.kinds import Owner
 from kubesim.sim.doubts import Doubt
 from kubesim.testing.evidence import Evidence
-from kubesim.testing.repeating.places import first_own_line
+from kubesim.testing.repeating.places import own_calls
 
 WORKLOADS = (
     resources.DEPLOYMENTS, resources.REPLICA_SETS, resources.REPLICATION_CONTROLLERS, resources.STATEFUL_SETS,
@@ -42,15 +41,12 @@ class Witnesses:
     def __init__(self, observer: Observer) -> None:
         self._doubts = observer.sim.trace.doubts
         self._evidence = Evidence()
-        self._unseen_owners: dict[str, Owner] = {}  # By their key in `sought`.
-        self._kinds_by_name: dict[str, list[Resource]] = {}  # Of every object that has existed.
         observer.listen(self._note_object, needs_heartbeats=False)
 
     def evidence(self, *, has_passed: bool) -> Evidence:
         """What this run has shown so far. The doubts of a run that has failed do not matter."""
         evidence = Evidence(doubts=list(self._doubts) if has_passed else [])
         evidence.add(self._evidence)
-        evidence.sought |= {key: None for key, owner in self._unseen_owners.items() if self._has_existed(owner)}
         return evidence
 
     def note_pods(self, pods: list[Stored], text: str, owner: Owner | None, line: str) -> list[Stored]:
@@ -65,31 +61,33 @@ class Witnesses:
         return NoPods(partial(self._evidence.loops.setdefault, line, True))
 
     def expect_cause(self, text: str) -> Callable[[], None]:
-        """Notes the cause of a `leads_to`. Returns a function to call when it is true."""
-        line = first_own_line(walk_stack(None))
-        key = f"{line}: {text}".removeprefix(": ")
+        """Notes the cause of a `leads_to`. Returns a function to call when it is true.
+
+        Each call of a helper needs a witness, but not each turn of a loop: a test may state a rule for all nodes.
+        """
+        key = f"{', called at '.join(own_calls(walk_stack(None)))}: {text}".removeprefix(": ")
         remedy = "make it happen before the test ends, or use `never` to assert that it does not"
-        self._evidence.sought.setdefault(key, Doubt(f"{key} was never true, so `leads_to` checked nothing", remedy))
-        return partial(self._evidence.sought.update, {key: None})
+        self._evidence.sought[key] = Doubt(f"{key} was never true, so `leads_to` checked nothing", remedy)
+        return partial(self._evidence.seen.add, key)
 
     def _note_owner(self, owner: Owner, text: str, line: str, *, has_pods: bool) -> None:
-        key = f"owner {text}"
+        key = _key_of(owner)
         if has_pods:
-            self._evidence.sought[key] = None
+            self._evidence.seen.add(key)
         elif key not in self._evidence.sought:
-            self._unseen_owners[key] = owner
             plural = (owner.resource or resources.DEPLOYMENTS).plural
             self._evidence.sought[key] = Doubt(
                 f'{line}: the owner "{text}" never existed, so pods() could not find a Pod'.removeprefix(": "),
                 f'correct the name, or assert its absence with `cluster.get("{plural}", "{owner.name}") is None`',
             )
 
-    def _has_existed(self, owner: Owner) -> bool:
-        kinds = self._kinds_by_name.get(owner.name, ())
-        if owner.resource is not None:
-            return any(kind.qualified == owner.resource.qualified for kind in kinds)
-        return any(kind.custom or kind in WORKLOADS for kind in kinds)  # A Service of that name owns no Pods.
-
     def _note_object(self, change: Change) -> None:
-        if change.old is None:
-            self._kinds_by_name.setdefault(change.new.name, []).append(change.resource)
+        if change.old is not None or change.resource == resources.EVENTS:
+            return
+        self._evidence.seen.add(_key_of(Owner(change.new.name, change.resource)))
+        if change.resource.custom or change.resource in WORKLOADS:  # A Service of that name owns no Pods.
+            self._evidence.seen.add(_key_of(Owner(change.new.name, None)))
+
+
+def _key_of(owner: Owner) -> str:
+    return f"{owner.resource.qualified if owner.resource else ''}/{owner.name}"

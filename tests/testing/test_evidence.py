@@ -7,7 +7,7 @@ import pytest
 from kubesim.sim import run
 from kubesim.sim.doubts import Doubt
 from kubesim.testing import checked_cluster
-from kubesim.testing.evidence import OF_TEST, Evidence, NoVerdictError
+from kubesim.testing.evidence import OF_TEST, NoVerdictError
 
 pytest_plugins = ["pytester"]
 
@@ -87,7 +87,7 @@ async def test_fails(cluster):
 
 
 def test_an_owner_must_exist_at_some_time_in_some_example(results):
-    failures, _ = results("""
+    failures, output = results("""
 async def test_misspelt(cluster):
     await cluster.kubectl("create deployment web --image=nginx")
     assert not cluster.pods(owner="deployment/wbe")
@@ -113,11 +113,17 @@ async def test_created_later(cluster):
 async def test_one_example(cluster, exists):
     if exists:
         await cluster.kubectl("create deployment web --image=nginx --replicas=0")
-    assert not cluster.pods(owner="web")
+    else:
+        assert not cluster.pods(owner="web")
+
+@pytest.mark.xfail(strict=True)
+async def test_expected_to_fail(cluster):
+    assert not cluster.pods(owner="wbe")
 """)
     assert [name for name, text in failures.items() if text] == [
-        "test_misspelt", "test_other_kind", "test_only_a_service",
+        "test_misspelt", "test_other_kind", "test_only_a_service", "test_expected_to_fail",
     ]  # fmt: skip
+    assert "4 failed, 3 passed" in output
     assert failures["test_misspelt"] == (
         'no verdict: test_mine.py:12: the owner "deployment/wbe" never existed, so pods() could not find a Pod; '
         'correct the name, or assert its absence with `cluster.get("deployments", "wbe") is None`'
@@ -134,8 +140,17 @@ async def test_one_example(cluster, happens):
     leads_to(lambda c: c.count("deployments") > 0, lambda c: c.all_ready("deployments"))
     if happens:
         await cluster.kubectl("create deployment web --image=nginx")
+
+def is_deleted(name):
+    leads_to(lambda c: c.get("configmaps", name), lambda c: True)
+
+async def test_helper(cluster):
+    is_deleted("settings")
+    is_deleted("setings")
+    await cluster.kubectl("create configmap settings")
 """)
     assert failures["test_one_example"] == ""
+    assert failures["test_helper"].startswith("no verdict: test_mine.py:20, called at test_mine.py:24: ")
     assert 'c.count("jobs") > 0 was never true' in failures["test_never"]
     assert "use `never` to assert" in failures["test_never"]
 
@@ -172,11 +187,3 @@ def test_outside_pytest_a_checked_cluster_weighs_its_own_doubts():
 
     with OF_TEST.set(None), pytest.raises(NoVerdictError, match=r"^no verdict: it was assumed; describe it$"):
         run(main)
-
-
-@pytest.mark.parametrize("seen_in", range(3))
-def test_a_witness_counts_in_any_order_of_the_runs(seen_in):
-    evidence = Evidence()
-    for number in range(3):
-        evidence.add(Evidence(sought={"web": None if number == seen_in else Doubt("unseen", "")}))
-    assert evidence.sought == {"web": None}

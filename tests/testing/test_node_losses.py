@@ -56,6 +56,14 @@ async def test_the_pods_of_a_lost_node_are_not_back_within_a_minute(cluster, fau
         await eventually(all_three_are_ready, within=within)
 
 
+async def test_a_write_after_the_crash_does_not_hide_it(cluster):
+    await deploy(cluster)
+    cluster.faults.crash("node-2")
+    await cluster.kubectl("annotate deployment web team=shop")
+    with pytest.raises(AssertionError, match=UNNOTICED):
+        await eventually(lambda c: c.all_ready("deployments"), within=60)
+
+
 @pytest.mark.parametrize("time", [15, 20, 20.001])  # The garbage collector runs every 20 s.
 async def test_a_wait_sees_that_the_pods_of_deleted_nodes_are_collected(cluster, time):
     await deploy(cluster)
@@ -183,5 +191,5 @@ def test_the_counterexample_replays_to_the_time_at_which_the_wait_failed(tmp_pat
     assert spec.until == pytest.approx(50)
     assert spec.counterexample.property == "all three are ready within 30 s"
     assert "the loss of node-2" in spec.counterexample.message
-    assert spec.counterexample.message.endswith("cluster.count('pods', ready=True) was 2 at 0:50.000")
+    assert spec.counterexample.message.endswith("To check that state, use `assert`.")  # A value may be a secret.
     assert run(lambda: run_scenario(loaded, lambda _: None)).has_failed

@@ -37,7 +37,7 @@ def failure_of_test(error: BaseException, test: Callable[..., object], case: str
     text, message = _property_and_message(error, test)
     if isinstance(error, BrokenInvariantError) and _summary_of(test) and not str(error).startswith(BROKEN_INVARIANTS):
         text = _summary_of(test)  # A condition's text is only a part of that.
-        message = _text_of(error)
+        message = COLOURS.sub("", str(error))
     return Failure(_module_of(test), slug(f"{name} {case}"), text, message)
 
 
@@ -69,7 +69,7 @@ def node_id() -> str:
 
 
 def _property_and_message(error: BaseException, function: Callable[..., object]) -> tuple[str, str]:
-    first, *rest = _text_of(error).splitlines() or [""]
+    first, *rest = COLOURS.sub("", str(error)).splitlines() or [""]
     if first == BROKEN_INVARIANTS:
         return "The invariants of the cluster", "\n".join(rest)
     if isinstance(error, BrokenInvariantError) and first:
@@ -86,12 +86,6 @@ def _property_and_message(error: BaseException, function: Callable[..., object])
     # pytest appends the values of the expression, which contain memory addresses.
     written = takewhile(lambda line: not line.startswith(("assert ", " +", "  ")), rest)
     return _property_of(function), re.sub(r" at 0x\w+", "", "\n".join([first, *written]))
-
-
-def _text_of(error: BaseException) -> str:
-    """The message, with the values that broke a condition."""
-    observation = error.observation if isinstance(error, BrokenInvariantError | NotReachedError) else ""
-    return COLOURS.sub("", f"{error}\n{observation}" if observation else str(error))
 
 
 def _property_of(function: Callable[..., object]) -> str:

@@ -7,6 +7,7 @@ import os
 import sys
 from collections.abc import Iterable
 from contextlib import suppress
+from itertools import dropwhile, takewhile
 from types import FrameType
 from typing import Any
 
@@ -21,6 +22,12 @@ def own_lines(frames: Iterable[tuple[FrameType, int]]) -> tuple[str, ...]:
 def first_own_line(frames: Iterable[tuple[FrameType, int]]) -> str:
     """The first of `own_lines`, or ""."""
     return next((place(frame.f_code.co_filename, line) for frame, line in frames if _is_own(frame)), "")
+
+
+def own_calls(frames: Iterable[tuple[FrameType, int]]) -> tuple[str, ...]:
+    """The first of `own_lines`, and its callers up to the next library."""
+    rest = dropwhile(lambda entry: not _is_own(entry[0]), frames)
+    return own_lines(takewhile(lambda entry: _is_own(entry[0]), rest))
 
 
 def place(file: str, line: int) -> str:

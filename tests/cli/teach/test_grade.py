@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+from itertools import chain, repeat
 from pathlib import Path
 from threading import Barrier
 from unittest.mock import Mock
@@ -192,6 +193,13 @@ def test_the_progress_line_is_cleared_before_a_line_of_json(monkeypatch, capsys)
     monkeypatch.setattr("kubesim.grading.jobs.run_jobs", lambda _, __, show: show(Mock(_asdict=dict), 1))
     run([Mock()], 1, "json")
     assert "\r{}\n" in capsys.readouterr().out
+
+
+def test_an_undecided_goal_is_not_lost_while_grading_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+    undecided = Result("Succeeds", holds=False, undecided=True)._asdict()
+    sheets = chain([undecided], repeat(Result("Succeeds", holds=False, seen="there is no Job")._asdict()))
+    monkeypatch.setattr(attempts, "ask", lambda *_: {"goals": [next(sheets)]})
+    assert attempts.wait_for_goals(None) == [undecided]
 
 
 def test_undecided_points_are_listed_apart_from_missed_ones(capsys: pytest.CaptureFixture[str]) -> None:
