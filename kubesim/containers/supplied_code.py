@@ -7,15 +7,29 @@ of the image is not supplied code, because kubesim never has its text.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import pairwise
+from posixpath import splitext
 from typing import NamedTuple
 
 
 class SkippedCode(NamedTuple):
-    """Why a user's code was not run, and what would run it. Each text is a clause without a final period."""
+    """Why a user's code was not run, and what would run it. Each text is a clause without a final period.
+
+    It reaches the terminal and the recording. So it never quotes the code, an expanded word, a file or an error:
+    they can contain the value of a Secret. The container's log has such details.
+    """
 
     why: str
     remedy: str = ""
+
+
+class UserFiles(NamedTuple):
+    """What a command can read."""
+
+    is_supplied: Callable[[str], bool]  # Whether a path is that of a mounted or written file.
+    entries: Callable[[str], Iterable[str]] = lambda _path: ()  # The names in a directory.
+    has_input: bool = False  # Whether standard input is redirected.
 
 
 class Language(NamedTuple):
@@ -25,9 +39,11 @@ class Language(NamedTuple):
     programs: str
     inline: str
     suffixes: tuple[str, ...]
+    file_option: str = ""  # A pattern for an option whose value is a file with code.
 
 
 JAVASCRIPT = (".cjs", ".js", ".mjs", ".mts", ".ts")
+PSQL_SWITCHES = "-[01aAbeEHnqsStwWxXz]*"
 LANGUAGES = (
     Language("awk", "awk gawk mawk", r"[^-].*[{(].*|[{(].*", (".awk",)),
     Language("Elixir", "elixir", r"-e|--eval", (".exs",)),
@@ -46,26 +62,60 @@ LANGUAGES = (
     Language("R", "R Rscript", r"-e", (".R", ".r")),
     Language("Ruby", "jruby ruby", r"-[alnpsvw]*e.*", (".rb",)),
     Language("shell", "ash bash csh dash fish ksh mksh sh tcsh zsh", r"-[a-z]*c[a-z]*", (".sh",)),
-    Language("SQL", "mariadb mysql psql", r"-[ce]|--(command|execute)(=.*)?", (".sql",)),
+    Language("SQL", "mariadb mysql", r"-[ABcCEfGHinNqrstvwX]*e.*|--execute(=.*)?", (".sql",)),
+    Language("SQL", "psql", rf"{PSQL_SWITCHES}c.*|--command(=.*)?", (".sql",), rf"{PSQL_SWITCHES}f|--file(=|$)"),
 )
 BY_PROGRAM = {program: language for language in LANGUAGES for program in language.programs.split()}
+BY_SUFFIX = {suffix: language.name for language in LANGUAGES for suffix in language.suffixes}
 SCRIPT_NAME = re.compile(r"-m|[^-].*\.(?:[cm]?js|lua|php|pl|py|rb|sh|ts)|artisan|.*bin/\w+", re.DOTALL)
 
 
-def supplied_language(words: Sequence[str], is_supplied: Callable[[str], bool], *, has_input: bool = False) -> str:
-    """The language of the user's code that a command runs; "" if it runs none.
-
-    `is_supplied` says whether a path is that of a user's file, and `has_input` whether standard input is redirected.
-    """
-    language = BY_PROGRAM.get(words[0].rpartition("/")[2].rstrip("0123456789."))
+def supplied_language(words: Sequence[str], files: UserFiles) -> str:
+    """The language of the user's code that an interpreter's command runs; "" if it runs none, or is no interpreter."""
+    language = _language_of(words[0])
     if language is None:
         return ""
     arguments = words[1:]
     operands = [word for word in arguments if word == "-" or not word.startswith("-")]
-    reads_input = has_input and (language.name == "SQL" or operands[:1] in ([], ["-"]) or "/dev/stdin" in operands)
-    paths = (*operands[:1], *(word for word in operands[1:] if word.endswith(language.suffixes)))
-    is_found = reads_input or _has_inline_code(language, arguments) or any(map(is_supplied, paths))
+    reads_input = language.name == "SQL" or operands[:1] in ([], ["-"]) or "/dev/stdin" in operands
+    is_found = (
+        (files.has_input and reads_input)
+        or _has_inline_code(language, arguments)
+        or any(map(files.is_supplied, _script_paths(language, arguments, operands, files)))
+    )
     return language.name if is_found else ""
+
+
+def wrapped_language(arguments: Sequence[str], files: UserFiles) -> str:
+    """Like `supplied_language`, for the arguments of a program that is not run: `uv run job.py`, `npx tsx -e CODE`."""
+    seen: set[Language | None] = {None}
+    for index, word in enumerate(arguments):
+        if (language := _language_of(word)) not in seen:  # Once for each, so that the work is linear.
+            seen.add(language)
+            if name := supplied_language(arguments[index:], files):
+                return name
+        path = word.partition("=")[2] if word.startswith("-") else word
+        if (name := BY_SUFFIX.get(splitext(path)[1], "")) and files.is_supplied(path):
+            return name
+    return ""
+
+
+def _language_of(word: str) -> Language | None:
+    name = word.rpartition("/")[2]
+    return BY_PROGRAM.get(name) or BY_PROGRAM.get(name.rstrip("0123456789."))
+
+
+def _script_paths(
+    language: Language, arguments: Sequence[str], operands: Sequence[str], files: UserFiles
+) -> Iterator[str]:
+    """The files that an interpreter may run. Its first operand can be a file or a directory."""
+    for first in operands[:1]:
+        yield first
+        yield from (f"{first}/{name}" for name in files.entries(first) if name.endswith(language.suffixes))
+    yield from (word for word in operands[1:] if word.endswith(language.suffixes))
+    for word, following in pairwise((*arguments, "")) if language.file_option else ():
+        if option := re.match(language.file_option, word):
+            yield word[option.end() :] or following
 
 
 def _has_inline_code(language: Language, arguments: Sequence[str]) -> bool:

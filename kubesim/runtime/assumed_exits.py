@@ -5,7 +5,13 @@ from __future__ import annotations
 from kubesim.containers.container import Container
 from kubesim.containers.prediction import TOKEN_FOLDER, StartContext, predict_exit
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
-from kubesim.containers.supplied_code import SkippedCode, not_interpreted, supplied_language
+from kubesim.containers.supplied_code import (
+    SkippedCode,
+    UserFiles,
+    not_interpreted,
+    supplied_language,
+    wrapped_language,
+)
 from kubesim.runtime.cri import Sandbox
 from kubesim.sim.doubts import Doubt, DoubtedContainer, Doubts
 
@@ -28,11 +34,14 @@ def predict_skipped_code(container: Container, context: StartContext) -> Skipped
     def is_mounted(path: str) -> bool:
         return f"{path}/".startswith(mounts)
 
-    if language := supplied_language(main.words, is_mounted):
+    if language := supplied_language(main.words, UserFiles(is_mounted)):
         return not_interpreted(language)
     if main.words[0].endswith((".js", ".py", ".sh")) and is_mounted(main.words[0]):
         return SkippedCode("the entrypoint of its image is not simulated", "set `command`")
-    return None
+    # Any other argument in a writable volume may be an output file.
+    inputs = tuple(f"{each.mount_path.rstrip('/')}/" for each in spec.volume_mounts if each.read_only)
+    language = wrapped_language(main.words, UserFiles(lambda path: f"{path}/".startswith(inputs)))
+    return not_interpreted(language) if language else None
 
 
 def record_assumed_exit(doubts: Doubts, sandbox: Sandbox | None, container: Container) -> None:
@@ -43,7 +52,8 @@ def record_assumed_exit(doubts: Doubts, sandbox: Sandbox | None, container: Cont
 
 def record_assumed_command(doubts: Doubts, sandbox: Sandbox | None, container: Container, code: SkippedCode) -> None:
     """Records the doubt about an exec probe or a hook that has succeeded."""
-    _record(doubts, sandbox, container, code, "the code of a probe or hook", READY)
+    example = EXITING if container.ends else READY
+    _record(doubts, sandbox, container, code, "the code of a probe or hook", example)
 
 
 def _record(
@@ -56,5 +66,6 @@ def _record(
         f"kubesim did not run {subject} in container {container.name} of {kind} {sandbox.namespace}/{name}, "
         f"and assumed exit code 0 ({code.why})"
     )
-    remedy = ", or ".join(filter(None, (code.remedy, f"{DESCRIBE}: '{example}'")))
+    annotation = f'{{"{container.name}": {example}}}'  # Without the name, it would apply to all containers of the Pod.
+    remedy = ", or ".join(filter(None, (code.remedy, f"{DESCRIBE}: '{annotation}'")))
     doubts.add(Doubt(reason, remedy, DoubtedContainer(sandbox.namespace, kind, name, container.name)), sandbox.pod_uid)

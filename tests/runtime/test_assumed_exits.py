@@ -20,6 +20,8 @@ SCRIPTS = {
     "fail.rb": "#!/usr/bin/env ruby\nexit 1",
     "fail.sh": "perl -e die",
     "fail.tcl": "#!/usr/bin/env tclsh\nexit 1",
+    "fail.sql": "SELEKT",
+    "schema": "SELEKT",
     "fine.py": "print(1)",
     "settings.json": "{}",
 }
@@ -63,12 +65,39 @@ SUPPLIED = {
     "built-in-with-errexit": runs("bash:5.2", "bash", "-ec", "pushd /tmp; echo done"),
     "syntax": runs("bash:5.2", "bash", "-c", "echo a | tee >(cat); echo ${HOME@Q}"),
     "after-unknown-source": sh("acme/tool:1", ". /app/env.sh; exit 1"),
+    "name-with-digit": runs("grafana/k6", "k6", "run", "/scripts/fail.js"),
+    "directory": sh("python:3.13", "pip install pytest && pytest /scripts"),
+    "wrapped-file": runs("acme/tool:1", "spark-submit", "/scripts/fail.py"),
+    "wrapped-option": runs("acme/tool:1", "migrate", "--script=/scripts/fail.sql"),
+    "wrapped-written-file": sh("acme/tool:1", "echo 'throw 1' > /tmp/a.ts; npx vite-node /tmp/a.ts"),
+    "wrapped-interpreter": runs("acme/tool:1", "bundle", "exec", "ruby", "-e", "exit 1"),
+    "wrapped-shell": runs("acme/tool:1", "./wait-for-it.sh", "db:5432", "--", "sh", "-c", "exit 1"),
+    "wrapped-arguments": {"image": "acme/tool:1", "args": ["run", "/scripts/fail.py"]},
+    "psql-switches": sh("postgres:17", "psql -h db -1 -tAc SELEKT"),
+    "psql-file": sh("postgres:17", "psql -h db -1 -f /scripts/schema"),
+    "psql-long-file": sh("postgres:17", "psql -h db -1 --file=/scripts/schema"),
+    "mysql-switches": sh("mysql:8.4", "mysql -h db --comments -Nse SELEKT"),
+    "until-connection": runs("bash:5.2", "bash", "-c", "until (echo > /dev/tcp/db/5432); do sleep 1; done"),
+    "while-no-connection": runs("bash:5.2", "bash", "-c", "while ! echo > /dev/tcp/db/5432; do sleep 1; done"),
+    "connection-in-child": runs("bash:5.2", "bash", "-c", "timeout 1 bash -c '</dev/tcp/db/5432' && exit 0; exit 1"),
+    "socket": sh("busybox:1.37", "test -S /run/app.sock"),
+    "if-no-socket": sh("busybox:1.37", "if [ ! -S /run/app.sock ]; then exit 1; fi"),
+    "while-socket": sh("busybox:1.37", "while [ -S /run/app.sock ]; do sleep 1; done"),
+    "until-built-in": runs("bash:5.2", "bash", "-c", "until pushd /tmp; do sleep 1; done"),
+    "built-in-or-exit": runs("bash:5.2", "bash", "-c", "pushd /tmp || exit 1"),
+    "loop-after-skip": runs(
+        "bash:5.2", "bash", "-c", "hash; i=; while [ $i. != xx. ]; do hash; i+=x; done; [ $i = xx ]"
+    ),
 }
 NOT_SUPPLIED = {
     "pi": runs("perl:5.34.0", "perl", "-Mbignum=bpi", "-wle", "print bpi(2000)"),
     "simulated-node": runs("node:22", "node", "-e", "console.log('hello')"),
     "simulated-python": runs("python:3.13", "python", "/scripts/fine.py"),
     "program": runs("acme/tool:1", "migrate", "up", "-e", "/scripts/settings.json"),
+    "configuration": runs("acme/tool:1", "migrate", "--config=/scripts/settings.json", "/app/seed.py"),
+    "wrapped-program": runs("acme/tool:1", "./wait-for-it.sh", "db:5432", "--", "python", "manage.py", "migrate"),
+    "host-name": sh("mysql:8.4", "mysqldump -h mysql -uroot -psecret shop"),
+    "option-on-script": sh("busybox:1.37", "sort -c /scripts/fail.sh"),
     "arguments": {"image": "acme/tool:1", "args": ["python", "manage.py", "migrate"]},
     "file": runs("acme/tool:1", "python", "manage.py", "migrate"),
     "file-with-options": runs("acme/tool:1", "node", "seed.js", "-e", "test", "/scripts/settings.json"),
@@ -142,7 +171,7 @@ async def test_a_doubt_names_the_workload_the_reason_and_the_remedy(cluster: Sim
     assert str(doubt) == (
         "kubesim did not run the code in container main of Job default/report, and assumed exit code 0 (it needs the "
         "module argparse); describe the container with a behavior, such as the Pod annotation kubesim.dev/behavior: "
-        """'{"runsFor": "1s", "exitCode": 0}'"""
+        """'{"main": {"runsFor": "1s", "exitCode": 0}}'"""
     )
 
 
@@ -175,19 +204,73 @@ async def test_a_server_script_with_unsupported_syntax_keeps_running(cluster: Si
     assert take_doubts(cluster) == []
 
 
-async def test_only_an_sql_statement_that_is_not_run_is_a_doubt(cluster: SimCluster):
+async def start_database(cluster: SimCluster) -> None:
     await cluster.kubectl.run("run db --image=postgres:17 --env=POSTGRES_HOST_AUTH_METHOD=trust --port=5432 --expose")
     await cluster.run_for(60)
-    statements = {"run": "SELECT 1", "skipped": "CREATE EXTENSION vector"}
 
-    await run_jobs(
-        cluster, {name: runs("postgres:17", "psql", "-h", "db", "-c", sql) for name, sql in statements.items()}
-    )
+
+def psql(statement: str, database: str = "postgres") -> Object:
+    return runs("postgres:17", "psql", "-h", "db", "-d", database, "-c", statement)
+
+
+async def test_only_an_sql_statement_that_is_not_run_is_a_doubt(cluster: SimCluster):
+    await start_database(cluster)
+    statements = {"run": "SELECT 1", "quit": "\\q", "skipped": "CREATE EXTENSION vector"}
+
+    await run_jobs(cluster, {name: psql(sql) for name, sql in statements.items()})
 
     assert [doubt.container for doubt in take_doubts(cluster)] == [
         DoubtedContainer("default", "Job", "skipped", "main")
     ]
-    assert cluster.count("jobs", succeeded=1) == 2
+    assert cluster.count("jobs", succeeded=1) == 3
+
+
+async def test_a_table_is_missing_only_in_a_database_whose_contents_are_known(cluster: SimCluster):
+    await start_database(cluster)
+    await run_jobs(cluster, {"create": psql("CREATE DATABASE shop; SELECT pg_is_in_recovery()")})
+    await run_jobs(cluster, {"migrate": psql("CALL create_tables()", "shop")})
+
+    await run_jobs(cluster, {name: psql("INSERT INTO users VALUES (1)", name) for name in ("shop", "postgres")})
+
+    assert {doubt.container.name for doubt in take_doubts(cluster)} == {"create", "migrate", "shop"}
+    assert cluster.count("jobs", succeeded=1) == 3
+    assert 'relation "users" does not exist' in str(await cluster.kubectl.run("logs job/postgres"))
+
+
+async def test_a_doubt_quotes_no_value(cluster: SimCluster):
+    await start_database(cluster)
+    scripts = {
+        "sql": ("postgres:17", "psql -h db -c \"CREATE USER app PASSWORD '$PW'\""),
+        "client-option": ("postgres:17", "psql --$PW -c 'SELECT 1'"),
+        "built-in": ("bash:5.2", "kill -$PW 1"),
+        "shell-option": ("bash:5.2", "bash --$PW -c true"),
+        "syntax": ("bash:5.2", 'bash -c "echo \\${$PW@Q}"'),
+        "source": ("acme/tool:1", ". /app/$PW"),
+        "shebang": ("acme/tool:1", 'echo "#!/bin/$PW" > /tmp/a; chmod +x /tmp/a; /tmp/a'),
+        "awk": ("busybox:1.37", 'awk "BEGIN { $PW(1) }"'),
+        "python-module": ("acme/tool:1", 'python -c "import $PW"'),
+        "python-option": ("python:3.13", "python -X$PW /scripts/fine.py"),
+        "python-error": ("python:3.13", "python -c \"raise NotImplementedError('$PW')\""),
+    }
+    env = [{"name": "PW", "value": "hunter2"}]
+
+    await run_jobs(cluster, {name: {**sh(*script), "env": env} for name, script in scripts.items()})
+
+    doubts = take_doubts(cluster)
+    assert {doubt.container.name for doubt in doubts} == set(scripts)
+    assert [doubt for doubt in doubts if "hunter2" in str(doubt).lower()] == []
+
+
+async def test_an_unknown_program_adds_no_file_to_a_read_only_volume(cluster: SimCluster):
+    scripts = {
+        "called": sh("postgres:17", "pg_dump shop; /scripts/typo.sh"),
+        "read": sh("postgres:17", "pg_dump shop; sh /scripts/typo.sh"),
+        "after-pip": sh("python:3.13", "pip install requests && /scripts/typo.py"),
+    }
+
+    await run_jobs(cluster, scripts)
+
+    assert cluster.count("jobs", failed=1) == len(scripts)
 
 
 async def test_an_init_container_of_a_pod_without_a_controller_has_a_doubt(cluster: SimCluster):
@@ -208,6 +291,44 @@ async def test_a_probe_or_hook_has_a_doubt_unless_there_is_a_behavior(
 
     assert ["a probe or hook in container main" in doubt.reason for doubt in take_doubts(cluster)] == [True] * count
     assert cluster.count("pods", ready=True) == 1
+
+
+SERVER = {"name": "server", "image": "nginx:1.27", "readinessProbe": {"httpGet": {"port": 80}}}
+NODE = {"name": "code", **SUPPLIED["node"]}
+APP = {"name": "code", "image": "acme/web:1"}
+MIGRATION = {"name": "migrate", **runs("acme/web:1", "migrate")}
+
+
+@pytest.mark.parametrize(
+    ("kind", "pod"),
+    [
+        ("Job", {"initContainers": [{**SERVER, "restartPolicy": "Always"}], "containers": [NODE]}),
+        ("Job", {"containers": [{**APP, "command": ["sleep", "5"], "lifecycle": {"postStart": CHECK}}]}),
+        ("Deployment", {"initContainers": [NODE], "containers": [SERVER]}),
+        ("Deployment", {"initContainers": [MIGRATION], "containers": [{**APP, "readinessProbe": CHECK}]}),
+        ("Deployment", {"initContainers": [MIGRATION], "containers": [{**APP, "lifecycle": {"postStart": CHECK}}]}),
+    ],
+    ids=["job", "hook-in-job", "init-container", "probe", "hook"],
+)
+async def test_the_printed_remedy_works_verbatim(cluster: SimCluster, kind: str, pod: Object):
+    async def run(name: str, annotations: Object) -> None:
+        labels = {"app": name}
+        made = {"metadata": {"labels": labels, "annotations": annotations}, "spec": pod}
+        if kind == "Job":
+            version, spec = "batch/v1", {"template": {**made, "spec": {**pod, "restartPolicy": "Never"}}}
+        else:
+            version, spec = "apps/v1", {"template": made, "selector": {"matchLabels": labels}}
+        await cluster.apply({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec})
+        await cluster.run_for(90)
+
+    await run("before", {})
+    await cluster.kubectl.run(f"delete {kind} before --cascade=foreground")
+    (doubt,) = take_doubts(cluster)
+    key, _, value = doubt.remedy.partition("annotation ")[2].partition(": ")
+    await run("after", {key: value.strip("'")})
+
+    assert take_doubts(cluster) == []
+    assert cluster.count("jobs", succeeded=1) + cluster.count("deployments", ready=True) == 1
 
 
 async def test_kubectl_exec_assumes_no_exit_code_for_supplied_code(cluster: SimCluster):

@@ -7,10 +7,12 @@ exit is expected, completes. Not supported: the interactive prompt, other module
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Generator, Sequence
 from functools import cache
 from importlib.util import find_spec
 from itertools import takewhile
+from typing import NamedTuple
 
 from kubesim.containers.known_images import KnownImage
 from kubesim.containers.program import ENDS, ERR, MOMENT_SECONDS, OUT, SERVES, Effect, Program, Sleep, Write
@@ -34,6 +36,13 @@ from kubesim.sim.loop import IS_IN_BROWSER
 NAMES = ("python", "python3")
 OPTIONS = re.compile(r"-[BEIOqsSu]*c?")  # Apart from -c, they do not change what a program does here.
 WEB_FRAMEWORK = re.compile(r"\b(?:bottle|flask|uvicorn)\b.*\brun\(", re.DOTALL)
+
+
+class NotRun(NamedTuple):
+    """Why a program is not run. The log shows `detail`, which may quote the program or its values."""
+
+    detail: str
+    code: SkippedCode = not_interpreted("Python")
 
 
 def code_in(words: Sequence[str]) -> str | None:
@@ -60,7 +69,14 @@ def is_runnable(known: KnownImage | None, words: Sequence[str]) -> bool:
 def why_not_runnable(words: Sequence[str]) -> SkippedCode:
     """The reason for a user's program that is not `is_runnable`."""
     module = missing_module(code_in(words) or "")
-    return SkippedCode(f"it needs the module {module}") if module else not_interpreted("Python")
+    return _needs(module) if module else not_interpreted("Python")
+
+
+def _needs(module: str) -> SkippedCode:
+    """Names only a standard module, because any other name is text of the user's."""
+    package = module.partition(".")[0]
+    is_standard = package in sys.stdlib_module_names
+    return SkippedCode(f"it needs the module {package}" if is_standard else "it needs a module that is not simulated")
 
 
 def reads_file(words: Sequence[str]) -> bool:
@@ -85,10 +101,10 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
     if _installs(words):
         return (yield from pip(shell, words[2:]))
     if "-m" in words:
-        return (yield from _without(shell, words, SkippedCode("this use of -m is not supported")))
+        return (yield from _without(shell, words, NotRun("this use of -m is not supported")))
     options = list(takewhile(lambda word: word.startswith("-"), words))
     if option := next((word for word in options if not OPTIONS.fullmatch(word)), ""):
-        return (yield from _without(shell, words, SkippedCode(f"the option {option} is not simulated")))
+        return (yield from _without(shell, words, NotRun(f"the option {option} is not simulated")))
     code = code_in(words)
     name = "<string>"
     if code is None:
@@ -104,12 +120,12 @@ def python(shell: Shell, words: Sequence[str]) -> Program:
             yield Write(ERR, f"python: can't open file '{where}': [Errno 2] {problem}\n".encode())
             return 2
         if problem:
-            return (yield from _without(shell, words, SkippedCode(f"the content of {name} is unknown")))
+            return (yield from _without(shell, words, NotRun(f"the content of {name} is unknown")))
         code = data.decode(errors="replace")
     if not code.strip():
         return 0
     result = yield from _run(shell, code, name)
-    return (yield from _without(shell, words, result)) if isinstance(result, SkippedCode) else result
+    return (yield from _without(shell, words, result)) if isinstance(result, NotRun) else result
 
 
 @cache
@@ -118,24 +134,26 @@ def has_interpreter() -> bool:
     return find_spec("pydantic_monty") is not None
 
 
-def _run(shell: Shell, code: str, name: str) -> Generator[Effect, bytes | None, int | SkippedCode]:
+def _run(shell: Shell, code: str, name: str) -> Generator[Effect, bytes | None, int | NotRun]:
     """Returns the program's exit code, or why it cannot be run."""
     if failing := failing_import(shell, name, code):
         yield Write(ERR, _traceback(failing, code, name).encode())
         return 1
     module = missing_module(code)
     if module and is_in_container(shell, name, module):
-        return SkippedCode(f"it needs the module {module}")
+        return NotRun(f"it needs the module {module}", _needs(module))
     if IS_IN_BROWSER:
-        return SkippedCode("the browser version has no interpreter for it", "use an installed kubesim")
+        why = "the browser version has no interpreter for it"
+        return NotRun(why, SkippedCode(why, "use an installed kubesim"))
     if not has_interpreter():
-        return SkippedCode("it needs the `python` extra", install_instruction(EXTRAS["python"]))
+        why = "it needs the `python` extra"
+        return NotRun(why, SkippedCode(why, install_instruction(EXTRAS["python"])))
     from kubesim.containers.python.process import PythonProcess, UnsupportedProgramError
 
     try:
         return (yield from PythonProcess(shell, code, name).main())
     except UnsupportedProgramError as error:
-        return SkippedCode(str(error))
+        return NotRun(str(error))
 
 
 def _traceback(failing: Import, code: str, name: str) -> str:
@@ -146,12 +164,12 @@ def _traceback(failing: Import, code: str, name: str) -> str:
     )
 
 
-def _without(shell: Shell, words: Sequence[str], skipped: SkippedCode) -> Program:
+def _without(shell: Shell, words: Sequence[str], not_run: NotRun) -> Program:
     """Logs why a program is not run, and behaves like an unknown program."""
-    if shell.supplied_language(("python", *words)):
-        shell.skip(skipped)
+    if shell.supplied_language(("python", *words), may_be_wrapper=True):
+        shell.skip(not_run.code)
     shell.files.has_unknown_writer = True
-    why = "; ".join(filter(None, skipped))
+    why = "; ".join(filter(None, (not_run.detail, not_run.code.remedy)))
     yield Write(ERR, f"kubesim: this Python program cannot be simulated: {why}\n".encode())
     if shell.unknown == SERVES:
         yield Sleep(None)

@@ -288,7 +288,7 @@ def source(shell: Shell, words: Sequence[str]) -> Program:
     if data is None:
         if words and shell.unknown and shell.files.may_be_there(path := shell.path(words[0])):
             # Without the sourced file the script cannot be simulated, so it is treated as an unknown program.
-            shell.skip(SkippedCode(f"the script reads {path}, whose content is unknown, so the rest of it is skipped"))
+            shell.skip(SkippedCode("the script sources a file whose content is unknown, so the rest of it is skipped"))
             raise Exit((yield from shell.run_words([path], is_last=True)))
         name = words[0] if words else ""
         yield shell.complaint(f"can't open '{name}': No such file or directory")

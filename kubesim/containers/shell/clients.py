@@ -229,6 +229,8 @@ def sql(session: Session) -> Program:
         script = data.decode(errors="replace")
     while text := script or (yield from _statements(session, "mysql> " if is_mysql else f"{query.database}=# ")):
         for statement in statements_of(text):
+            if statement == "\\q" or (is_mysql and statement.lower() in ("exit", "quit")):
+                return 0
             use = re.fullmatch(r"(?:use|\\c|\\connect)\s+\W?([\w-]+)\W?", statement, re.IGNORECASE)
             meant = {"\\l": "show databases", "\\dt": "show tables"}.get(statement, statement)
             asked = msgspec.structs.replace(query, statement=meant, database=use[1] if use else query.database)
@@ -242,10 +244,10 @@ def sql(session: Session) -> Program:
             if is_mysql and dropped_database(statement) == query.database:
                 query = msgspec.structs.replace(query, database="")  # The connection has no default database now.
             if table.notice:
-                why = f"`{textwrap.shorten(statement, 60)}` cannot be simulated"
-                session.shell.processes.notice(f"{why}: {table.notice}")
+                quoted = textwrap.shorten(statement, 60)
+                session.shell.processes.notice(f"`{quoted}` cannot be simulated: {table.notice}")
                 if table is not UNKNOWN_SERVER:  # Like any request to a program of an image.
-                    session.shell.skip(SkippedCode(why))
+                    session.shell.skip(SkippedCode("an SQL statement is not simulated"))
                 continue
             yield Write(OUT, (_mysql_text if is_mysql else _psql_text)(session, statement, table).encode())
         if script:

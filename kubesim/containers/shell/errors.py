@@ -25,10 +25,6 @@ class NotSimulatedError(Exception):
         self.subject = subject  # Such as "the option --zero".
         self.advice = advice  # A sentence that says what works instead.
 
-    def clause(self, program: str) -> str:
-        """What is not simulated, without the advice and a final period."""
-        return f"{program}: {self.subject} is not simulated"
-
     def notice(self, program: str) -> str:
         """The text of the notice."""
-        return f"{self.clause(program)}. {self.advice}".rstrip()
+        return f"{program}: {self.subject} is not simulated. {self.advice}".rstrip()
