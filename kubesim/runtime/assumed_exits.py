@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from kubesim.containers.container import Container
 from kubesim.containers.prediction import TOKEN_FOLDER, StartContext, predict_exit
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
@@ -13,9 +15,11 @@ from kubesim.containers.supplied_code import (
     wrapped_language,
 )
 from kubesim.runtime.cri import Sandbox
-from kubesim.sim.doubts import Doubt, DoubtedContainer, Doubts
+from kubesim.sim.doubts import Doubt, Doubts
 
 DESCRIBE = f"describe the container with a behavior, such as the Pod annotation {BEHAVIOUR_ANNOTATION}"
+# Of a Deployment's ReplicaSets and a CronJob's Jobs. Without it, they all have the same doubt.
+GENERATED_SUFFIX = re.compile(r"-(?:[0-9]{8}|[bcdfghjklmnpqrstvwxz2456789]{8,10})$")
 EXITING = '{"runsFor": "1s", "exitCode": 0}'
 READY = '{"readyAfter": "1s"}'
 
@@ -62,10 +66,11 @@ def _record(
     if sandbox is None or not container.explains_empty_log:  # A behavior ends the doubt.
         return
     kind, name = sandbox.controller or ("Pod", sandbox.name)
+    name = GENERATED_SUFFIX.sub("-*", name)
     reason = (
         f"kubesim did not run {subject} in container {container.name} of {kind} {sandbox.namespace}/{name}, "
         f"and assumed exit code 0 ({code.why})"
     )
     annotation = f'{{"{container.name}": {example}}}'  # Without the name, it would apply to all containers of the Pod.
     remedy = ", or ".join(filter(None, (code.remedy, f"{DESCRIBE}: '{annotation}'")))
-    doubts.add(Doubt(reason, remedy, DoubtedContainer(sandbox.namespace, kind, name, container.name)), sandbox.pod_uid)
+    doubts.add(Doubt(reason, remedy, container.name), sandbox.pod_uid)

@@ -33,6 +33,7 @@ If a built-in lesson has the name of your directory, write `./FOLDER`.
 - A *check* is a condition on objects of the cluster, in an expectation or in a step's `when`. It cannot select
   custom resources. A `when` sees the writes of the steps before it.
 - An expectation begins after the writes of a step at its `from`, and ends before those of a step at its `by`.
+- A crashed node's Pods still show as Ready for 50 s, which meets an `eventually`. Check a recovery with `stays`.
 - `--set FIELD=VALUE` changes a field below `spec` for one run: `--set cluster.nodes=5`, `--set steps.1.at=30s`.
   The value is YAML, as in the file, except that `09` and `1e3` stay text. To keep `1.10`, `010` or `no` as text, quote
   it twice: `--set "parameters.TAG='1.10'"`.

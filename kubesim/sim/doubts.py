@@ -11,21 +11,12 @@ from typing import NamedTuple
 SHOWN_MAX = 5
 
 
-class DoubtedContainer(NamedTuple):
-    """A container whose exit code 0 was assumed. It stands for that container in all Pods of its workload."""
-
-    namespace: str
-    kind: str  # That of the Pod's controller, such as Job or ReplicaSet; Pod if it has none.
-    name: str  # The name of that object.
-    container: str
-
-
 class Doubt(NamedTuple):
     """Evidence that a run lacks. Each text is a clause without a final period."""
 
     reason: str
     remedy: str
-    container: DoubtedContainer | None = None
+    container: str = ""  # The name of a container whose exit code 0 was assumed.
 
     def __str__(self) -> str:
         return f"{self.reason}; {self.remedy}"
@@ -71,7 +62,7 @@ class Doubts:
 
 def assumptions(doubts: Iterable[Doubt]) -> list[str]:
     """The lines for a run that has failed, perhaps because of an exit code that it has assumed."""
-    return [f"assumed: {doubt}" for doubt in doubts if doubt.container is not None][:SHOWN_MAX]
+    return [f"assumed: {doubt}" for doubt in doubts if doubt.container][:SHOWN_MAX]
 
 
 def no_verdict(doubts: Iterable[Doubt]) -> str:

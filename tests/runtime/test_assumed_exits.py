@@ -12,7 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.containers import prediction
 from kubesim.containers.python import command as python_command
-from kubesim.sim.doubts import Doubt, DoubtedContainer
+from kubesim.sim.doubts import Doubt
 
 SCRIPTS = {
     "fail.js": "process.exit(1)",
@@ -140,6 +140,10 @@ async def run_pod(cluster: SimCluster, container: Object, behaviour: Object | No
     await cluster.run_for(90)
 
 
+def workload_of(doubt: Doubt) -> str:
+    return doubt.reason.partition(" default/")[2].partition(",")[0]
+
+
 def take_doubts(cluster: SimCluster) -> list[Doubt]:
     doubts = list(cluster.sim.trace.doubts)
     cluster.sim.trace.doubts.clear()
@@ -149,9 +153,7 @@ def take_doubts(cluster: SimCluster) -> list[Doubt]:
 async def test_a_job_whose_code_is_not_run_succeeds_with_a_doubt(cluster: SimCluster):
     await run_jobs(cluster, SUPPLIED)
 
-    assert {doubt.container for doubt in take_doubts(cluster)} == {
-        DoubtedContainer("default", "Job", name, "main") for name in SUPPLIED
-    }
+    assert set(map(workload_of, take_doubts(cluster))) == set(SUPPLIED)
     assert cluster.count("jobs", succeeded=1) == len(SUPPLIED)
 
 
@@ -219,9 +221,7 @@ async def test_only_an_sql_statement_that_is_not_run_is_a_doubt(cluster: SimClus
 
     await run_jobs(cluster, {name: psql(sql) for name, sql in statements.items()})
 
-    assert [doubt.container for doubt in take_doubts(cluster)] == [
-        DoubtedContainer("default", "Job", "skipped", "main")
-    ]
+    assert list(map(workload_of, take_doubts(cluster))) == ["skipped"]
     assert cluster.count("jobs", succeeded=1) == 3
 
 
@@ -232,7 +232,7 @@ async def test_a_table_is_missing_only_in_a_database_whose_contents_are_known(cl
 
     await run_jobs(cluster, {name: psql("INSERT INTO users VALUES (1)", name) for name in ("shop", "postgres")})
 
-    assert {doubt.container.name for doubt in take_doubts(cluster)} == {"create", "migrate", "shop"}
+    assert {workload_of(doubt) for doubt in take_doubts(cluster)} == {"create", "migrate", "shop"}
     assert cluster.count("jobs", succeeded=1) == 3
     assert 'relation "users" does not exist' in str(await cluster.kubectl.run("logs job/postgres"))
 
@@ -257,7 +257,7 @@ async def test_a_doubt_quotes_no_value(cluster: SimCluster):
     await run_jobs(cluster, {name: {**sh(*script), "env": env} for name, script in scripts.items()})
 
     doubts = take_doubts(cluster)
-    assert {doubt.container.name for doubt in doubts} == set(scripts)
+    assert {workload_of(doubt) for doubt in doubts} == set(scripts)
     assert [doubt for doubt in doubts if "hunter2" in str(doubt).lower()] == []
 
 
@@ -276,7 +276,7 @@ async def test_an_unknown_program_adds_no_file_to_a_read_only_volume(cluster: Si
 async def test_an_init_container_of_a_pod_without_a_controller_has_a_doubt(cluster: SimCluster):
     await run_pod(cluster, {"image": "nginx:1.27"}, initContainers=[{"name": "setup", **SUPPLIED["perl"]}])
 
-    assert [doubt.container for doubt in take_doubts(cluster)] == [DoubtedContainer("default", "Pod", "web", "setup")]
+    assert [(workload_of(doubt), doubt.container) for doubt in take_doubts(cluster)] == [("web", "setup")]
 
 
 CHECK = {"exec": {"command": ["node", "-e", "process.exit(1)"]}}
@@ -361,3 +361,10 @@ async def test_without_an_interpreter_any_python_program_is_a_doubt(
     (doubt,) = take_doubts(cluster)
     assert remedy in doubt.remedy
     assert cluster.count("jobs", succeeded=1) == 1
+
+
+async def test_the_jobs_of_a_cron_job_share_one_doubt(cluster: SimCluster) -> None:
+    await cluster.kubectl.run("create cronjob backup --image=node:22 --schedule='* * * * *' -- node -e 1")
+    await cluster.run_for(200)
+    await cluster.kubectl.run("delete cronjob backup")
+    assert list(map(workload_of, take_doubts(cluster))) == ["backup-*"]

@@ -182,7 +182,7 @@ async def trial(
             untouched += results
         if await attempt.was_solved():
             return [ALREADY_SOLVED]
-        doubts += (each for each in attempt.cluster.sim.trace.doubts if each.container is None)
+        doubts += (each for each in attempt.cluster.sim.trace.doubts if not each.container)
         doubts += attempt.progress.doubts
         if exercise.spec.needs:
             return []

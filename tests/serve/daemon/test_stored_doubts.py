@@ -26,5 +26,5 @@ def test_a_restart_keeps_the_doubts_of_exited_containers(tmp_path: Path) -> None
         async with served(tmp_path, (etcd, stored)) as (cluster, _):
             return cluster.sim.trace.doubts.of_pod(uid)
 
-    assert [doubt.container for doubt in doubts] == [("default", "Job", "report", "report")]
+    assert [doubt.container for doubt in doubts] == ["report"]
     assert run(after) == doubts

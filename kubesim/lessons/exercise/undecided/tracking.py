@@ -88,9 +88,9 @@ class UnknownResults:
 
     def _results_in(self, pod: Stored) -> Iterator[UnknownResult]:
         for doubt in self._doubts.of_pod(pod.uid):
-            if doubt.container is not None:
+            if doubt.container:
                 remedy = doubt.remedy if self._is_author else STUDENTS_REMEDY
-                yield unknown_result(pod.object, doubt.container.container, doubt.reason, remedy)
+                yield unknown_result(pod.object, doubt.container, doubt.reason, remedy)
 
 
 def joined(earlier: tuple[UnknownResult, ...], later: tuple[UnknownResult, ...]) -> tuple[UnknownResult, ...]:
