@@ -48,7 +48,6 @@ STATEMENT = re.compile(r"""(?:--[^\n]*|'[^']*'|"[^"]*"|\$\$.*?\$\$|[^;])+""", re
 OF_DATABASE = re.compile(r"(create|drop)\s+database\s+(?:if\s+(?:not\s+)?exists\s+)?\W?([\w-]+)", re.IGNORECASE)
 OF_TABLES = re.compile(r"select|insert|update|delete|with|(create|drop|alter) (unique )?(table|index|view)")
 WITHOUT_EFFECT = re.compile(r"(?:use|\\c|\\connect|set names) .*|begin|commit|start transaction|flush privileges|")
-ONLY_READS = re.compile(r"(?:select|show|describe|explain)\b(?!.*\binto\b)|\\d", re.IGNORECASE | re.DOTALL)
 AS_SQLITE = (
     (r"\b(?:big)?serial\b|\b(?=\w*int)\w++(?:\(\d+\))?([^,]{0,200}?) auto_increment", r"INTEGER\1"),
     (r"\bdefault now\(\)", "DEFAULT CURRENT_TIMESTAMP"),
@@ -180,15 +179,17 @@ class SqlServer:
         if match := OF_DATABASE.match(statement):
             if match[1].lower() == "drop":
                 self._files.remove(self._path(match[2]))
-                self._files.remove(self._incomplete_marker(match[2]))
             elif match[2] not in self._databases():
                 self._files.keep(self._path(match[2]), b"")
             return Table(changed=1)
         if plain == "show tables":
             statement = f"select name as \"Tables_in_{database}\" from sqlite_master where type = 'table' order by 1"
         elif not OF_TABLES.match(plain):
-            why = "it has no effect, because the server has only databases and tables"
-            return Table() if WITHOUT_EFFECT.fullmatch(plain) else self._skip(database, statement, why)
+            return Table(
+                notice=""
+                if WITHOUT_EFFECT.fullmatch(plain)
+                else "it has no effect, because the server has only databases and tables"
+            )
         named = re.search(r"\b(?:from|into|table|update|exists)\s+(\w+)\.", statement, re.IGNORECASE)
         if named and named[1] in self._databases() and named[1] not in SYSTEM[self._dialect]:
             database = named[1]
@@ -215,22 +216,12 @@ class SqlServer:
             except (sqlite3.Error, ValueError) as error:
                 text = str(error)
                 if text in ("interrupted", "user-defined function raised exception"):
-                    return self._skip(database, statement, TOO_EXPENSIVE)
+                    return Table(notice=TOO_EXPENSIVE)
                 kind = next((kind for kind in ERRORS if " " in kind and kind in text), "")
                 name = text.split()[1 if kind == "already exists" else -1]
                 is_catalogue = kind == "no such table" and ("." in name or name.startswith("pg_"))
-                if not kind or is_catalogue:
-                    return self._skip(database, statement, text)
-                if self._files.exists(self._incomplete_marker(database)):
-                    return Table(notice=f"{text}, but an earlier statement in this database was not run")
-                return self._error(kind, name)
+                return self._error(kind, name) if kind and not is_catalogue else Table(notice=text)
             return Table(tuple(each[0] for each in cursor.description or ()), rows, max(cursor.rowcount, 0))
-
-    def _skip(self, database: str, statement: str, why: str) -> Table:
-        """Does not run a statement. If it may write, the contents of the database are unknown from now on."""
-        if database and not ONLY_READS.match(statement):
-            self._files.keep(self._incomplete_marker(database), b"")
-        return Table(notice=why)
 
     def _confine(self, connection: sqlite3.Connection, database: str) -> None:
         """Denies statements access to files, randomness and the real clock, and limits their work."""
@@ -247,7 +238,7 @@ class SqlServer:
             connection.create_function(name, 0, text.strip)
 
         def authorize(action: int, _first: Any, second: Any, *_: Any) -> int:
-            is_unknown = action == sqlite3.SQLITE_FUNCTION and second not in (*FUNCTIONS.split(), *constants)
+            is_unknown = action == sqlite3.SQLITE_FUNCTION and second.lower() not in (*FUNCTIONS.split(), *constants)
             leaves = action in (sqlite3.SQLITE_ATTACH, sqlite3.SQLITE_PRAGMA, sqlite3.SQLITE_CREATE_VTABLE)
             return sqlite3.SQLITE_DENY if is_unknown or leaves else sqlite3.SQLITE_OK
 
@@ -264,10 +255,6 @@ class SqlServer:
 
     def _path(self, database: str) -> str:
         return f"{self._folder}/{database}.sql"
-
-    def _incomplete_marker(self, database: str) -> str:
-        """A file, so that it persists exactly as long as the data."""
-        return f"{self._folder}/{database}.incomplete"
 
     def _error(self, kind: str, name: str) -> Table:
         return Table(error=ERRORS[kind][self._dialect == "postgres"].format(name))

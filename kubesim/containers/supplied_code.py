@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import pairwise
-from posixpath import splitext
 from typing import NamedTuple
 
 
@@ -66,13 +65,18 @@ LANGUAGES = (
     Language("SQL", "psql", rf"{PSQL_SWITCHES}c.*|--command(=.*)?", (".sql",), rf"{PSQL_SWITCHES}f|--file(=|$)"),
 )
 BY_PROGRAM = {program: language for language in LANGUAGES for program in language.programs.split()}
-BY_SUFFIX = {suffix: language.name for language in LANGUAGES for suffix in language.suffixes}
 SCRIPT_NAME = re.compile(r"-m|[^-].*\.(?:[cm]?js|lua|php|pl|py|rb|sh|ts)|artisan|.*bin/\w+", re.DOTALL)
 
 
 def supplied_language(words: Sequence[str], files: UserFiles) -> str:
-    """The language of the user's code that an interpreter's command runs; "" if it runs none, or is no interpreter."""
+    """The language of the user's code that a command runs; "" if it runs none.
+
+    Another program than an interpreter runs code only after `--`, as in `wait-for-it.sh db:5432 -- sh job.sh`.
+    """
     language = _language_of(words[0])
+    if language is None and "--" in words[:-1]:
+        words = words[words.index("--") + 1 :]
+        language = _language_of(words[0])
     if language is None:
         return ""
     arguments = words[1:]
@@ -84,20 +88,6 @@ def supplied_language(words: Sequence[str], files: UserFiles) -> str:
         or any(map(files.is_supplied, _script_paths(language, arguments, operands, files)))
     )
     return language.name if is_found else ""
-
-
-def wrapped_language(arguments: Sequence[str], files: UserFiles) -> str:
-    """Like `supplied_language`, for the arguments of a program that is not run: `uv run job.py`, `npx tsx -e CODE`."""
-    seen: set[Language | None] = {None}
-    for index, word in enumerate(arguments):
-        if (language := _language_of(word)) not in seen:  # Once for each, so that the work is linear.
-            seen.add(language)
-            if name := supplied_language(arguments[index:], files):
-                return name
-        path = word.partition("=")[2] if word.startswith("-") else word
-        if (name := BY_SUFFIX.get(splitext(path)[1], "")) and files.is_supplied(path):
-            return name
-    return ""
 
 
 def _language_of(word: str) -> Language | None:

@@ -7,13 +7,7 @@ import re
 from kubesim.containers.container import Container
 from kubesim.containers.prediction import TOKEN_FOLDER, StartContext, predict_exit
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
-from kubesim.containers.supplied_code import (
-    SkippedCode,
-    UserFiles,
-    not_interpreted,
-    supplied_language,
-    wrapped_language,
-)
+from kubesim.containers.supplied_code import SkippedCode, UserFiles, not_interpreted, supplied_language
 from kubesim.runtime.cri import Sandbox
 from kubesim.sim.doubts import Doubt, Doubts
 
@@ -42,10 +36,7 @@ def predict_skipped_code(container: Container, context: StartContext) -> Skipped
         return not_interpreted(language)
     if main.words[0].endswith((".js", ".py", ".sh")) and is_mounted(main.words[0]):
         return SkippedCode("the entrypoint of its image is not simulated", "set `command`")
-    # Any other argument in a writable volume may be an output file.
-    inputs = tuple(f"{each.mount_path.rstrip('/')}/" for each in spec.volume_mounts if each.read_only)
-    language = wrapped_language(main.words, UserFiles(lambda path: f"{path}/".startswith(inputs)))
-    return not_interpreted(language) if language else None
+    return None
 
 
 def record_assumed_exit(doubts: Doubts, sandbox: Sandbox | None, container: Container) -> None:

@@ -20,7 +20,6 @@ SCRIPTS = {
     "fail.rb": "#!/usr/bin/env ruby\nexit 1",
     "fail.sh": "perl -e die",
     "fail.tcl": "#!/usr/bin/env tclsh\nexit 1",
-    "fail.sql": "SELEKT",
     "schema": "SELEKT",
     "fine.py": "print(1)",
     "settings.json": "{}",
@@ -67,27 +66,11 @@ SUPPLIED = {
     "after-unknown-source": sh("acme/tool:1", ". /app/env.sh; exit 1"),
     "name-with-digit": runs("grafana/k6", "k6", "run", "/scripts/fail.js"),
     "directory": sh("python:3.13", "pip install pytest && pytest /scripts"),
-    "wrapped-file": runs("acme/tool:1", "spark-submit", "/scripts/fail.py"),
-    "wrapped-option": runs("acme/tool:1", "migrate", "--script=/scripts/fail.sql"),
-    "wrapped-written-file": sh("acme/tool:1", "echo 'throw 1' > /tmp/a.ts; npx vite-node /tmp/a.ts"),
-    "wrapped-interpreter": runs("acme/tool:1", "bundle", "exec", "ruby", "-e", "exit 1"),
     "wrapped-shell": runs("acme/tool:1", "./wait-for-it.sh", "db:5432", "--", "sh", "-c", "exit 1"),
-    "wrapped-arguments": {"image": "acme/tool:1", "args": ["run", "/scripts/fail.py"]},
     "psql-switches": sh("postgres:17", "psql -h db -1 -tAc SELEKT"),
     "psql-file": sh("postgres:17", "psql -h db -1 -f /scripts/schema"),
     "psql-long-file": sh("postgres:17", "psql -h db -1 --file=/scripts/schema"),
     "mysql-switches": sh("mysql:8.4", "mysql -h db --comments -Nse SELEKT"),
-    "until-connection": runs("bash:5.2", "bash", "-c", "until (echo > /dev/tcp/db/5432); do sleep 1; done"),
-    "while-no-connection": runs("bash:5.2", "bash", "-c", "while ! echo > /dev/tcp/db/5432; do sleep 1; done"),
-    "connection-in-child": runs("bash:5.2", "bash", "-c", "timeout 1 bash -c '</dev/tcp/db/5432' && exit 0; exit 1"),
-    "socket": sh("busybox:1.37", "test -S /run/app.sock"),
-    "if-no-socket": sh("busybox:1.37", "if [ ! -S /run/app.sock ]; then exit 1; fi"),
-    "while-socket": sh("busybox:1.37", "while [ -S /run/app.sock ]; do sleep 1; done"),
-    "until-built-in": runs("bash:5.2", "bash", "-c", "until pushd /tmp; do sleep 1; done"),
-    "built-in-or-exit": runs("bash:5.2", "bash", "-c", "pushd /tmp || exit 1"),
-    "loop-after-skip": runs(
-        "bash:5.2", "bash", "-c", "hash; i=; while [ $i. != xx. ]; do hash; i+=x; done; [ $i = xx ]"
-    ),
 }
 NOT_SUPPLIED = {
     "pi": runs("perl:5.34.0", "perl", "-Mbignum=bpi", "-wle", "print bpi(2000)"),
@@ -96,6 +79,8 @@ NOT_SUPPLIED = {
     "program": runs("acme/tool:1", "migrate", "up", "-e", "/scripts/settings.json"),
     "configuration": runs("acme/tool:1", "migrate", "--config=/scripts/settings.json", "/app/seed.py"),
     "wrapped-program": runs("acme/tool:1", "./wait-for-it.sh", "db:5432", "--", "python", "manage.py", "migrate"),
+    "copied-script": runs("acme/tool:1", "aws", "s3", "cp", "/scripts/fail.js", "s3://backups"),
+    "name-of-interpreter": runs("acme/tool:1", "patcher", "node", "n1", "-p", "{}"),
     "host-name": sh("mysql:8.4", "mysqldump -h mysql -uroot -psecret shop"),
     "option-on-script": sh("busybox:1.37", "sort -c /scripts/fail.sh"),
     "arguments": {"image": "acme/tool:1", "args": ["python", "manage.py", "migrate"]},
@@ -211,30 +196,21 @@ async def start_database(cluster: SimCluster) -> None:
     await cluster.run_for(60)
 
 
-def psql(statement: str, database: str = "postgres") -> Object:
-    return runs("postgres:17", "psql", "-h", "db", "-d", database, "-c", statement)
+TIMESTAMPS = "CREATE TABLE logins (id int, at timestamp DEFAULT now()); INSERT INTO logins (id) VALUES (1)"
+
+
+def psql(statement: str) -> Object:
+    return runs("postgres:17", "psql", "-h", "db", "-c", statement)
 
 
 async def test_only_an_sql_statement_that_is_not_run_is_a_doubt(cluster: SimCluster):
     await start_database(cluster)
-    statements = {"run": "SELECT 1", "quit": "\\q", "skipped": "CREATE EXTENSION vector"}
+    statements = {"run": TIMESTAMPS, "quit": "\\q", "skipped": "CREATE EXTENSION vector"}
 
     await run_jobs(cluster, {name: psql(sql) for name, sql in statements.items()})
 
     assert list(map(workload_of, take_doubts(cluster))) == ["skipped"]
     assert cluster.count("jobs", succeeded=1) == 3
-
-
-async def test_a_table_is_missing_only_in_a_database_whose_contents_are_known(cluster: SimCluster):
-    await start_database(cluster)
-    await run_jobs(cluster, {"create": psql("CREATE DATABASE shop; SELECT pg_is_in_recovery()")})
-    await run_jobs(cluster, {"migrate": psql("CALL create_tables()", "shop")})
-
-    await run_jobs(cluster, {name: psql("INSERT INTO users VALUES (1)", name) for name in ("shop", "postgres")})
-
-    assert {workload_of(doubt) for doubt in take_doubts(cluster)} == {"create", "migrate", "shop"}
-    assert cluster.count("jobs", succeeded=1) == 3
-    assert 'relation "users" does not exist' in str(await cluster.kubectl.run("logs job/postgres"))
 
 
 async def test_a_doubt_quotes_no_value(cluster: SimCluster):

@@ -166,7 +166,7 @@ def _traceback(failing: Import, code: str, name: str) -> str:
 
 def _without(shell: Shell, words: Sequence[str], not_run: NotRun) -> Program:
     """Logs why a program is not run, and behaves like an unknown program."""
-    if shell.supplied_language(("python", *words), may_be_wrapper=True):
+    if shell.supplied_language(("python", *words)):
         shell.skip(not_run.code)
     shell.files.has_unknown_writer = True
     why = "; ".join(filter(None, (not_run.detail, not_run.code.remedy)))

@@ -50,11 +50,9 @@ def evaluate_test(arguments: Sequence[str], shell: Variables) -> bool:
         case ["!", *negated]:
             return not evaluate_test(negated, shell)
         case [op, _] | [_, ("-nt" | "-ot" | "-ef") as op, _] if op in UNSIMULATED_OPERATORS:
-            shell.notice(
-                f"test: the operator {op}", "assuming that it is true" if shell.assumes_success else "it is false"
-            )
+            shell.notice(f"test: the operator {op}", "it is false")
             shell.skip_construct(f"the operator {op} of test")
-            return shell.assumes_success
+            return False
         case [op, operand]:
             return _evaluate_unary(op, operand, shell)
         case [left, op, right] if op not in ("-a", "-o") and (left, right) != ("(", ")"):

@@ -84,8 +84,6 @@ class Variables:
         self.pid = 1
         self.last_job = ""  # `$!`
         self.is_terminal = False
-        self.unknown = ""  # See `Shell`.
-        self.skipped_constructs: set[SkippedCode] = set()  # Those of a loop's condition. Child shells share the set.
         self._skipped: list[SkippedCode] = []  # Child shells share the list.
         self._started_ns = unix_ns()
         self._numbers = 0  # How many times `$RANDOM` was read.
@@ -113,16 +111,9 @@ class Variables:
         """The first code of the user's that this shell or one of its children has not run."""
         return next(iter(self._skipped), None)
 
-    @property
-    def assumes_success(self) -> bool:
-        """Whether what is not simulated succeeds. It does in process 1, a probe or a hook."""
-        return bool(self.unknown)
-
     def skip_construct(self, kind: str) -> None:
         """Notes that a construct of the user's script is not run. `kind` is fixed text, as in `SkippedCode`."""
-        code = SkippedCode(f"{kind} is not simulated")
-        self.skip(code)
-        self.skipped_constructs.add(code)
+        self.skip(SkippedCode(f"{kind} is not simulated"))
 
     def report(self, error: Exception) -> tuple[Write, ...]:
         """Reports the error that aborts a script. Yield the result."""

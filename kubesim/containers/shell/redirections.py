@@ -44,10 +44,8 @@ def redirect(shell: Variables, redirects: Sequence[Redirect]) -> Program:
         if shell.is_bash and path.startswith(("/dev/tcp/", "/dev/udp/")):
             shell.notice(f"{shell.name}: a connection through {path[:8]}", "use `nc` or `curl`")
             shell.skip_construct(f"a connection through {path[:8]}")
-            if not shell.assumes_success:
-                return 1
-            shell.streams[number] = None
-        elif path in STREAMS and (shell.pid == 1 or path not in LOG_STREAMS):
+            return 1
+        if path in STREAMS and (shell.pid == 1 or path not in LOG_STREAMS):
             shell.streams[number] = shell.streams.get(STREAMS[path], STREAMS[path])
         elif sign == "<":
             data, problem = shell.files.open(path)

@@ -72,7 +72,7 @@ from kubesim.containers.shell.shell_options import set_options
 from kubesim.containers.shell.tokens import tokens_of
 from kubesim.containers.shell.unlisted import etcd_data_notice, is_node, missing_file_notice, node_program_notice
 from kubesim.containers.shell.work import BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, OutOfMemoryError, Working
-from kubesim.containers.supplied_code import SkippedCode, UserFiles, supplied_language, wrapped_language
+from kubesim.containers.supplied_code import SkippedCode, UserFiles, supplied_language
 
 Tool = Callable[["Shell", Sequence[str]], Program]
 
@@ -219,7 +219,11 @@ class Shell(Variables):
         return (yield from self._leave(self.code))
 
     def _code_of_skipped_construct(self) -> int:
-        return 0 if self.assumes_success else 2
+        return 0 if self._lets_construct_succeed() else 2
+
+    def _lets_construct_succeed(self) -> bool:
+        """It does not fail process 1, a probe or a hook. As a condition it is false, so that `while` ends."""
+        return bool(self.unknown) and not self._tested
 
     def _leave(self, code: int) -> Program:
         """Runs the EXIT trap."""
@@ -353,12 +357,7 @@ class Shell(Variables):
         code, rounds = 0, 0
         while True:
             before = self.processes.waited()
-            outer, self.skipped_constructs = self.skipped_constructs, set()
-            try:
-                has_failed = bool((yield from self._condition(command.condition)))
-            finally:
-                skipped, self.skipped_constructs = self.skipped_constructs, outer
-            if has_failed is not command.until or (skipped and self.assumes_success):  # Or it would never end.
+            if bool((yield from self._condition(command.condition))) is not command.until:
                 return code
             try:
                 code = yield from self.body(command.body)
@@ -504,12 +503,14 @@ class Shell(Variables):
         try:
             return (yield from tool(self, words[1:]))
         except NotSimulatedError as error:
+            is_assumed = bool(self.unknown)
             if name in self.programs.builtins:
                 self.skip_construct(f"this use of the built-in {name}")
+                is_assumed = self._lets_construct_succeed()
             elif self.supplied_language(words):
                 self.skip(SkippedCode(f"this use of {name} is not simulated"))  # `name` is that of a simulated program.
-            self.processes.notice(error.notice(name) + " Assuming exit code 0." * self.assumes_success)
-            return self._code_of_skipped_construct()
+            self.processes.notice(error.notice(name) + " Assuming exit code 0." * is_assumed)
+            return 0 if is_assumed else 2
         except ToolError as error:
             problem, code = str(error), error.code
         except WriteError as error:
@@ -521,14 +522,14 @@ class Shell(Variables):
         yield Write(ERR, f"{name}: {problem}\n".encode())
         return code
 
-    def supplied_language(self, words: Sequence[str], *, may_be_wrapper: bool = False) -> str:
+    def supplied_language(self, words: Sequence[str]) -> str:
         """The language of the user's code that a command runs; "" if it runs none."""
         files = UserFiles(
             lambda path: self.files.has_text(self.path(path)),
             lambda path: self.files.entries(self.path(path)),
             has_input=isinstance(self.streams.get(0), Pipe),
         )
-        language = supplied_language(words, files) or (wrapped_language(words[1:], files) if may_be_wrapper else "")
+        language = supplied_language(words, files)
         is_interpreter = self.started_script and self.started_script in words[1:]
         return language or ("interpreted" if is_interpreter else "")
 

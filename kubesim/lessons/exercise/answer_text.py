@@ -14,7 +14,7 @@ from kubesim.lessons.exercise.whole_words import find_entry, pattern_of
 from kubesim.scenario.typed_answer import CONTEXT, Mention, Verdict, is_beside_or, is_bound, is_negated
 
 COLUMN_GAPS = re.compile(r"\t| {3}| {2}.+ {2}")
-KUBECTL_LINE = re.compile(r"kubectl |Error from server|error: |No resources found")  # A command, or its message.
+KUBECTL_LINE = re.compile(r"kubectl |Error from server|No resources found")  # A command, or its message.
 NAME = re.compile(r"[^\W\d_][\w -]*")
 WORDS = re.compile(r"[^\W\d_]+(?:[ -](?:[^\W\d_]+|[0-9]+))*")  # Case matters in anything else: -A, 100M or S3cret.
 NOT_INSIDE_A_WORD = r"(?!(?<=[^\W_])[^\W_])"

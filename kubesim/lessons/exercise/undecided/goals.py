@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from kubesim.api.meta import field
 from kubesim.history.where import Where
-from kubesim.lessons.exercise.schema import File, Goal
+from kubesim.lessons.exercise.schema import Command, File, Goal
 from kubesim.lessons.exercise.undecided.fields import Facts, named_object, outcome_of, results_in_field
 from kubesim.lessons.exercise.undecided.scripts import reads_of
 from kubesim.lessons.exercise.undecided.tracking import UnknownResult
@@ -38,8 +38,7 @@ def deciding_result(goal: Goal, facts: Facts, observed: Observed) -> UnknownResu
     if goal.check is not None and goal.unchanged is None:
         found = _in_check(parse_check(goal.check, facts.clock), facts)
     elif goal.command is not None:
-        expected = f"{goal.command.prints} {goal.command.where}"
-        found = results_in_script(goal.command.run, facts, holds=observed.holds, expected=expected)
+        found = results_in_script(goal.command.run, facts, holds=observed.holds, command=goal.command)
     elif goal.file is not None and observed.has_file:
         found = _in_file(goal.file, facts)
     elif goal.request is not None:
@@ -47,9 +46,11 @@ def deciding_result(goal: Goal, facts: Facts, observed: Observed) -> UnknownResu
     return next(found, None)
 
 
-def results_in_script(script: str, facts: Facts, *, holds: bool, expected: str = "") -> Iterator[UnknownResult]:
+def results_in_script(
+    script: str, facts: Facts, *, holds: bool, command: Command | None = None
+) -> Iterator[UnknownResult]:
     """The unknown results that a script reads. Files that it has found are evidence, but missing files are not."""
-    for subject, stored, container in reads_of(script, facts.world, expected):
+    for subject, stored, container in reads_of(script, facts.world, command):
         for result in facts.unknown.get(stored.uid, ()):
             if subject == "files":
                 is_read = result.writes_files and not holds

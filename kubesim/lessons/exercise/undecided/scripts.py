@@ -15,11 +15,13 @@ from kubesim.api.stored import Stored
 from kubesim.history.where import World
 from kubesim.kubectl import KubectlError
 from kubesim.kubectl.command import targets
+from kubesim.lessons.exercise.schema import Command
 
 KUBECTL = re.compile(r"\bkubectl\s+((?:'[^']*'|\"[^\"]*\"|\$\([^)]*\)|\\\n|[^|;&<>\n)`'\"])*)")
 WORD = re.compile(r"(?:'[^']*'|\"[^\"]*\"|\$\([^)]*\)|[^\s'\"])+")
-# With one of these, a check that prints an object is about its result. Otherwise it is about its spec or its existence.
-RESULT = re.compile(r"(?i)\b(?:status|succeed|fail|complete|running|ready|available|exit ?code|[0-9]+/[0-9]+)")
+STATUS = re.compile(r"\bstatus\b")
+USES_OUTPUT = re.compile(r"(?<!\|)\|(?!\|)|\$\(|`|> *(?!/dev/null)[^&\s]")  # A pipe, a substitution or a file.
+NAMED_FIELDS = ("name", "jsonpath", "go-template", "custom-columns")  # These formats print no status unless asked.
 SHORT_FLAGS = {"-n": "namespace", "-l": "selector", "-c": "container", "-o": "output"}
 FLAGS_WITH_VALUE = (*SHORT_FLAGS.values(), "context", "kubeconfig", "for", "timeout", "tail", "field-selector")
 
@@ -38,15 +40,18 @@ class Read(NamedTuple):
     container: str
 
 
-def reads_of(script: str, world: World, expected: str = "") -> Iterator[Read]:
-    """The reads of a script. `expected` is what the goal looks for in its output."""
-    tests_result = RESULT.search(f"{script}\n{expected}") is not None
+def reads_of(script: str, world: World, command_goal: Command | None = None) -> Iterator[Read]:
+    """The reads of a script. `get` and `describe` read a status unless the goal cannot see it in their output."""
+    where = command_goal.where if command_goal else {}
+    names_status = any(map(STATUS.search, (script, *where)))
+    uses_output = USES_OUTPUT.search(script) or (command_goal and command_goal.prints is not None)
     for command in KUBECTL.findall(script):
         words, flags = parse_command(command)
         verb_length = 2 if words[:1] == ["rollout"] else 1
         verb = " ".join(words[:verb_length])
         subject = SUBJECT_OF_VERB.get(verb)
-        if subject is None or (verb in ("get", "describe") and not tests_result):
+        sees_status = names_status or (uses_output and not flags.get("output", "").startswith(NAMED_FIELDS))
+        if subject is None or (verb in ("get", "describe") and not sees_status):
             continue
         named = words[verb_length:]
         if subject != "status":  # These verbs take one Pod, or one workload as KIND/NAME.
