@@ -60,8 +60,8 @@ def test_square_brackets_are_not_treated_as_markup() -> None:
     assert "has status.containerStatuses[nginx].restartCount=0" in text
 
 
-def test_never_warns_about_an_object_that_did_not_exist() -> None:
-    assert "there was no deployment/wbe at any time during the run" in told("never")
+def test_never_has_no_verdict_about_an_object_that_did_not_exist() -> None:
+    assert "there was no deployment/wbe at any time during the run" in told("never", code=2)
 
 
 def test_stays_has_one_verdict() -> None:

@@ -40,7 +40,7 @@ async def test_an_expectation_that_nearly_selects_an_object_fails(expectation, a
     run = ScenarioRun(load(expectation, tmp_path), lambda _: None)
     async with run.cluster:
         result = await run.play()
-    assert result.ok == (advice is None)
+    assert result.has_failed == (advice is not None)
     assert (advice or "") in run.judged[0].seen
 
 

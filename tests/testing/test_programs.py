@@ -228,7 +228,8 @@ def test_kopf_1_45_forgets_an_object_if_the_answer_to_its_finalizer_is_lost():
         await cluster.apply(site("blog"))
         await eventually(lambda c: c.count(SITES, made=True) == 1, within=1000)
 
-    with pytest.raises(AssertionError, match=r"^Known bug in kopf 1.45.2.*\n.*\nwith lost response to write 1,"):
+    report = r"^Known bug in kopf 1.45.2.*\n.*\n.* was 0 at .*\nthe condition is at .*\nwith lost response to write 1,"
+    with pytest.raises(AssertionError, match=report):
         simulate(operator=kopf_operator(registry), explore=faults.lost_answers(), runs=3, kinds=[DEFINITION])(
             one_site
         )()

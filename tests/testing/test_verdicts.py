@@ -63,11 +63,11 @@ def search_of(operator, explore, *, seconds=0, runs=None, **options):
 
 def test_conditions_end_before_simulate_deletes_anything(capsys):
     async def stays_available(cluster):
+        leads_to(lambda c: not c.all(SITES), lambda c: c.all(SITES), within=5)
         await cluster.apply(site("blog"))
         await eventually(lambda c: c.all_ready(DEPLOYMENTS))
         always(lambda c: c.all_ready(DEPLOYMENTS))
         never(lambda c: not c.get(SERVICES, "default/blog"))
-        leads_to(lambda c: not c.all(SITES), lambda c: c.all(SITES), within=5)
 
     simulate(operator=SiteController, explore=faults.deleted_objects(), runs=3, kinds=[DEFINITION])(stays_available)()
     assert "faults at 1 of" in capsys.readouterr().out

@@ -23,8 +23,18 @@ from kubesim.serve.host_shell import ARGUMENT
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.serve.shell_commands import COMMANDS
 
+OPEN_TERMINALS: list[PageTerminal] = []
+
+
+@pytest.fixture(autouse=True)
+def _terminals_outlive_their_cluster():
+    """Only its terminal refers to a waiting shell, so a garbage collection would destroy that task."""
+    yield
+    OPEN_TERMINALS.clear()
+
 
 async def typed(terminal: PageTerminal, line: str) -> str:
+    OPEN_TERMINALS.append(terminal)
     before = await terminal.exchange({})
     await terminal.exchange({"keys": f"{line}\r"})
     await asyncio.sleep(1)
