@@ -120,6 +120,9 @@ class ExperimentTests:
         (outcome,) = self.runs.select(**{name: each.initial for name, each in self.runs.settings.items()}).values()
         assert not outcome.is_solution
 
+    def test_no_combination_has_a_doubt(self):
+        assert [doubt for each in self.runs.outcomes.values() for doubt in each.doubts] == []
+
     def test_few_combinations_meet_all_goals(self):
         assert 1 <= len(self.runs.solutions) <= SOLUTIONS_MAX
 
