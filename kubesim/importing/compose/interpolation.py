@@ -18,7 +18,7 @@ import re
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from kubesim.importing.compose.errors import ComposeError
+from kubesim.importing.compose.errors import INVALID, ComposeError
 from kubesim.kubectl.manifests import ManifestError, read_text
 
 NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
@@ -30,6 +30,10 @@ Unset = Callable[[str], object]
 
 class InterpolationError(ValueError):
     """A variable reference is malformed, or a required variable is missing."""
+
+    def __init__(self, message: str, *, without_values: str = INVALID) -> None:
+        super().__init__(message)
+        self.without_values = without_values
 
 
 def interpolate(text: str, variables: Variables, unset: Unset = lambda _: None) -> str:
@@ -102,7 +106,8 @@ def _braced(inside: str, variables: Variables, unset: Unset) -> str:
     if operator[0].endswith("-"):
         return interpolate(words, variables, unset)
     reason = interpolate(words, variables, unset)
-    raise InterpolationError(f"the variable {name} is required" + (f": {reason}" if reason else ""))
+    required = f"the variable {name} is required"
+    raise InterpolationError(required + (f": {reason}" if reason else ""), without_values=required)
 
 
 # -- env file ------------------------------------------------------------------------------------------
@@ -158,13 +163,14 @@ def parse_env(
         where = f"{source}, line {text.count(chr(10), 0, at) + 1}"
         line = LINE.match(text, at)
         if line is None:
-            raise ComposeError(f'{where}: expected NAME=value, found "{text[at:].partition(chr(10))[0].strip()}"')
+            problem = f"{where}: expected NAME=value"
+            raise ComposeError(f'{problem}, found "{text[at:].partition(chr(10))[0].strip()}"', without_values=problem)
         at = line.end()
         name = line["name"]
         try:
             value = _value(line, {**(earlier or {}), **found, **known}, unset)
         except InterpolationError as error:
-            raise ComposeError(f"{where}: {name}: {error}") from None
+            raise ComposeError(f"{where}: {name}: {error}", without_values=f"{where}: {error.without_values}") from None
         if value is not None:
             found[name] = value
     return found

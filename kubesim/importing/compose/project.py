@@ -14,12 +14,12 @@ import yaml
 from pydantic import ValidationError
 
 from kubesim.api.go_yaml import SCALARS, StrictLoader, resolvers
-from kubesim.importing.compose.errors import ComposeError
+from kubesim.importing.compose.errors import INVALID, ComposeError
 from kubesim.importing.compose.interpolation import InterpolationError, Variables, interpolate, read_env_file
 from kubesim.importing.compose.schema import Project, Service
 from kubesim.importing.compose.short_forms import WINDOWS_PATH
 from kubesim.kubectl.manifests import Manifest, ManifestError, compose, read_text
-from kubesim.scenario.problems import problems_of
+from kubesim.scenario.problems import field_of, problems_of
 
 # Reading one Compose file: interpolate variables, validate fields, expand short forms, and make paths absolute.
 
@@ -42,6 +42,7 @@ class ComposeFile(msgspec.Struct, frozen=True):
     document: Manifest
     data: dict[str, Any]
     tags: dict[FieldPath, str]  # `!reset` and `!override`, which say how a field is merged.
+    variables: Variables  # An included file also has those of its own `.env`.
 
 
 def read_compose_file(
@@ -53,10 +54,14 @@ def read_compose_file(
         raw = _interpolated(_without(document.object, tags), document, variables, unset)
         project = Project.model_validate(raw)
     except ValidationError as error:
-        raise ComposeError("\n".join(problems_of(error, document, Project))) from None
+        fields = dict.fromkeys(map(field_of, error.errors()))
+        message = "\n".join(problems_of(error, document, Project))
+        has_values = any(isinstance(each["input"], str) and str(each["input"]) in message for each in error.errors())
+        places = "\n".join(f"{document.locate(field)}: {field}: {INVALID}" for field in fields)
+        raise ComposeError(message, without_values=places if has_values else "") from None
     data = project.model_dump(exclude_unset=True)
     resolve_paths(data, folder)
-    return ComposeFile(Path(document.source), document, data, tags)
+    return ComposeFile(Path(document.source), document, data, tags, variables)
 
 
 def _documents(path: Path) -> list[Manifest]:
@@ -97,7 +102,7 @@ def _without(value: Any, tags: dict[FieldPath, str], path: FieldPath = ()) -> An
 
 def _interpolated(data: Any, document: Manifest, variables: Variables, unset: Callable[[str], object]) -> Any:
     """Interpolates the variables in the data, and reports all errors together."""
-    problems: list[str] = []
+    problems: dict[str, InterpolationError] = {}
 
     def walk(value: Any, path: FieldPath) -> Any:
         if isinstance(value, dict):
@@ -109,12 +114,15 @@ def _interpolated(data: Any, document: Manifest, variables: Variables, unset: Ca
         try:
             return interpolate(value, variables, unset)
         except InterpolationError as error:
-            problems.append(f"{document.locate('.'.join(map(str, path)))}: {'.'.join(map(str, path))}: {error}")
+            problems[f"{document.locate('.'.join(map(str, path)))}: {'.'.join(map(str, path))}"] = error
             return value
 
     found = walk(data, ())
     if problems:
-        raise ComposeError("\n".join(problems))
+        raise ComposeError(
+            "\n".join(f"{where}: {error}" for where, error in problems.items()),
+            without_values="\n".join(f"{where}: {error.without_values}" for where, error in problems.items()),
+        )
     return found
 
 
@@ -157,6 +165,7 @@ class ComposeProject(msgspec.Struct, frozen=True):
     services: dict[str, Service]  # The services of the selected profiles.
     variables: Mapping[str, str]  # `.env` and the environment.
     unset: list[str]  # Variables that the files use and that nothing sets.
+    files: Sequence[ComposeFile]
 
 
 def default_files(folder: Path, environment: Variables | None = None, env_files: Sequence[Path] = ()) -> list[Path]:
@@ -200,7 +209,7 @@ def load_project(
     }
     check_references(project, services, reader.files)
     name = name if name != folder.name else project.name or name  # A pipe can be read only once.
-    return ComposeProject(name, folder, project, services, variables, sorted(reader.unset))
+    return ComposeProject(name, folder, project, services, variables, sorted(reader.unset), reader.files)
 
 
 def _name_in(files: Sequence[Path], variables: Variables) -> str:

@@ -16,7 +16,6 @@ from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.stored import Object
 from kubesim.api.validation.metadata import dns_subdomain
 from kubesim.importing.compose.errors import ComposeError
-from kubesim.importing.compose.interpolation import read_env_file, read_raw_env_file
 from kubesim.importing.compose.objects.context import (
     PORT_MAX,
     Context,
@@ -37,6 +36,7 @@ from kubesim.importing.compose.objects.project_files import (
     needs_server_side_apply,
     read_project_files,
 )
+from kubesim.importing.compose.origins import read_env_files
 from kubesim.importing.compose.schema.service import FileMount, Hook, Mount, Service
 
 WAITING_IMAGE = "busybox:1.37"
@@ -283,19 +283,8 @@ def _is_secret(key: str, value: str) -> bool:
 def _files(context: Context, name: str, objects: list[Object]) -> list[Object]:
     """A ConfigMap for each file, and a Secret for the passwords in it. Services that share the file share them."""
     found = []
-    given = {key: value for key, value in context.services[name].environment.items() if value is not None}
-    known = {**given, **context.found.variables}
-    earlier: dict[str, str] = {}
-    for file in context.services[name].env_file:
-        path = Path(file.path)
-        if not file.required and not path.is_file():
-            continue
-        if file.format == "raw":
-            values = read_raw_env_file(path, known)
-        else:
-            values = read_env_file(path, known, earlier, context.report_unset)
-        earlier |= values
-        values = {key: _with_new_names(context, name, key, value) for key, value in values.items()}
+    for path, written in read_env_files(context.found, name, context.report_unset):
+        values = {key: _with_new_names(context, name, key, value) for key, value in written.items()}
         secrets = {key: value for key, value in values.items() if _is_secret(key, value)}
         plain = {key: value for key, value in values.items() if key not in secrets}
         stem = dns_name(ENV_SUFFIX.sub("", path.name)) or dns_name(path.parent.name) or "project"
