@@ -11,13 +11,14 @@ import click
 from kubesim.cli.teach.schema import with_schema
 from kubesim.cli.visible import visible
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
+from kubesim.drafts.credentials import replace_credentials
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.node_failure import draft_lesson
 from kubesim.drafts.scaling import draft_experiment
-from kubesim.drafts.setup import MANIFEST, set_up
+from kubesim.drafts.setup import set_up
 from kubesim.drafts.source import read_source
 from kubesim.drafts.tiers import find_tiers
-from kubesim.history.scenario_writer import SECRETS_NOTICE, has_secrets_notice, with_secrets_notice, write_files
+from kubesim.history.scenario_writer import write_files
 from kubesim.sim import run
 
 DRAFTERS = {"lesson": draft_lesson, "experiment": draft_experiment}
@@ -37,22 +38,21 @@ def write_draft(folder: Path, name: str, kind: str, path: Path) -> None:
     click.echo(f"Running the application to write its {kind} …", err=True)
     try:
         source = read_source(path, os.environ)
-        setup = set_up(source.objects)
+        replaced = replace_credentials(source.objects, source.origins)
+        setup = set_up(replaced.objects)
         tiers = run(partial(find_tiers, setup))
         draft = DRAFTERS[kind](name, setup, tiers)
     except DraftError as error:
         raise click.ClickException(visible(str(error))) from None
-    files = with_secrets_notice(draft.files, {"steps": [], "cluster": {}}, setup.objects)
     notes = [f"note: {each}" for each in source.notes]
     notes += [f"assumed: {each}" for each in setup.assumptions]
     notes += [*draft.notes, *tiers.notes]
     if len(tiers.workloads) == 1:
         advice = ADDING_DEPENDS_ON if source.is_compose else ADDING_CALLS
         notes.append(advice.format(name=tiers.workloads[0].name, annotation=BEHAVIOUR_ANNOTATION))
-    if has_secrets_notice(files):
-        notes.append(f"{SECRETS_NOTICE} They are in {folder / MANIFEST}.")
+    notes += replaced.notes
     try:
-        write_files(files | with_schema("scenario", files["scenario.yaml"]), folder)
+        write_files(draft.files | with_schema("scenario", draft.files["scenario.yaml"]), folder)
     except OSError as error:
         raise click.ClickException(f"{folder} cannot be written ({error.strerror})") from None
     click.echo("\n".join(map(visible, notes)) + "\n")

@@ -170,9 +170,10 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
     from kubesim.lessons.exercise import load_exercise
     from kubesim.scenario import ScenarioError, load_scenario
     from kubesim.site.browser.journal import OpeningError
-    from kubesim.site.browser.links import MAIN_FILES, pack_directory, unpack
+    from kubesim.site.browser.links import MAIN_FILES, files_of, pack_directory, unpack
     from kubesim.site.builder.artifacts import shared_stops
     from kubesim.site.builder.pages import has_stops
+    from kubesim.site.builder.secrets_notice import warn_about_secrets
     from kubesim.site.builder.steps import check_setup, warn_about_binary_files
 
     folder = folder.parent if folder.name in MAIN_FILES else folder
@@ -189,6 +190,7 @@ def share(folder: Path, address: str, *, embed: bool) -> None:
         try:
             is_incomplete = warn_about_binary_files(folder, warn)
             main = unpack(text := pack_directory(folder), Path(place))
+            warn_about_secrets(files_of(text), warn)
             if main.name == "exercise.yaml":
                 check_setup(load_exercise(main), is_incomplete=is_incomplete)
             elif load_scenario(main).with_steps().experiment:

@@ -90,6 +90,7 @@ def _substitutions(field: str, lead: str, text: str, variables: Variables) -> It
         return
     marked = {name: value and f"\0={name}\0{value}\0" for name, value in variables.items()}
     try:
+        lead = interpolate(lead, variables)
         result = interpolate(DEFAULT.sub("\\1\0-\\2\0\\3\0}", text), marked)
     except ValueError:  # Only a field that `!reset` has removed can still be invalid.
         return

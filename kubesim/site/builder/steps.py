@@ -22,7 +22,8 @@ from kubesim.scenario import Loaded, ScenarioError, load_scenario
 from kubesim.serve.pinned_packages import SiteError
 from kubesim.sim import SimulationError, run
 from kubesim.site.browser.journal import OpeningError
-from kubesim.site.browser.links import binary_files, pack_step, published_consent, refuse, unpack
+from kubesim.site.browser.links import binary_files, files_of, pack_step, published_consent, refuse, unpack
+from kubesim.site.builder.secrets_notice import warn_about_secrets
 
 Warn = Callable[[str], None]
 # The kubectl commands with a file that only a run reads.
@@ -85,6 +86,7 @@ def publish_step(step_id: str, file: Path, place: Path, warn: Warn) -> Published
         validate_step(file, published_consent(file, partial(refuse_in, file))._replace(warn=warn))
         packed = pack_step(file)
         is_incomplete = warn_about_binary_files(directory, warn)
+        warn_about_secrets(files_of(packed), warn)
         copy = unpack(packed, place)
         try:
             loaded = validate_step(copy, published_consent(copy))

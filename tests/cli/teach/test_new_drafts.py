@@ -11,7 +11,6 @@ from click.testing import CliRunner
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cli.teach.new import new
 from kubesim.drafts.trial import check_lesson
-from kubesim.history.scenario_writer import SECRETS_NOTICE
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.outcomes import run_experiment
 from kubesim.scenario.live_stops import LiveStops
@@ -98,8 +97,7 @@ def test_requests_fail_while_the_node_of_the_database_is_down(shop):
     assert "A new Pod of db runs on another node" in said
 
 
-def test_the_passwords_are_private_and_have_a_notice(shop):
-    assert SECRETS_NOTICE in (shop / "scenario.yaml").read_text("utf-8")
+def test_only_the_user_can_read_the_manifests(shop):
     assert os.name == "nt" or (shop / "app.yaml").stat().st_mode & 0o077 == 0
 
 

@@ -1,0 +1,89 @@
+"""Locates the positions of credentials, users and databases in commands and in the text of files."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from kubesim.drafts.credentials.values import Found, Role, holds_no_value, names_credential
+
+SEPARATOR = "\0"  # Between the words of a command. No argument can contain it.
+SPACE = r"[ \t\0]"
+QUOTED = r"""\\?"(?P<double>(?:[^"\\\n\0]|\\[^"\n])*)\\?"|'(?P<single>[^'\n\0]*)'"""
+# An argument of a list ends at the separator. In a shell it also ends at an operator.
+ARGUMENT = rf"""(?:{QUOTED}|(?P<listed>(?<=\0)[^\0-][^\0]*)|(?P<bare>\$+\([^)]*\)|[^\s\0"'`;&|<>-][^\s\0"'`;|<>]*))"""
+WORDS = rf"(?:{SPACE}+[^\s\0;&|]+){{0,30}}?{SPACE}+"
+NAME = r"(?<![\w.-])(?P<name>[A-Za-z_][\w.-]{0,80})"
+# In these, the name decides.
+NAMED = tuple(
+    map(
+        re.compile,
+        (
+            rf"(?<![\w-])--?(?P<name>[A-Za-z][\w.-]{{1,80}})(?:=|{SPACE}+){ARGUMENT}",
+            r"(?<![^\0])-*(?P<name>[A-Za-z_][\w.-]{0,80})=(?P<listed>[^\0 ]+)(?=\0|\Z)",
+            rf"""{NAME}(?:\\?["']\]?)?(?:[ \t]*=>?[ \t]*|(?<=["']):[ \t]*|:[ \t]+|(?<=["']),[ \t]*(?=["'].*["']\);))"""
+            rf"""(?:{QUOTED}|(?P<bare>[^\s\0"'`=<>{{\[|&*!%$][^\s\0"'`;]*))""",
+            r"<(?P<name>[\w.-]{1,80})>(?P<bare>[^<\n]+)</",
+            rf"(?m)^[ \t#]*(?P<name>requirepass|masterauth|[\w.-]{{0,40}}password)[ \t]+(?![=:]){ARGUMENT};?[ \t]*$",
+        ),
+    )
+)
+PASSWORDS = tuple(
+    map(
+        re.compile,
+        (
+            rf"\b(?:mysql|mariadb)[\w-]*{WORDS}-p{ARGUMENT}",
+            rf"\b(?:redis|valkey|keydb)-cli{WORDS}(?:-a|(?i:auth)){SPACE}+{ARGUMENT}",
+            rf"\b(?:mongo\w*|cqlsh|sshpass|rabbitmqadmin){WORDS}-p{SPACE}*{ARGUMENT}",
+            rf"\b(?:sqlcmd|mosquitto_[ps]ub){WORDS}-P{SPACE}*{ARGUMENT}",
+            rf"""\bcurl{WORDS}(?:-[a-zA-Z]*u|--user)(?:=|{SPACE}*)["']?[^\s\0:]*:(?P<bare>[^\s\0"']+)""",
+            rf"(?i)\b(?:password|identified(?: with \w+)? by)[ \t]+(?:{QUOTED})",
+            r"""(?i)authorization\W{1,4}(?:bearer|basic|token) (?P<bare>[^\s\0"'$\\][^\s\0"'\\;]*)""",
+            r"\bjdbc:oracle:\w+:\w+/(?P<bare>[^\s@]+)@",
+            r"(?P<bare>\$+(?:apr1|2[aby]|argon2id?)\$[\w$./+=-]{8,})",  # A hash confirms a guess.
+            r"(?s)(?P<bare>-----BEGIN [A-Z ]*PRIVATE KEY.*?(?:-----END [A-Z ]*-----|\Z))",
+        ),
+    )
+)
+AUTHORIZATION_SCHEMES = ("Bearer", "Basic")
+CODE = re.compile(r"[\w.]+[(\[].*")  # `os.getenv("PASSWORD")` holds no value.
+DATABASE_CLIENT = re.compile(r"\b(?:psql|pg_\w+|createdb|(?:mysql|mariadb)[\w-]*|mongo\w*)(?=[ \t\0])([^\n;&|]*)")
+CLIENT_ARGUMENT = re.compile(r"""(?:(?<=[\s\0="'])|(?<=[\s\0]-[UudD]))(\w[\w-]*)(?=[\s\0"']|$)""")
+ACCOUNT_IN_TEXT = re.compile(
+    r"(?i)(?:\b(?:database|exists|use|to|owner|user|role|on)[ \t]|\\c(?:onnect)?[ \t]"
+    r"""|(?:user(?:_?name)?|db(?:_?name)?|database)["']?[ \t]*[=:])[ \t]*["'`]?(?=(\w[\w-]*))"""
+)
+PASSWORD_OPTION = rf"""(?:(?<![\w-])-[apPwW]{SPACE}*|\b(?i:auth|password){SPACE}+)["']?"""
+
+
+def find_positions(text: str) -> Iterator[Found]:
+    """The values that the surrounding text marks as credentials, and the words that may name an account."""
+    named = (match for pattern in NAMED for match in _overlapping(pattern, text) if _is_assignment(match))
+    for match in (*named, *(match for pattern in PASSWORDS for match in pattern.finditer(text))):
+        group = match.lastgroup or ""
+        value = match[group].removesuffix(",") if group == "bare" else match[group]
+        if not holds_no_value(value) and not (group == "bare" and CODE.fullmatch(value)):
+            yield Found(match.start(group), match.start(group) + len(value), value, Role.CREDENTIAL)
+    clients = DATABASE_CLIENT.finditer(text)
+    arguments = (word for client in clients for word in CLIENT_ARGUMENT.finditer(text, *client.span(1)))
+    for match in (*arguments, *ACCOUNT_IN_TEXT.finditer(text)):
+        yield Found(*match.span(1), match[1], Role.ACCOUNT)
+
+
+def find_password_option(text: str, password: str) -> Iterator[Found]:
+    """A known password after an option such as `-p`, which has other meanings too."""
+    for match in re.finditer(rf"{PASSWORD_OPTION}({re.escape(password)})(?![\w./-])", text):
+        yield Found(*match.span(1), password, Role.CREDENTIAL)
+
+
+def _overlapping(pattern: re.Pattern[str], text: str) -> Iterator[re.Match[str]]:
+    """The value of one name can contain another, as in `OPTIONS="password=…"`."""
+    at = 0
+    while match := pattern.search(text, at):
+        yield match
+        at = match.end("name")
+
+
+def _is_assignment(match: re.Match[str]) -> bool:
+    value = match[match.lastgroup or ""]
+    return names_credential(match["name"]) and not value.startswith("//") and value not in AUTHORIZATION_SCHEMES
