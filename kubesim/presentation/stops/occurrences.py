@@ -16,6 +16,7 @@ from kubesim.history.narration.meaning import facts_of_change
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import Write
 from kubesim.history.rule_catalog import all_rules
+from kubesim.history.user_objects import stable_name_of
 from kubesim.presentation.figures.catalog import FIGURE_EVENTS
 from kubesim.sim import DecisionRecord, Record, Rule
 
@@ -96,6 +97,8 @@ def _of_write(write: Write) -> list[Occurrence]:
     found = []
     for fact in () if write.change.initial else facts_of_change(write.change):
         values = dict(fact.values + fact.details) | {"revision": write.change.revision}
+        if fact.kind == write.change.kind == "Pod":
+            values["owner"] = stable_name_of(write.change.new)
         # One fact reports a Pod that becomes Running and ready in the same write. A stop must not depend on that.
         types = (fact.what, What.POD_READY) if fact.get("is_ready") else (fact.what,)
         found += [

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, override
@@ -17,6 +18,7 @@ from kubesim.presentation.stops.selection import StopSpec
 CODE_SPAN = re.compile(r"(`[^`]*`)")
 MARKUP = re.compile(r"[\\`*_\[\]<>&~]")
 FORMATS = ("duration", "percent", "list", "#NOUN", "?ONE|MANY")
+CLOCK_TOLERANCE_SECONDS = 0.001  # As in `clock` of web/page/shared/words.js.
 QUESTION_TEXTS = ("question", "answer", "text", "say")
 
 
@@ -56,6 +58,13 @@ def fill_markdown(template: str, values: Mapping[str, Any], *, allows_empty: boo
         else:
             parts.append((index % 2 == 1, part))
     return "".join((in_code if is_code else in_prose).fill_strictly(part, values) for is_code, part in parts)
+
+
+def elapsed_on_clock(began: float, seconds: float) -> float:
+    """From one minute on, the difference of the two times as the page's clock shows them, without their fractions."""
+    if seconds - began < 60:
+        return seconds - began
+    return math.floor(seconds + CLOCK_TOLERANCE_SECONDS) - math.floor(began + CLOCK_TOLERANCE_SECONDS)
 
 
 def fill_words(spec: StopSpec, values: Mapping[str, Any], name_pod: Callable[[str], str]) -> Words:

@@ -39,7 +39,7 @@ from kubesim.presentation.stops.frames import FrameRecorder
 from kubesim.presentation.stops.merged_order import MergedOrder
 from kubesim.presentation.stops.news import is_command_output, is_refusal
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
-from kubesim.presentation.stops.sentences import SentenceError, Words, fill_words
+from kubesim.presentation.stops.sentences import SentenceError, Words, elapsed_on_clock, fill_words
 from kubesim.presentation.stops.transcript import fitting_output
 from kubesim.presentation.turns.question import DecisionQuestion
 from kubesim.presentation.turns.turn import Turn
@@ -486,7 +486,7 @@ class Storyboard:
 
         if cue.place is None:
             return _with_letters(cue, letter), _with_letters(cue, with_name), None
-        values = values_of(cue, figure, focus) | {"elapsed": cue.seconds - self._began}
+        values = values_of(cue, figure, focus) | {"elapsed": elapsed_on_clock(self._began, cue.seconds)}
         fill = partial(fill_words, cue.spec, values)
         return fill(letter), fill(with_name), fill(_pod_name)
 

@@ -31,6 +31,23 @@ def test_after_runs_on_and_a_stop_without_see_keeps_the_previous_values():
     assert said(run(stops, 200)) == ([(15, "200 p1"), (16.5, "p1 after 16.5 s")], [])
 
 
+def test_an_elapsed_time_agrees_with_the_clock():
+    rows = [step(0, stops=[stop("request", "{elapsed:duration}")]), record(371.6), end(400)]
+    ((_, text),), _ = said(rows)
+    assert text.split() == ["6", "min", "11", "s"]
+
+
+def test_the_owner_tells_a_pod_from_those_of_a_workload_with_a_longer_name():
+    def created(t, deployment):
+        row = write(t, t, name=f"{deployment}-5d4f-x")
+        owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": f"{deployment}-5d4f", "controller": True}
+        row["object"]["metadata"] |= {"labels": {"pod-template-hash": "5d4f"}, "ownerReferences": [owner]}
+        return row
+
+    stops = [stop("created pod", "{name}", where={"owner": "Deployment/db"})]
+    assert said([step(0, stops=stops), created(1, "db-admin"), created(2, "db"), end(9)]) == ([(2, "db-5d4f-x")], [])
+
+
 def test_a_stop_does_not_select_a_moment_of_the_next_step():
     stops, warnings = said([step(0, stops=[request(200)]), step(5, 1, []), record(10), end(20)])
     assert (stops, warnings) == (
