@@ -164,6 +164,17 @@ def table() -> Mapping[str, msgspec.Raw]:
     return found
 
 
+@lru_cache(maxsize=1)
+def _groups() -> Mapping[str, str]:
+    files = {path.stem: msgspec.json.decode(path.read_bytes()) for path in sorted(FOLDER.glob("*.json"))}
+    return {key: group for group, rows in files.items() for key in rows}
+
+
+def group_of(image: str) -> str:
+    """The name of the file that has an image's row, such as "monitoring"; "" if there is none."""
+    return _groups().get(key_of(repository_of(image)), "")
+
+
 def fields_of(key: str) -> dict[str, Any]:
     """The fields of a row, including those inherited through `like`."""
     own: dict[str, Any] = msgspec.json.decode(table()[key])

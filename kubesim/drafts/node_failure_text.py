@@ -8,10 +8,13 @@ import re
 from string import Template
 from typing import NamedTuple
 
+from kubesim.drafts.gaps import explain_gaps
 from kubesim.drafts.setup import MANIFEST, format_time
+from kubesim.drafts.storage import Storage
 from kubesim.drafts.tiers import STEP_SECONDS, Tiers
 from kubesim.drafts.trial import REQUESTS_PER_SECOND
 from kubesim.history.scenario_writer import READY
+from kubesim.history.user_objects import label
 from kubesim.phrases import join_names, pluralize
 from kubesim.presentation.stops.sentences import escape_markdown
 from kubesim.testing.applications.model.workloads import Workload
@@ -22,7 +25,7 @@ CARDS_MAX = 3
 # `$name` is filled in here, and `{name}` by the run.
 INTRODUCTION = """\
   title: A node that runs $target fails
-  about: Users send requests to $entry. Then the node that runs a Pod of $target is powered off.
+  about: $sender requests to $entry. Then the node that runs a Pod of $target is powered off.
 """
 BEGINNING = """\
   until: $until  # The length of the run, in virtual time.
@@ -41,7 +44,7 @@ BEGINNING = """\
           show: [$cards, requests]
           mark: requests
           title: Before the failure
-          say: $path$problem
+          say: $path$remarks
     - at: $at
       fault: {crash: node of $reference}
       stops:
@@ -80,10 +83,13 @@ WITH_OTHER_PODS = """\
           show: [$services]
           mark: requests
           title: Recovery
-          say: The Pods on that node are no longer ready **endpoints**, so only the other Pods get connections.
+          say: >-
+            The Pods on that node are no longer ready **endpoints**,
+            so only the other Pods get connections.$replication
 """
 EVICTION = """\
-        - see: deleted pod/$subject-*
+        - see: deleted pod
+          where: {owner: $owner}
           mark: replicas
           title: Eviction
           say: The node has been unreachable for longer than Pod {pod} **tolerates**, so that Pod is **evicted**.
@@ -98,7 +104,7 @@ WITH_REPLACEMENT = """\
           title: Recovery
           say: >-
             A new Pod of $subject runs on another node.
-            Requests succeed again. It is now **{elapsed:duration}** after the failure.
+            Requests succeed again. It is now **{elapsed:duration}** after the failure.$moved_data
 """
 WITH_RESTART = """\
         - after: 30s
@@ -115,16 +121,28 @@ WITH_RESTART = """\
           show: [$services]
           mark: requests
           title: The node returns
-          say: The node is powered on, and $subject runs again, so requests succeed.
+          say: >-
+            The node is powered on, and $subject runs again, so requests succeed.$returned_data
 """
 EXPECTATIONS = """\
   expect:  # `kubesim run` fails if the cluster does not behave as the lesson says.
     - say: $subject has $during after the failure is detected
       eventually: {$check: $count}}
       from: $detected
+"""
+AT_THE_END = """\
     - say: $subject has a ready Pod at the end
       inTheEnd: {$check: {atLeast: 1}}}
 """
+GONE = "The **data is gone**: $subject "
+DATA = {
+    Storage.CONTAINER: GONE + "has no volume for it, and a container's files do not move to a new Pod.",
+    Storage.EMPTY_DIR: GONE + "keeps it in an emptyDir volume, which belongs to the old Pod.",
+    Storage.HOST_PATH: "The new Pod starts **without the data**, which is in a hostPath volume on the failed node.",
+    Storage.CLAIM: "The new Pod mounts the same PersistentVolumeClaim (PVC).",
+}
+SHARED_STORAGE = "In this simulation, every node can mount that volume. A volume on one node's disk would not move."
+REPLICATION = "In this simulation, any Pod of $subject can answer. kubesim does not simulate replication or failover."
 OBSTACLES = {
     "StatefulSet": "A **StatefulSet** replaces a Pod only when it is gone, and the node cannot confirm that.",
     "DaemonSet": "A **DaemonSet** does not move its Pods to other nodes, so requests still fail.",
@@ -137,6 +155,8 @@ class Outage(NamedTuple):
 
     target: Workload  # Its node fails.
     lost: list[Workload]  # The tiers that have Pods only on that node.
+    keeps_pod: bool  # The target has a Pod on another node.
+    stores: dict[Workload, Storage | None]  # Where each tier keeps its data, if it has any.
     at_seconds: float
     seconds: float | None  # For how long requests fail; None if they do until the node returns.
 
@@ -157,18 +177,25 @@ def body_of(tiers: Tiers, outage: Outage) -> str:
         ending = WITH_RESTART if outage.subject.kind == "DaemonSet" else EVICTION + WITH_RESTART
     else:
         ending = EVICTION + WITH_REPLACEMENT if outage.lost else WITH_OTHER_PODS
-    return Template(BEGINNING + ending + EXPECTATIONS).substitute(_values(tiers, outage))
+    is_replaced = outage.lost or outage.keeps_pod  # Otherwise the run ends while another workload serves.
+    return Template(BEGINNING + ending + EXPECTATIONS + (AT_THE_END if is_replaced else "")).substitute(
+        _values(tiers, outage)
+    )
 
 
 def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
     target = outage.target
     subject = outage.subject
+    keeps_pod = outage.keeps_pod and subject == target
     end_seconds = RESTART_SECONDS + 60 if outage.seconds is None else outage.seconds
     namespace = "" if subject.namespace == "default" else f'namespace: "{subject.namespace}", '
     shown = (
         [*tiers.workloads[: CARDS_MAX - 1], target] if target not in tiers.workloads[:CARDS_MAX] else tiers.workloads
     )
     return {
+        "sender": "Users send" if tiers.published in (None, tiers.workloads[0]) else "A client sends",
+        "owner": label(*subject),
+        **_data_sentences(outage),
         "entry": tiers.workloads[0].name,
         "target": target.name,
         "subject": subject.name,
@@ -186,13 +213,13 @@ def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
         "restart": format_time(outage.at_seconds + RESTART_SECONDS),
         "until": format_time(math.ceil((outage.at_seconds + end_seconds + STEP_SECONDS) / 60) * 60),
         "path": _path(tiers),
-        "problem": _note_on_problems(tiers),
+        "remarks": _note(" ".join(filter(None, (explain_gaps(tiers.gaps), _problems(tiers))))),
         "cause": _cause(outage),
         "choices": "\n".join(f"              - {{{choice}}}" for choice in _choices(outage)),
         "obstacle": Template(OBSTACLES[subject.kind]).substitute(subject=subject.name),
         "check": f"get: {_card(subject)}, {namespace}where: {{status.{READY[subject.kind]}",
-        "during": "no ready Pod" if outage.lost else "a ready Pod",
-        "count": 0 if outage.lost else "{atLeast: 1}",
+        "during": "a ready Pod" if keeps_pod else "no ready Pod",
+        "count": "{atLeast: 1}" if keeps_pod else 0,
     }
 
 
@@ -206,19 +233,44 @@ def _shown_services(tiers: Tiers, subject: Workload) -> str:
 
 
 def _path(tiers: Tiers) -> str:
-    entry, *behind = (each.name for each in tiers.workloads)
-    sentence = f"Users send requests to **{entry}**."
-    return f"{sentence} In this simulation, each request needs {join_names(behind)}." if behind else sentence
+    entry, *behind = tiers.workloads
+    sentences = [f"Users send requests to **{(tiers.published or entry).name}**."]
+    if tiers.published not in (None, entry):
+        sentences.append(f"kubesim does not know its calls, so a client sends requests directly to **{entry.name}**.")
+    if needed := [each.name for each in behind if len(tiers.alternatives[each]) == 1]:
+        sentences.append(f"In this simulation, each request needs {join_names(needed)}.")
+    groups = ([each.name for each in tiers.alternatives[tier]] for tier in behind)
+    sentences += [f"A request needs only one of {join_names(names)}." for names in groups if len(names) > 1]
+    return " ".join(sentences)
 
 
-def _note_on_problems(tiers: Tiers) -> str:
+def _problems(tiers: Tiers) -> str:
     """The figure also draws the Pods that never become ready. Their names differ from those in the trial."""
     if not tiers.problems:
         return ""
     names = join_names([f"**{each.name}**" for each in tiers.problems])
     reason = escape_markdown(re.sub(r" of Pod [\w-]+", "", next(iter(tiers.problems.values()))))
-    text = f"Even without the failure, Pods of {names} do not become ready. A trial run reported: {reason}"
-    return f"\n          note: {json.dumps(text.replace('{', '{{').replace('}', '}}'), ensure_ascii=False)}"
+    return f"Even without the failure, Pods of {names} do not become ready. A trial run reported: {reason}"
+
+
+def _note(text: str) -> str:
+    """The field `note` of a stop, to follow its `say`; "" without a text."""
+    quoted = json.dumps(text.replace("{", "{{").replace("}", "}}"), ensure_ascii=False)
+    return f"\n          note: {quoted}" if text else ""
+
+
+def _data_sentences(outage: Outage) -> dict[str, str]:
+    """What each ending says about the data. A Pod that returns with its node may be on that node again."""
+    subject = outage.subject
+    storage = outage.stores[subject]
+    data = Template(DATA.get(storage, "") if storage else "").substitute(subject=subject.name)
+    moved = f"\n            {data}" if data else ""
+    is_gone = storage in (Storage.CONTAINER, Storage.EMPTY_DIR) and subject.kind != "DaemonSet"
+    return {
+        "moved_data": moved + _note(SHARED_STORAGE if storage is Storage.CLAIM else ""),
+        "returned_data": moved if is_gone and subject in outage.lost else "",
+        "replication": _note(Template(REPLICATION).substitute(subject=subject.name) if storage else ""),
+    }
 
 
 def _cause(outage: Outage) -> str:
@@ -237,5 +289,5 @@ def _choices(outage: Outage) -> list[str]:
     minutes = max(1, round(outage.seconds / 60))
     right = f"text: After about {pluralize(minutes, 'minute')}, right: true"
     if not outage.lost:
-        return [right, f"{never}, say: Other nodes also have Pods of {outage.target.name}."]
+        return [right, f"{never}, say: Other Pods of its Service run on other nodes."]
     return [*([soon] if minutes > 2 else []), right, f"{never}, say: Kubernetes replaces the Pods of a failed node."]

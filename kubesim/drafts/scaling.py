@@ -10,6 +10,7 @@ from string import Template
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, annotated_behaviours
+from kubesim.drafts.application import ANNOTATIONS
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.setup import MANIFEST, Draft, Setup, format_time
 from kubesim.drafts.tiers import Tiers
@@ -25,7 +26,6 @@ SCALED_MAX = 3
 SLOW_REQUEST = "50ms"  # With a limit of 200m, a Pod answers 4 requests a second.
 FAST_REQUEST = "10ms"
 SOLUTION = ("maxReplicas=8", "cpuTarget=50")
-ANNOTATIONS = ("spec", "template", "metadata", "annotations")
 # `$name` is filled in here, and `$${name}` by the run.
 INTRODUCTION = """\
   title: Can $slowest keep up with a wave of requests?
@@ -114,7 +114,7 @@ def draft_experiment(name: str, setup: Setup, tiers: Tiers) -> Draft:
 
 def _scaled_tiers(setup: Setup, tiers: Tiers) -> list[Workload]:
     """The last tiers that can have more replicas, preferably the user's programs and not a proxy in front of them."""
-    scalable = [each for each in tiers.workloads if each.kind != "DaemonSet" and each not in tiers.databases]
+    scalable = [each for each in tiers.workloads if each.kind != "DaemonSet" and not tiers.roles[each].stores_data]
     if not scalable:
         raise DraftError(f"requests to {tiers.url} reach no Deployment or StatefulSet that an HPA could scale")
     programs = [each for each in scalable if runs_unknown_server(_main_container(_object_of(setup, each)))]

@@ -7,23 +7,30 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from kubesim.api.go_yaml import Loader
 from kubesim.api.stored import Object
+from kubesim.containers.profile import BehaviourError
 from kubesim.drafts.errors import DraftError
+from kubesim.drafts.own_images import with_own_images
+from kubesim.drafts.wiring import Wiring, wire_compose, wire_manifests
 from kubesim.importing.compose import ComposeError, convert, default_files, load_project
 from kubesim.importing.compose.origins import Origins, find_origins
 from kubesim.importing.compose.project import DEFAULT_FILES
-from kubesim.kubectl.manifests import ManifestError, read_text
-from kubesim.testing.applications.installing.manifests import read_application
+from kubesim.kubectl.manifests import ManifestError, compose, read_text
+from kubesim.testing.applications.installing.manifests import API_VERSION, manifest_files, read_application
+from kubesim.testing.applications.model.demands import MALFORMED
 
 COMPOSE_KEY = re.compile(r"""^["']?(services|include)["']?\s*:""", re.MULTILINE)
+REMOVED_VERSIONS = ("extensions/v1beta1", "networking.k8s.io/v1beta1")  # The requests do not pass an Ingress.
+PIPED_TO = "> app.yaml"
 
 
 class Source(NamedTuple):
-    """An application's objects, and the notes of their conversion."""
+    """An application's objects with their calls, and notes on how they differ from its files."""
 
     objects: list[Object]
     notes: list[str]
-    is_compose: bool
+    wiring: Wiring
     origins: Origins = Origins()
 
 
@@ -34,10 +41,10 @@ def read_source(path: Path, environment: Mapping[str, str]) -> Source:
             return _converted(default_files(path, environment), environment)
         if path.is_file() and COMPOSE_KEY.search(read_text(path)):
             return _converted([path], environment)
-        return Source(read_application([path], piped_to="> app.yaml"), [], is_compose=False)
+        return _from_manifests(path)
     except ComposeError as error:
         raise DraftError(error.without_values) from None
-    except ManifestError as error:
+    except (ManifestError, BehaviourError) as error:
         raise DraftError(str(error)) from None
 
 
@@ -45,4 +52,40 @@ def _converted(files: list[Path], environment: Mapping[str, str]) -> Source:
     """Keeps only the notes on the whole project. Those on a service are mostly about running it for real."""
     project = load_project(files, environment)
     conversion = convert(project)
-    return Source(conversion.objects, conversion.notes.get("", []), is_compose=True, origins=find_origins(project))
+    objects, assumed = with_own_images(conversion.objects)
+    objects, wiring = wire_compose(objects, project)
+    return Source(objects, [*conversion.notes.get("", []), *assumed], wiring, find_origins(project))
+
+
+def _from_manifests(path: Path) -> Source:
+    files = manifest_files(path, PIPED_TO)
+    manifests = [file for file in files if _is_manifest(file)]
+    notes = [f"{file} is not a manifest, so it is left out." for file in files if file not in manifests]
+    objects = read_application(manifests or [path], piped_to=PIPED_TO)
+    try:
+        objects, assumed = with_own_images(objects)
+        objects, wiring = wire_manifests(objects)
+    except MALFORMED:  # The API server rejects such an object, with an exact message.
+        return Source(objects, notes, Wiring(is_compose=False, links=[], exposure={}, copies={}))
+    if removed := [obj for obj in objects if obj["kind"] == "Ingress" and obj.get("apiVersion") in REMOVED_VERSIONS]:
+        notes.append(f"An Ingress of {removed[0]['apiVersion']} is left out, because Kubernetes has removed that API.")
+        objects = [obj for obj in objects if obj not in removed]
+    calls = (each for each in wiring.links if not each.obstacles)
+    reasons = dict.fromkeys(
+        f"{each.caller.name} calls {each.address}, because {each.origin} names it." for each in calls
+    )
+    return Source(objects, [*notes, *assumed, *reasons], wiring)
+
+
+def _is_manifest(file: Path) -> bool:
+    """A manifest with a mistake counts, so that the mistake is reported."""
+    if str(file) == "-":
+        return True
+    text = read_text(file)
+    try:
+        documents = [each for each in compose(text, str(file), Loader)[1] if isinstance(each, dict)]
+    except ManifestError:
+        return API_VERSION.search(text) is not None
+    return any(
+        "items" in each if "metadata" not in each else "kind" in each or "apiVersion" in each for each in documents
+    )

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import math
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubesim.api.meta import field
@@ -16,10 +16,12 @@ from kubesim.api.resources import SERVICES
 from kubesim.api.services import selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
-from kubesim.containers.known_images import stores_data
 from kubesim.drafts.errors import DraftError
+from kubesim.drafts.gaps import Gaps, find_gaps
+from kubesim.drafts.roles import Role, is_auxiliary, role_of
 from kubesim.drafts.setup import Setup
 from kubesim.drafts.trial import installed, send_requests
+from kubesim.drafts.wiring import Wiring
 from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import READY
 from kubesim.phrases import join_names
@@ -48,7 +50,8 @@ class Entry(NamedTuple):
     url: str
     service: str  # NAMESPACE/NAME.
     workload: Workload
-    exposure: int  # 2 behind an Ingress, 1 with a node port, 0 otherwise.
+    exposure: int  # As in `Wiring`.
+    is_for_users: bool  # It is neither a tool, nor named like one.
     is_only_port: bool  # Of several ports, most are not meant for users.
 
 
@@ -57,15 +60,17 @@ class Tiers(NamedTuple):
 
     url: str
     workloads: list[Workload]  # The first one receives the request. Each comes before those that it needs.
-    databases: list[Workload]  # Those of them that store data.
+    roles: dict[Workload, Role]
+    alternatives: dict[Workload, list[Workload]]  # For each tier, itself and the workloads that can serve in its place.
     services: dict[Workload, str]  # The name of the Service through which each is reached.
+    published: Workload | None  # Where users enter, if the application has a published port or an Ingress.
     ready_seconds: float  # By this time, the application has started.
     problems: dict[Workload, str]  # Why a workload of the application never has all its Pods ready.
-    notes: list[str]
+    gaps: Gaps
 
 
-async def find_tiers(setup: Setup) -> Tiers:
-    """Chooses the address whose requests need the most workloads. Raises DraftError if no address answers."""
+async def find_tiers(setup: Setup, wiring: Wiring) -> Tiers:
+    """Raises DraftError if no address answers, or none that is published for users."""
     async with installed(setup) as scenario_run:
         cluster = scenario_run.cluster
         await cluster.run_for(STEP_SECONDS - scenario_run.now)
@@ -74,24 +79,57 @@ async def find_tiers(setup: Setup) -> Tiers:
             raise DraftError("the application has no Deployment, StatefulSet or DaemonSet")
         ready_seconds = await _wait_for_start(scenario_run, workloads)
         problems = {each: _problem_of(cluster, each) for each in workloads if not is_complete(current(cluster, each))}
-        databases = [each for each in workloads if _is_database(_template(cluster, each))]
-        servers = [each for each in workloads if each not in databases]
-        candidates = [entry for each in servers for entry in _entries_of(cluster, each, setup.objects)]
+        workloads = [each for each in workloads if field(current(cluster, each), "spec.replicas") != 0]
+        roles = {each: role_of(_template(cluster, each)) for each in workloads}
+        servers = [each for each in workloads if not roles[each].stores_data]
+        candidates = [entry for each in servers for entry in _entries_of(cluster, each, setup.objects, wiring)]
         entries = await _answering(scenario_run, candidates)
-        if not entries:
-            raise DraftError("\n".join([await _why_no_entry(scenario_run, candidates), *problems.values()]))
-        needs = await _needs_of(scenario_run, entries, workloads)
+        public = [each for each in candidates if each.exposure and each.is_for_users]
+        if set(public or candidates).isdisjoint(entries):
+            raise DraftError("\n".join([await _why_no_entry(scenario_run, public or candidates), *problems.values()]))
         services = {each: found[0].name for each in workloads if (found := _services_of(cluster, each))}
-    chosen = max(entries, key=lambda entry: (len(needs[entry]), entry.exposure, entry.is_only_port))
+        groups = {each: _alternatives_of(each, services, wiring) for each in services}
+        needs = await _needs_of(scenario_run, entries, [groups[each] for each in groups if groups[each][0] == each])
+    front, chosen = _choose_entry(needs, roles, wiring)
+    groups[chosen.workload] = _alternatives_of(chosen.workload, services, wiring._replace(copies={}))
     services[chosen.workload] = chosen.service.partition("/")[2]
     depth = {each: max((len(needs[one]) for one in entries if one.workload == each), default=0) for each in workloads}
-    behind = sorted(needs[chosen], key=lambda each: (-depth[each], each in databases))
-    path = [chosen.workload, *behind]
-    notes = list(problems.values())
-    if others := [each.name for each in workloads if each not in path]:
-        notes.append(f"In kubesim, these requests do not reach {join_names(others)}.")
-    needed_databases = [each for each in path if each in databases]
-    return Tiers(chosen.url, path, needed_databases, services, ready_seconds, problems, notes)
+    path = [chosen.workload, *sorted(needs[chosen], key=lambda each: (-depth[each], roles[each].stores_data))]
+    reached = [one for each in path for one in groups[each]]
+    other_paths = {each: one.url for one in entries if one.workload == chosen.workload for each in needs[one]}
+    published = front.workload if front.exposure else None
+    others = [each for each in workloads if each not in reached and each != published]
+    gaps = find_gaps(wiring, reached, others, other_paths)
+    return Tiers(chosen.url, path, roles, groups, services, published, ready_seconds, problems, gaps)
+
+
+def _choose_entry(
+    needs: Mapping[Entry, list[Workload]], roles: Mapping[Workload, Role], wiring: Wiring
+) -> tuple[Entry, Entry]:
+    """The address at which users enter, and the one that receives the draft's requests.
+
+    They differ only for manifests in which the first has no known call, while an inner Service reaches a store.
+    """
+
+    def rank(entry: Entry) -> tuple[int, ...]:
+        has_database = any(roles[each] is Role.DATABASE for each in needs[entry])
+        return len(needs[entry]), has_database, entry.exposure, entry.is_only_port
+
+    front = max(needs, key=lambda entry: (entry.is_for_users, bool(entry.exposure), *rank(entry)))
+    if needs[front] or wiring.is_compose:
+        return front, front
+    inner = [entry for entry in needs if entry.is_for_users and any(roles[each].stores_data for each in needs[entry])]
+    return front, max(inner, key=rank, default=front)
+
+
+def _alternatives_of(workload: Workload, services: Mapping[Workload, str], wiring: Wiring) -> list[Workload]:
+    """The copies of a workload's program, and the workloads behind the same Service."""
+    return [
+        each
+        for each, service in services.items()
+        if each in wiring.copies.get(workload, ())
+        or (each.namespace, service) == (workload.namespace, services[workload])
+    ]
 
 
 def _in_written_order(workloads: Sequence[Workload], objects: Sequence[Object]) -> list[Workload]:
@@ -124,11 +162,6 @@ def _template(cluster: SimCluster, workload: Workload) -> Object:
     return pod_template(current(cluster, workload))
 
 
-def _is_database(template: Object) -> bool:
-    """Only the first port counts, because some web servers also declare the port of their database."""
-    return any(stores_data({**each, "ports": each.get("ports", [])[:1]}) for each in template["spec"]["containers"])
-
-
 def _services_of(cluster: SimCluster, workload: Workload) -> list[Stored]:
     """The Services that select a workload's Pods. Headless ones are last."""
     labels = labels_of(_template(cluster, workload))
@@ -137,28 +170,20 @@ def _services_of(cluster: SimCluster, workload: Workload) -> list[Stored]:
     return sorted(found, key=lambda each: (field(each.object, "spec.clusterIP") == "None", each.name != workload.name))
 
 
-def _entries_of(cluster: SimCluster, workload: Workload, objects: Sequence[Object]) -> Iterator[Entry]:
+def _entries_of(cluster: SimCluster, workload: Workload, objects: Sequence[Object], wiring: Wiring) -> Iterator[Entry]:
     """Each TCP port of its Services, with `/` and with the paths that an nginx of the application passes on."""
     texts = (str(text) for obj in objects if obj["kind"] == "ConfigMap" for text in (obj.get("data") or {}).values())
     paths = dict.fromkeys(["", *(path for text in texts for path in PROXIED_PATH.findall(text))])
-    routed = [name for obj in objects if obj["kind"] == "Ingress" for name in _backend_names(obj)]
+    exposure = wiring.exposure.get(workload, 0)
+    is_for_users = role_of(_template(cluster, workload)) is Role.SERVER and not is_auxiliary(workload.name)
     for service in _services_of(cluster, workload):
         spec = service.object["spec"]
         host = service.name if service.namespace == "default" else f"{service.name}.{service.namespace}"
-        exposure = 2 if service.name in routed else int(spec["type"] != "ClusterIP")
         ports = [each["port"] for each in spec.get("ports", ()) if each["protocol"] == "TCP"]
         for port in ports:
             address = host if port == 80 else f"{host}:{port}"
             for path in paths:
-                yield Entry(f"http://{address}{path}", service.key, workload, exposure, len(ports) == 1)
-
-
-def _backend_names(ingress: Object) -> list[str]:
-    paths = [path for rule in field(ingress, "spec.rules") or () for path in field(rule, "http.paths") or ()]
-    return [
-        field(ingress, "spec.defaultBackend.service.name"),
-        *(field(each, "backend.service.name") for each in paths),
-    ]
+                yield Entry(f"http://{address}{path}", service.key, workload, exposure, is_for_users, len(ports) == 1)
 
 
 async def _answering(scenario_run: ScenarioRun, entries: Sequence[Entry]) -> list[Entry]:
@@ -176,7 +201,7 @@ async def _why_no_entry(scenario_run: ScenarioRun, candidates: Sequence[Entry]) 
     lines: list[Line] = []
     report = await send_requests(scenario_run, url, PROBE_SECONDS, lines.append)
     cause = next((f" ({line.because})" for line in lines if line.because), "")
-    text = f"no Service of the application answers HTTP requests; {url} gives: {join_names(report.failures)}{cause}"
+    text = f"no entry of the application answers HTTP requests; {url} gives: {join_names(report.failures)}{cause}"
     services = (each for each in scenario_run.cluster.all(SERVICES) if selector_of(each.object))
     if portless := [each.name for each in services if not field(each.object, "spec.ports")]:
         text += (
@@ -187,25 +212,24 @@ async def _why_no_entry(scenario_run: ScenarioRun, candidates: Sequence[Entry]) 
 
 
 async def _needs_of(
-    scenario_run: ScenarioRun, entries: Sequence[Entry], workloads: Sequence[Workload]
+    scenario_run: ScenarioRun, entries: Sequence[Entry], groups: Sequence[list[Workload]]
 ) -> dict[Entry, list[Workload]]:
-    """For each address, the other workloads without which it does not answer."""
+    """For each address, the first workload of each other group without which it does not answer."""
     cluster = scenario_run.cluster
     needs: dict[Entry, list[Workload]] = {entry: [] for entry in entries}
-    for workload in workloads:
-        if not (services := _services_of(cluster, workload)):
-            continue
-        others = [entry for entry in entries if entry.service not in [each.key for each in services]]
-        await _set_disconnected(cluster, services, "true")
+    for group in groups:
+        services = {service.key: service for each in group for service in _services_of(cluster, each)}
+        others = [entry for entry in entries if entry.service not in services]
+        await _set_disconnected(cluster, services.values(), "true")
         answering = await _answering(scenario_run, others)
         for entry in others:
             if entry not in answering:
-                needs[entry].append(workload)
-        await _set_disconnected(cluster, services, None)
+                needs[entry].append(group[0])
+        await _set_disconnected(cluster, services.values(), None)
     return needs
 
 
-async def _set_disconnected(cluster: SimCluster, services: Sequence[Stored], value: str | None) -> None:
+async def _set_disconnected(cluster: SimCluster, services: Iterable[Stored], value: str | None) -> None:
     for service in services:
         patch = {"spec": {"selector": {DISCONNECTED: value}}}
         await cluster.client.patch(SERVICES, service.name, patch, service.namespace)

@@ -10,9 +10,10 @@ import click
 
 from kubesim.cli.teach.schema import with_schema
 from kubesim.cli.visible import visible
-from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
+from kubesim.drafts.application import Application
 from kubesim.drafts.credentials import replace_credentials
 from kubesim.drafts.errors import DraftError
+from kubesim.drafts.gaps import advise_on_gaps, explain_gaps, explain_omitted_calls
 from kubesim.drafts.node_failure import draft_lesson
 from kubesim.drafts.scaling import draft_experiment
 from kubesim.drafts.setup import set_up
@@ -22,15 +23,6 @@ from kubesim.history.scenario_writer import write_files
 from kubesim.sim import run
 
 DRAFTERS = {"lesson": draft_lesson, "experiment": draft_experiment}
-ADDING_CALLS = (
-    "kubesim knows no calls from {name} to other Services. To add one, give its Pod template the annotation "
-    """{annotation}: '{{"calls": ["SERVICE:PORT"]}}', and run this command again with a new directory."""
-)
-ADDING_DEPENDS_ON = (
-    "kubesim knows no calls from {name} to other services. Only programs that kubesim does not know call those in "
-    "their `depends_on`. To add a call, give {name} the label "
-    """{annotation}: '{{"calls": ["SERVICE:PORT"]}}', and run this command again with a new directory."""
-)
 
 
 def write_draft(folder: Path, name: str, kind: str, path: Path) -> None:
@@ -40,16 +32,14 @@ def write_draft(folder: Path, name: str, kind: str, path: Path) -> None:
         source = read_source(path, os.environ)
         replaced = replace_credentials(source.objects, source.origins)
         setup = set_up(replaced.objects)
-        tiers = run(partial(find_tiers, setup))
+        tiers = run(partial(find_tiers, setup, source.wiring))
         draft = DRAFTERS[kind](name, setup, tiers)
     except DraftError as error:
         raise click.ClickException(visible(str(error))) from None
-    notes = [f"note: {each}" for each in source.notes]
+    notes = [f"note: {each}" for each in (*source.notes, *explain_omitted_calls(source.wiring))]
     notes += [f"assumed: {each}" for each in setup.assumptions]
-    notes += [*draft.notes, *tiers.notes]
-    if len(tiers.workloads) == 1:
-        advice = ADDING_DEPENDS_ON if source.is_compose else ADDING_CALLS
-        notes.append(advice.format(name=tiers.workloads[0].name, annotation=BEHAVIOUR_ANNOTATION))
+    notes += [*draft.notes, *tiers.problems.values()]
+    notes += filter(None, (explain_gaps(tiers.gaps), advise_on_gaps(tiers.gaps, Application(setup.objects))))
     notes += replaced.notes
     try:
         write_files(draft.files | with_schema("scenario", draft.files["scenario.yaml"]), folder)

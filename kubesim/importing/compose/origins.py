@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from kubesim.importing.compose.errors import ComposeError
 from kubesim.importing.compose.interpolation import Unset, Variables, interpolate, read_env_file, read_raw_env_file
 from kubesim.importing.compose.project import ComposeProject
 
@@ -62,6 +63,11 @@ def read_env_files(
     earlier: dict[str, str] = {}
     for file in project.services[service].env_file:
         path = Path(file.path)
+        if file.required and not path.exists():
+            raise ComposeError(
+                f"{path}: the env_file of {service} does not exist; such a file is usually not committed, so create "
+                "it (it may be empty), or copy an example such as .env.example"
+            )
         if file.required or path.is_file():
             is_raw = file.format == "raw"
             values = read_raw_env_file(path, known) if is_raw else read_env_file(path, known, earlier, unset)

@@ -16,6 +16,7 @@ from kubesim.scenario.experiment.outcomes import run_experiment
 from kubesim.scenario.live_stops import LiveStops
 from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
+from tests.drafts.applications import POSTGRES, compose_file, database, manifests_file, tier
 
 ROOT = Path(__file__).parents[3]
 EXAMPLE = ROOT / "examples" / "compose" / "docker-compose.yml"
@@ -129,6 +130,34 @@ def test_without_calls_the_lesson_is_about_the_first_tier(tmp_path):
     result = create("scenario", tmp_path / "shop", tmp_path / "web.yaml")
     assert """kubesim.dev/behavior: '{"calls": ["SERVICE:PORT"]}'""" in result.output
     assert "only the other Pods get connections" in sentences_of(tmp_path / "shop")
+
+
+def test_the_node_of_the_database_fails_before_that_of_a_broker_and_its_data_is_gone(tmp_path):
+    web = "web: {image: shop/web, ports: ['80:80'], depends_on: [db, queue]}"
+    path = compose_file(tmp_path, web, f"db: {POSTGRES}", "queue: {image: 'rabbitmq:4'}", "jobs: {image: shop/jobs}")
+    output = create("scenario", tmp_path / "shop", path).output
+    said = sentences_of(tmp_path / "shop")
+    assert "powers off the node of db." in output
+    assert "The data is gone: db has no volume for it" in said
+    for text in (output, said):
+        assert "the requests do not reach jobs. No long-running service lists jobs in" in text
+
+
+def test_copies_behind_a_gateway_are_not_all_required(tmp_path):
+    gateway = "gateway: {image: shop/gateway, ports: ['80:80'], depends_on: [app1, app2]}"
+    path = compose_file(tmp_path, gateway, *(f"app{n}: {{image: shop/app, expose: [80]}}" for n in (1, 2)))
+    assert "powers off the node of gateway." in create("scenario", tmp_path / "shop", path).output
+    assert "A request needs only one of app1 and app2." in sentences_of(tmp_path / "shop")
+
+
+def test_the_lesson_says_that_its_requests_bypass_an_entry_without_known_calls(tmp_path):
+    api = tier("api", 80, variables={"DB_HOST": "db"})
+    path = manifests_file(tmp_path, *tier("web", 80, exposed=True), *api, *database())
+    assert "api calls db:5432, because DB_HOST names it." in create("scenario", tmp_path / "shop", path).output
+    assert (
+        "Users send requests to web. kubesim does not know its calls, so a client sends requests directly to api."
+        in sentences_of(tmp_path / "shop")
+    )
 
 
 def test_a_stateful_set_recovers_only_with_its_node(tmp_path):

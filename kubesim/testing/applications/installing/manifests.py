@@ -41,7 +41,7 @@ def read_application(paths: Sequence[Path], ignored: Path | None = None, *, pipe
     """
     objects: list[Object] = []
     for path in paths:
-        files = [file for file in _manifest_files(path, piped_to) if file == path or not _is_baseline(file, ignored)]
+        files = [file for file in manifest_files(path, piped_to) if file == path or not _is_baseline(file, ignored)]
         found = [obj for file in files for obj in _read_file(file)]
         if not found and str(path) == "-":
             raise ManifestError("standard input has no Kubernetes objects; check the command before the pipe")
@@ -51,7 +51,7 @@ def read_application(paths: Sequence[Path], ignored: Path | None = None, *, pipe
     return objects
 
 
-def _manifest_files(path: Path, piped_to: str) -> list[Path]:
+def manifest_files(path: Path, piped_to: str) -> list[Path]:
     """The file itself, or the manifests in a directory and its subdirectories, except for hidden ones."""
     if str(path) == "-" or not path.is_dir():
         files = [path]

@@ -1,0 +1,137 @@
+"""Explains why the requests of a draft do not reach a workload, and how to connect it."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
+from kubesim.drafts.application import Application
+from kubesim.drafts.wiring import DEPENDS_ON, ROUTED, Link, Obstacle, Wiring
+from kubesim.phrases import join_names, pluralize
+from kubesim.testing.applications.model.workloads import Workload
+
+REASONS = {
+    Obstacle.NO_PORT: "No port is declared for {callees}.",
+    Obstacle.OTHER_PORT: "{caller} names a port that the Service of {callees} does not have.",
+    Obstacle.KNOWN_CALLER: "kubesim knows the program of {caller}, and simulates it without calls to {callees}.",
+    Obstacle.DESCRIBED_CALLER: "The behavior that is set for {caller} has no call to {callees}.",
+    Obstacle.NO_DEPENDS_ON: "{caller} does not list {callees} in `depends_on`.",
+    Obstacle.NO_NETWORK: "{caller} shares no network with {callees}.",
+    Obstacle.CYCLE: "A call from {caller} to {callees} would form a cycle.",
+    Obstacle.LISTED: "{caller} names {callees} only in a list of hosts, which may be alternatives.",
+    Obstacle.SHARED: "{caller} names {callees} only in settings that may be meant for other programs.",
+    Obstacle.COPY: "The simulated {caller} does not call {callees}, because one copy of a program is enough.",
+    Obstacle.TOOL: "The simulated {caller} does not call {callees}, because a request rarely waits for such a tool.",
+}
+COMPOSE_FIXES = {
+    Obstacle.NO_PORT: "give {callees} `expose: [PORT]`, with the port that the program listens on",
+    Obstacle.NO_DEPENDS_ON: "add {callees} to the `depends_on` of {caller}",
+    Obstacle.NO_NETWORK: "add {caller} to a network of {callees}",
+}
+MANIFEST_FIXES = {Obstacle.NO_PORT: "give the Service of {callees} a TCP port"}
+# An explicit list of calls overcomes these.
+DESCRIBABLE = (
+    Obstacle.KNOWN_CALLER, Obstacle.DESCRIBED_CALLER, Obstacle.OTHER_PORT, Obstacle.LISTED, Obstacle.SHARED,
+)  # fmt: skip
+AGAIN = "Then run this command again with a new directory."
+
+
+class Gaps(NamedTuple):
+    """The workloads that a request does not reach, each in one of the last five fields."""
+
+    is_compose: bool
+    workloads: list[Workload]
+    routed: list[Workload]  # Users have a separate route to it.
+    blocked: list[Link]  # A reached workload refers to it, but there is an obstacle.
+    other_paths: dict[Workload, str]  # Only a request to this URL reaches it.
+    indirect: list[Link]  # Only workloads that are not reached refer to it.
+    unnamed: list[Workload]
+
+
+def find_gaps(
+    wiring: Wiring, reached: Sequence[Workload], others: list[Workload], other_paths: Mapping[Workload, str]
+) -> Gaps:
+    """Sorts the `others` by the reason why they are not reached."""
+    elsewhere = {each: other_paths[each] for each in others if each in other_paths}
+    routed = [each for each in others if wiring.exposure.get(each) == ROUTED and each not in elsewhere]
+    links = [each for each in wiring.links if each.callee in others and each.callee not in (*elsewhere, *routed)]
+    blocked = [each for each in links if each.caller in reached and each.obstacles]
+    explained = {each.callee for each in blocked}
+    indirect = [each for each in links if each.caller not in reached and each.callee not in explained]
+    named = {*elsewhere, *routed, *(each.callee for each in links)}
+    return Gaps(
+        wiring.is_compose, others, routed, blocked, elsewhere, indirect, [each for each in others if each not in named]
+    )
+
+
+def explain_gaps(gaps: Gaps) -> str:
+    """Sentences for the command and for the page; "" if there are no gaps."""
+    if not gaps.workloads:
+        return ""
+    sentences = [f"In this simulation, the requests do not reach {_names(gaps.workloads)}."]
+    sentences += _by_obstacle(gaps.blocked, REASONS)
+    sentences += [f"Only requests to {url} reach {each.name}." for each, url in gaps.other_paths.items()]
+    if gaps.routed:
+        sentences.append(f"Users have a separate route to {_names(gaps.routed)}.")
+    if gaps.unnamed:
+        names = _names(gaps.unnamed, "or")
+        sentences.append(
+            f"No long-running service lists {names} in `depends_on`."
+            if gaps.is_compose
+            else f"kubesim finds no call to {names} in the variables and arguments."
+        )
+    if gaps.indirect:
+        callers = _names([each.caller for each in gaps.indirect])
+        sentences.append(
+            f"kubesim finds references to {_names([each.callee for each in gaps.indirect])} only in {callers}."
+        )
+    return " ".join(sentences)
+
+
+def explain_omitted_calls(wiring: Wiring) -> list[str]:
+    """A sentence for each workload that does not call a further copy of a program, or a tool in its `depends_on`."""
+    links = [each for each in wiring.links if Obstacle.COPY in each.obstacles or each.origin == DEPENDS_ON]
+    return list(_by_obstacle(links, {each: REASONS[each] for each in (Obstacle.COPY, Obstacle.TOOL)}))
+
+
+def advise_on_gaps(gaps: Gaps, application: Application) -> str:
+    """How to connect the workloads; "" if there is nothing to do."""
+    links = [each for each in gaps.blocked if {Obstacle.TOOL, Obstacle.CYCLE, Obstacle.COPY}.isdisjoint(each.obstacles)]
+    fixes = list(_by_obstacle(links, COMPOSE_FIXES if gaps.is_compose else MANIFEST_FIXES))
+    described = [each for each in links if not set(DESCRIBABLE).isdisjoint(each.obstacles)]
+    for caller in dict.fromkeys(each.caller for each in described):
+        added = (each.address for each in described if each.caller == caller)
+        fixes.append(_describing(caller.name, [*application.calls(caller), *added], is_compose=gaps.is_compose))
+    if fixes:
+        count = len({each.callee for each in links})
+        return f"To connect {pluralize(count, 'more tier')}, {', and '.join(fixes)}. {AGAIN}"
+    if not gaps.unnamed:
+        return ""
+    fix = _describing("the caller", ["SERVICE:PORT"], is_compose=gaps.is_compose)
+    port = "`ports` or `expose`" if gaps.is_compose else "a Service with that port"
+    return f"To add a call, {fix}. List all its calls there. A called tier needs {port}. {AGAIN}"
+
+
+def _describing(name: str, calls: list[str], *, is_compose: bool) -> str:
+    behavior = f"{BEHAVIOUR_ANNOTATION}: '{json.dumps({'calls': list(dict.fromkeys(calls))})}'"
+    return (
+        f"give {name} the label {behavior}"
+        if is_compose
+        else f"give the Pod template of {name} the annotation {behavior}"
+    )
+
+
+def _by_obstacle(links: Sequence[Link], texts: Mapping[Obstacle, str]) -> Iterator[str]:
+    groups: dict[tuple[Obstacle, str], list[Workload]] = {}
+    for link in links:
+        for obstacle in (each for each in link.obstacles if each in texts):
+            caller = link.caller.name if "{caller}" in texts[obstacle] else ""
+            groups.setdefault((obstacle, caller), []).append(link.callee)
+    for (obstacle, caller), callees in groups.items():
+        yield texts[obstacle].format(caller=caller, callees=_names(callees))
+
+
+def _names(workloads: Sequence[Workload], word: str = "and") -> str:
+    return join_names(dict.fromkeys(each.name for each in workloads), word=word, limit=None)
