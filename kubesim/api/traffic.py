@@ -29,6 +29,11 @@ SERVICE_TRAFFIC = "service_traffic"
 PACKET = "packet"  # One connection to a Service, with the endpoint that the rules chose.
 CLIENT_REQUEST = "client_request"  # The result of a request that a scenario has sent.
 PROGRAM_REQUEST = "program_request"  # The `RequestPath` of any other request or lookup.
+# In one window, at most this many of those are recorded: equal ones, those of one source, and all.
+SAMPLE_WINDOW_SECONDS = 10
+REPEATS_MAX = 10
+SOURCE_RECORDS_MAX = 30
+WINDOW_RECORDS_MAX = 100
 PROXY_STALE = "proxy_stale"  # A node's rules for a Service begin to differ from those of the connected nodes.
 PROXY_CURRENT = "proxy_current"  # They are up to date again.
 ATTEMPT_FAILED = "attempt_failed"  # Its fields are those of `Attempt` in `attempts.py`.
@@ -128,6 +133,17 @@ class RequestPath(msgspec.Struct, frozen=True, omit_defaults=True):
     waited_seconds: float = 0.0  # For a scenario's request that has timed out.
     is_call: bool = False  # Whether a server has sent it while it handled a request.
     call: RequestPath | None = None  # The server's call that made it fail.
+
+
+class CallResult(NamedTuple):
+    """The outcome of a call that a request of a scenario's traffic has caused, in any tier."""
+
+    source: str
+    host: str
+    port: int
+    path: str
+    pod: str  # The Pod that has responded.
+    failure: str  # Its `status`, if it has failed.
 
 
 LazyPaths = list[Callable[[], RequestPath]]  # Heavy traffic computes the paths of only a sample of its requests.

@@ -14,16 +14,29 @@ import msgspec
 from msgspec.structs import replace
 
 from kubesim.api.attempts import Attempt, failed_connection, failed_lookup, is_failure
-from kubesim.api.traffic import PROGRAM_REQUEST, Addresses, Connection, HttpCall, Name, Reply, RequestPath
+from kubesim.api.traffic import (
+    PROGRAM_REQUEST,
+    REPEATS_MAX,
+    SAMPLE_WINDOW_SECONDS,
+    SOURCE_RECORDS_MAX,
+    WINDOW_RECORDS_MAX,
+    Addresses,
+    CallResult,
+    Connection,
+    HttpCall,
+    Name,
+    Reply,
+    RequestPath,
+)
 from kubesim.sim import Simulation
 
 NAMES_MAX = 200
-WINDOW_SECONDS = 10
-REPEATS_MAX = 10  # Of one request with one outcome, in one window.
-SOURCE_RECORDS_MAX = 30
-WINDOW_RECORDS_MAX = 100
+CALL_PERIOD_SECONDS = 2  # Of equal calls whose results a sender records, the hops are published this often.
 
 Masking = Callable[[Attempt], Attempt]
+LazyCalls = list[Callable[[], CallResult]]
+# A sender that records its request sets a list here, which receives the calls that the request causes.
+CALLS: ContextVar[LazyCalls | None] = ContextVar("kubesim_calls", default=None)
 _IS_UNDRAWN: ContextVar[bool] = ContextVar("kubesim_is_undrawn", default=False)
 
 
@@ -45,6 +58,7 @@ class PathLog:
         self._window = 0.0
         self._repeats: Counter[tuple[object, ...]] = Counter()
         self._counts: Counter[str] = Counter()  # By source address, in the current window.
+        self._call_results: dict[tuple[object, ...], CallResult] = {}  # Of the current window. Masking is slow.
 
     def note_connection(self, node: str, connection: Connection, reply: Reply, service: str, entry: str) -> None:
         """Notes a connection that the rules of the node `entry` have matched with a Service."""
@@ -53,8 +67,7 @@ class PathLog:
         ends = (connection.source, connection.destination)
         is_http = isinstance(connection.data, HttpCall)
         name = self._names.get(ends, "") if is_http else self._names.pop(ends, "")
-        if connection.paths is None and not self._is_sampled(*ends, connection.port, reply.outcome, reply.code):
-            return
+        call = connection.data if isinstance(connection.data, HttpCall) and connection.data.chain is not None else None
 
         def path() -> RequestPath:
             outcome = replace(reply, service=service or reply.service, body=b"")
@@ -67,10 +80,16 @@ class PathLog:
                 uses_dns=name == attempt.host,
                 entry=entry if entry != node else "",
                 rule=reply.route.rule if reply.route else "",
-                is_call=isinstance(connection.data, HttpCall) and connection.data.chain is not None,
+                is_call=call is not None,
             )
 
-        self._report(path, connection)
+        key = (*ends, connection.port, reply.outcome, reply.code)
+        if call is not None and (calls := CALLS.get()) is not None:
+            calls.append(lambda: self._result_of(path, *key, name, call.path, reply.pod, reply.reason))
+            if self._is_sampled(*key, self._sim.clock.now() // CALL_PERIOD_SECONDS, repeats_max=1):
+                self._sim.trace.publish(PROGRAM_REQUEST, hops=msgspec.to_builtins(path()), of_traffic=True)
+        elif connection.paths is not None or self._is_sampled(*key):
+            self._report(path, connection)
 
     def note_lookup(self, node: str, question: Name, found: Addresses) -> None:
         """Notes a lookup. One that succeeds is part of the next connection, unless it is a query of a DNS tool."""
@@ -86,6 +105,14 @@ class PathLog:
             status = "resolved" if address else path.status
             self._report(lambda: replace(path, status=status, has_failed=not address, uses_dns=True), question)
 
+    def _result_of(self, path: Callable[[], RequestPath], *key: object) -> CallResult:
+        if key not in self._call_results:
+            hops = path()
+            responder = "" if hops.reason else hops.pod
+            failure = hops.status if hops.has_failed else ""
+            self._call_results[key] = CallResult(hops.source, hops.host, hops.port, hops.path, responder, failure)
+        return self._call_results[key]
+
     def _path_of(self, attempt: Attempt, message: Connection | Name) -> RequestPath:
         if message.paths is None:
             attempt = self._without_secrets(attempt)
@@ -99,17 +126,18 @@ class PathLog:
         else:
             message.paths.append(path)
 
-    def _is_sampled(self, source: str, *request: object) -> bool:
+    def _is_sampled(self, source: str, *request: object, repeats_max: int = REPEATS_MAX) -> bool:
         if _IS_UNDRAWN.get():
             return False
-        window = self._sim.clock.now() // WINDOW_SECONDS
+        window = self._sim.clock.now() // SAMPLE_WINDOW_SECONDS
         if window != self._window:
             self._window = window
             self._repeats.clear()
             self._counts.clear()
+            self._call_results.clear()
         key = (source, *request)
         is_full = self._counts[source] >= SOURCE_RECORDS_MAX or self._counts.total() >= WINDOW_RECORDS_MAX
-        if is_full or self._repeats[key] >= REPEATS_MAX:
+        if is_full or self._repeats[key] >= repeats_max:
             return False
         self._repeats[key] += 1
         self._counts[source] += 1

@@ -36,6 +36,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.traffic_outages import FAILURE, describe_recovery
 from kubesim.phrases import pluralize
+from kubesim.proxy.path_log import CALLS, LazyCalls
 from kubesim.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.scenario.failure_causes import cause_of, cause_of_timeout
 from kubesim.scenario.packets import NO_NAME, TIMED_OUT, hops_field, short_url
@@ -50,7 +51,7 @@ NO_SENDER = "sender not running"
 OVERLOADED = "refused (queue full)"
 IN_FLIGHT_MAX = 10_000
 QUIET_SECONDS = 2.0  # An outage is over after this long without a failure.
-SAMPLE_SECONDS = 0.09  # The minimum time between two recorded results, until there are SAMPLES_MAX of them.
+SAMPLE_SECONDS = 0.09  # Between two recorded results of heavy traffic, until there are SAMPLES_MAX of them.
 SAMPLES_MAX = 3000
 LATE_SAMPLE_SECONDS = 10.0
 OK_CODES = range(200, 400)
@@ -245,9 +246,11 @@ class Load:
         self.report.sent += 1
         started = self._now()
         paths: LazyPaths = []
+        calls: LazyCalls = []
         try:
             async with asyncio.timeout(self.traffic.timeout):
-                failure, reply = await self._exchange(paths)
+                with CALLS.set(calls):
+                    failure, reply = await self._exchange(paths)
                 if failure == LOST:
                     await asyncio.sleep(self.traffic.timeout)  # The sender only notices a lost packet by its timeout.
         except TimeoutError as error:
@@ -256,7 +259,7 @@ class Load:
             if paths and self._failing_since is None and TIMED_OUT not in self._causes:
                 reached = attached_reply(error.__cause__)
                 self._causes[TIMED_OUT] = await cause_of_timeout(self._cluster, paths[-1](), reached)
-        self._record(failure, reply, paths)
+        self._record(failure, reply, paths, calls)
         if reply is not None and reply.outcome == ANSWERED and self.traffic.answers:
             self._note_answer(reply)
         if reply is not None and reply.reason == QUEUE_FULL:
@@ -271,10 +274,10 @@ class Load:
         self.report.latencies.append(self._now() - started)
         self._note_recovery()
 
-    def _record(self, failure: str, reply: Reply | None, paths: LazyPaths) -> None:
+    def _record(self, failure: str, reply: Reply | None, paths: LazyPaths, calls: LazyCalls) -> None:
         """Adds a sample of the results to the recording, with the counts of all."""
         trace = self._cluster.sim.trace
-        if CLIENT_REQUEST not in trace.details or self._now() < self._next_sample:
+        if CLIENT_REQUEST not in trace.details or (self._now() < self._next_sample and not self._is_light()):
             return
         self._samples += 1
         self._next_sample = self._now() + (SAMPLE_SECONDS if self._samples < SAMPLES_MAX else LATE_SAMPLE_SECONDS)
@@ -286,7 +289,15 @@ class Load:
             "failures": self.report.failed + (1 if failure else 0),
             **hops_field(paths, self.traffic.timeout if failure == TIMED_OUT else 0.0),
         }
+        if calls:
+            more["calls"] = [list(each()) for each in calls]
         trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure, **more)
+
+    def _is_light(self) -> bool:
+        """Whether all results are recorded, also a timeout and a response that arrive at the same time."""
+        if self.traffic.clients or self._samples >= SAMPLES_MAX:
+            return False
+        return self.traffic.rate_at(self._now() - self.traffic.at) * SAMPLE_SECONDS <= 1
 
     async def _exchange(self, paths: LazyPaths) -> tuple[str, Reply | None]:
         sender = self._sender()

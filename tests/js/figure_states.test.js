@@ -79,6 +79,20 @@ test("CoreDNS and the ingress controller can also be the Pods of the drawn Servi
   requestPath({ entry: { kind: "ingress", entrances: [], controller: POD } });
 });
 
+test("a Pod whose call has timed out has neither a cross nor the mark of the failure", () => {
+  const client = { key: "Node n", name: "n" };
+  const room = { clients: [client], services: [{ key: "Service default/a" }], groups: [{ key: "a", pods: 1 }] };
+  const lost = { end: "pod", service: "Service default/a", pod: POD.key, label: "a", response: "timed out" };
+  const signs = (changes = {}) => {
+    const trail = { ...lost, reason: "no response", isLost: true, ...changes };
+    const flows = [{ client: client.key, title: "", results: [], trail }];
+    const { all, parts } = requestPath({ clients: [client], flows, room });
+    return [all.some(({ key }) => key?.includes("cross")), parts.includes("failure")];
+  };
+  assert.deepEqual(signs(), [true, true]);
+  assert.deepEqual(signs({ isRelayed: true, isConsequence: true }), [false, false]);
+});
+
 test("a selector can be marked while a question hides whether it matches", () => {
   assert.ok(requestPath().parts.includes("selector"));
 });

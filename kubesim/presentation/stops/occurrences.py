@@ -122,6 +122,7 @@ def _of_decision(record: DecisionRecord) -> Occurrence:
 def _of_record(record: Record) -> Occurrence:
     values = dict(record.fields)
     hops = values.pop("hops", {})
+    values.pop("calls", None)
     if record.event == PROGRAM_REQUEST:
         values = {name: hops.get(name, "") for name in ("host", "port", "path", "hop", "status")}
     about = [str(values.pop(field, "")) for field in ("kind", "name", "namespace", "by")]

@@ -424,3 +424,8 @@ def test_a_reply_in_another_protocol_has_no_http_status(tmp_path):
     path.write_text(json.dumps(scenario_of(steps, commands)))
     state = final_state(stops_of(rows_of(path, seed=1))[0][-1])
     assert [each.trail.response for each in state.flows] == ["answered"]
+
+
+def test_a_row_is_a_sample_if_the_network_has_omitted_requests_of_a_program(stops):
+    flows = [final_state(stops[title]).flows[-1] for title in ("success", "loop")]
+    assert [(len(each.results), each.is_sample) for each in flows] == [(2, False), (10, True)]

@@ -18,6 +18,7 @@ from kubesim.presentation.figures.request_path.concealing import PANELS_WITHOUT_
 from kubesim.presentation.figures.request_path.description import sentences_of
 from kubesim.presentation.figures.request_path.entries import dns_of, entry_of
 from kubesim.presentation.figures.request_path.request_log import OUTSIDE, FlowHistory, Request, RequestLog
+from kubesim.presentation.figures.request_path.result_rows import Row, rows_of
 from kubesim.presentation.figures.request_path.room import with_room
 from kubesim.presentation.figures.request_path.subject import Subject, subject_of, user_services
 from kubesim.presentation.figures.request_path.trails import trail_of
@@ -83,9 +84,10 @@ class RequestPathFigure(Figure):
         groups = backends.groups()
         entry = entry_of(cluster, subject)
         balancer = entry.balancer if entry else ""
+        rows = rows_of([each.results for each in subject.flows], subject.sending.number if subject.sending else 0)
         state = PathState(
             [self._client(key, subject) for key in subject.clients],
-            [self._flow(*each, subject, balancer) for each in zip(subject.flows, subject.drawn, strict=True)],
+            [self._flow(*each, subject, balancer) for each in zip(subject.flows, subject.drawn, rows, strict=True)],
             [backends.service(key, groups) for key in subject.services],
             groups,
             (),
@@ -120,20 +122,22 @@ class RequestPathFigure(Figure):
     def _name_of(self, client: str) -> str:
         return short(self.cluster.workload_of(client))
 
-    def _flow(self, history: FlowHistory, drawn: Request | None, subject: Subject, balancer: str) -> Flow:
+    def _flow(self, history: FlowHistory, drawn: Request | None, row: Row, subject: Subject, balancer: str) -> Flow:
         trail = trail_of(drawn, history.to, balancer) if drawn else None
         if trail and trail.pod and trail.is_lost and self._is_on_failed_node(trail.pod):
             trail = replace(trail, reason="node is down")
         is_cause_drawn = any(each is history.cause for each in subject.flows if each is not history)
         if trail and drawn and drawn.path.call and is_cause_drawn:
             trail = replace(trail, is_consequence=True)
+        is_outdated = bool(history.latest.path.node) and not (history.current_count or history.has_newer_result)
         return Flow(
             history.client,
             f"{self._name_of(history.client)} → {history.to}",
-            [each.result for each in history.requests if each is not subject.sending],
+            row.results,
             trail,
             is_sending=history.latest is subject.sending,
-            is_earlier=bool(history.latest.path.node) and not history.current_count,
+            is_earlier=is_outdated or row.is_before_period,
+            is_sample=row.is_sample,
         )
 
     def _is_on_failed_node(self, pod: str) -> bool:
@@ -162,8 +166,10 @@ class RequestPathFigure(Figure):
     def values(self, focus: Focus) -> dict[str, Any]:
         cluster = self.cluster
         subject = subject_of(cluster, self._log, focus)
-        counted = [flow for flow in subject.flows if not flow.latest.path.is_call] or subject.flows
-        failures = [each.result.failure for flow in counted for each in flow.requests]
+        pairs = zip(subject.flows, rows_of([each.results for each in subject.flows]), strict=True)
+        rows = [(flow.latest.path.is_call, row) for flow, row in pairs if not row.is_before_period]
+        counted = [row for is_call, row in rows if not is_call] or [row for _, row in rows]
+        failures = [each.failure for row in counted for each in row.results]
         values: dict[str, Any] = {"requests": len(failures), "failed_requests": sum(map(bool, failures))}
         workload = cluster.main_workload([*focus.objects, *subject.named])
         if (obj := cluster.get(workload)) is not None:

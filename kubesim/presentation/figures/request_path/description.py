@@ -62,7 +62,8 @@ def _of_flow(flow: Flow) -> str:
     failed = sum(bool(each.failure) for each in flow.results)
     trail = flow.trail
     where = f", at {PLACES[trail.end]} ({trail.reason})" if trail and trail.reason else ""
-    return f"{flow.title}: {failed} of {pluralize(len(flow.results), 'request')} failed{where}."
+    noun = "sampled request" if flow.is_sample else "request"
+    return f"{flow.title}: {failed} of {pluralize(len(flow.results), noun)} failed{where}."
 
 
 def _tags(tags: Sequence[Tag]) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise, takewhile
 from typing import Any, NamedTuple
@@ -15,12 +15,21 @@ from kubesim.api.attempts import NO_PROCESS
 from kubesim.api.dependency_records import NETWORK_KINDS, REFERENCED_OBJECTS
 from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, service_of_slice
 from kubesim.api.stored import Object
-from kubesim.api.traffic import AT_API_SERVER, CLIENT_REQUEST, LOST, PROGRAM_REQUEST, RequestPath
+from kubesim.api.traffic import (
+    AT_API_SERVER,
+    CLIENT_REQUEST,
+    LOST,
+    PROGRAM_REQUEST,
+    SAMPLE_WINDOW_SECONDS,
+    CallResult,
+    RequestPath,
+)
 from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.client_requests import Result
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of, kind_of
+from kubesim.presentation.figures.request_path.result_rows import RESULTS_MAX, Place, RecordLimits, ResultLog
 from kubesim.presentation.picture.entries import is_of_system
 from kubesim.sim import Record
 
@@ -28,7 +37,6 @@ OUTSIDE = "outside"
 DNS_SERVICE = "Service kube-system/kube-dns"
 TIMED_OUT = "timed out"
 HISTORIES_MAX = 32
-RESULTS_MAX = 20
 TRAVEL_PERIOD_SECONDS = 5  # Of a steady stream of requests, one travels in this time.
 USUAL_PORTS = (0, 80)
 
@@ -41,6 +49,7 @@ class Request(NamedTuple):
     service: str
     pod: str
     node: str  # The node whose port it was sent to.
+    number: int = 0  # That of its `Place`.
 
 
 @dataclass
@@ -51,6 +60,8 @@ class FlowHistory:
     to: str
     number: int
     requests: deque[Request] = field(default_factory=lambda: deque(maxlen=RESULTS_MAX))
+    results: ResultLog = field(default_factory=ResultLog)  # It also has the calls whose paths were not recorded.
+    has_newer_result: bool = False  # Such a call has followed the last change of an object on its path.
     current_count: int = 0  # This many were sent since an object on their path has changed.
     actor: str = ""  # `traffic/NAME`.
     seconds: float = 0.0
@@ -78,6 +89,8 @@ class RequestLog:
         self._owners: dict[str, str] = {}  # The Pod, Service or Node with each address.
         self._contacts: dict[str, set[str]] = {}  # By workload: the Services to which it has connected.
         self._count = 0
+        self._limits = RecordLimits()
+        self._totals: dict[str, int] = {}  # By the name of a traffic: the number of its results so far.
         self._rules: dict[str, list[Any]] = {}  # The spec and annotations of each Ingress and NetworkPolicy.
         self._rules_changed_seconds = 0.0
 
@@ -107,7 +120,7 @@ class RequestLog:
             if source.event == CLIENT_REQUEST:
                 self._add_scripted(path, source.fields)
             elif path.hop not in ("", AT_API_SERVER) and not is_of_system(self._client_of(path)):
-                self._add_of_program(path)
+                self._add_record_of_program(path, is_of_traffic="of_traffic" in source.fields)
 
     def _add_scripted(self, path: RequestPath, fields: Mapping[str, Any]) -> None:
         key = (fields["client"], fields["to"])
@@ -118,8 +131,45 @@ class RequestLog:
             client = self._histories[key].client if key in self._histories else self._client_named(fields["client"])
         if fields.get("number") == 1 and key in self._histories:
             self._histories[key].requests.clear()
-        self._add(key, client, fields["to"], self._request(path, client, fields["failure"], fields["pod"]))
-        self._histories[key].actor = f"traffic/{fields.get('traffic', '')}"
+            self._histories[key].results = ResultLog()
+        request = self._request(path, client, fields["failure"], fields["pod"])
+        history = self._add(key, client, fields["to"], request, has_results_of_calls="calls" in fields)
+        history.actor = f"traffic/{fields.get('traffic', '')}"
+        place = self._add_result(history)
+        logs = [history.results, *self._add_calls(fields.get("calls", ()), place)]
+        if "results" in fields:
+            if fields["results"] > self._totals.get(history.actor, 0) + 1:
+                for each in logs:
+                    each.sampled_until_seconds = max(each.sampled_until_seconds, place.seconds)
+            self._totals[history.actor] = fields["results"]
+
+    def _add_result(self, history: FlowHistory) -> Place:
+        place = Place(history.latest.number, history.seconds)
+        history.results.add(place, history.latest.result)
+        return place
+
+    def _add_calls(self, calls: Sequence[Sequence[Any]], place: Place) -> list[ResultLog]:
+        """Adds the results of the calls that a request has caused, and returns their logs."""
+        cluster = self._cluster
+        logs = []
+        for call in map(CallResult._make, calls):
+            path = RequestPath(source=call.source, host=call.host, port=call.port, path=call.path, is_call=True)
+            if history := self._histories.get(self._key_of(path)):
+                pod = call.pod and f"Pod {call.pod}"
+                failure = TIMED_OUT if call.failure == LOST else call.failure
+                history.results.add(place, Result(cluster.letter_of(pod), cluster.colour_of(pod), failure))
+                history.has_newer_result = not history.current_count
+                logs.append(history.results)
+        return logs
+
+    def _add_record_of_program(self, path: RequestPath, *, is_of_traffic: bool) -> None:
+        """The result of a call that `traffic` has caused follows in the record of its request."""
+        history = self._add_of_program(path, has_results_of_calls=is_of_traffic)
+        if history is None or is_of_traffic:
+            return
+        now = self._add_result(history).seconds
+        for each in self._limits.add(now, path.source, history.results):
+            each.sampled_until_seconds = now + SAMPLE_WINDOW_SECONDS
 
     def _key_of(self, path: RequestPath) -> tuple[str, str]:
         """The calls of all replicas of a server are one flow."""
@@ -128,16 +178,18 @@ class RequestLog:
             return client, f"lookup of {path.host}"
         return self._cluster.workload_of(client) if path.is_call else client, _destination_of(path)
 
-    def _flow_of_last_call(self, call: RequestPath) -> FlowHistory | None:
+    def _flow_of_last_call(self, call: RequestPath, *, has_result: bool) -> FlowHistory | None:
         """The network records only a sample of the calls, so the flow may lack this failure."""
         while call.call is not None:
             call = call.call
         known = self._histories.get(self._key_of(call))
         if known is None or not (known.current_count and known.latest.path.has_failed):
-            self._add_of_program(call)
+            added = self._add_of_program(call)
+            if added and not (has_result and call.port):
+                self._add_result(added)
         return self._histories.get(self._key_of(call))
 
-    def _add_of_program(self, path: RequestPath) -> None:
+    def _add_of_program(self, path: RequestPath, *, has_results_of_calls: bool = False) -> FlowHistory | None:
         client = self._client_of(path)
         to = _destination_of(path)
         key = self._key_of(path)
@@ -145,15 +197,17 @@ class RequestLog:
             key = search
             known = self._histories[key]
             if not known.latest.path.has_failed:
-                return
+                return None
             known.requests.pop()
+            known.results.entries.pop()
             if path.has_failed:
                 to = _common_labels(known.to, to)
                 path = msgspec.structs.replace(path, host=to)
         status = TIMED_OUT if path.status == LOST else path.status
         has_responded = path.pod and not path.reason
         responder = f"Pod {path.pod}" if has_responded else ""
-        self._add(key, client, to, self._request(path, client, status if path.has_failed else "", responder))
+        request = self._request(path, client, status if path.has_failed else "", responder)
+        return self._add(key, client, to, request, has_results_of_calls=has_results_of_calls)
 
     def _find_search(self, client: str, query: RequestPath) -> tuple[str, str] | None:
         """Returns the key of the lookup that a query continues."""
@@ -162,8 +216,11 @@ class RequestLog:
                 return key
         return None
 
-    def _add(self, key: tuple[str, str], client: str, to: str, request: Request) -> None:
-        cause = self._flow_of_last_call(request.path.call) if request.path.call else None
+    def _add(
+        self, key: tuple[str, str], client: str, to: str, request: Request, *, has_results_of_calls: bool
+    ) -> FlowHistory:
+        call = request.path.call
+        cause = self._flow_of_last_call(call, has_result=has_results_of_calls) if call else None
         self.travelling = None
         self._contacts.setdefault(self._cluster.workload_of(client), set()).add(request.service)
         now = self._cluster.now
@@ -184,10 +241,12 @@ class RequestLog:
         if request.result.failure:
             history.cause = cause
         history.seconds = now
-        history.requests.append(request)
+        history.requests.append(request._replace(number=self._count))
+        history.has_newer_result = False
         history.current_count = history.current_count + 1 if request.path.node else 0
         if len(self._histories) > HISTORIES_MAX:
             del self._histories[next(iter(self._histories))]
+        return history
 
     def _request(self, path: RequestPath, client: str, failure: str, responder: str) -> Request:
         cluster = self._cluster

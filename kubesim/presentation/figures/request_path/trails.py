@@ -68,8 +68,8 @@ def _label(path: RequestPath, to: str) -> str:
 
 
 def is_relayed(path: RequestPath) -> bool:
-    """Whether a Pod has responded, with an error that is due to one of its calls."""
-    return path.call is not None and path.status.startswith("HTTP ")
+    """Whether a request has reached a Pod, and has failed or timed out because of a call of that Pod."""
+    return path.call is not None
 
 
 def uses_ingress(path: RequestPath) -> bool:

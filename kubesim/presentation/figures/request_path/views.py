@@ -27,7 +27,7 @@ class Trail(View, frozen=True):
     response: str
     reason: str = ""  # Why it has failed.
     is_lost: bool = False  # No response returns.
-    is_relayed: bool = False  # Its Pod has responded, with an error because of a later tier.
+    is_relayed: bool = False  # Its Pod works, but responds late or with an error because of a later tier.
     is_consequence: bool = False  # Another flow shows the call at which its failure began.
     uses_dns: bool = False
     uses_balancer: bool = False
@@ -45,7 +45,8 @@ class Flow(View, frozen=True):
     results: list[Result]
     trail: Trail | None = None
     is_sending: bool = False
-    is_earlier: bool = False  # An object on its path has changed since its latest request.
+    is_earlier: bool = False  # An object on its path has changed since its latest request, or the other row is newer.
+    is_sample: bool = False  # Other requests of the same period may not have been recorded.
 
 
 class ClientCard(View, frozen=True):

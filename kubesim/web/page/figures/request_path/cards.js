@@ -9,6 +9,8 @@ import { centre, TAG_LINES } from "./layout.js";
 import { box, END, group, label, MIDDLE, OFF, path, region, text, title, widthOf } from "../shapes.js";
 import { badge, pod } from "../symbols.js";
 
+const SELECTOR_INDENT = 58; // On a phone, the word "selector" is beside the tags if they have enough room.
+
 /** @param {string} key @param {Area} place @param {ShapeOptions} [options] */
 export const boxAt = (key, { x, y, width, height }, options) => box(key, x, y, width, height, options);
 /** The options of a shape that stands for an object. @param {string} key */
@@ -81,7 +83,8 @@ export function serviceCard({ key, address = "", ports, selector = [], isMissing
   const { x, y, width, height } = layout.services[key];
   const fit = width - 2 * padding;
   const first = isNarrow ? 1.85 : 2.85;
-  const indent = isNarrow ? 58 : 0;
+  const isCrowded = isNarrow && selector.some((tag) => SELECTOR_INDENT + line + widthOf(tag.text, size) + 3 > fit);
+  const indent = isNarrow && !isCrowded ? SELECTOR_INDENT : 0;
   /** @param {number} lines @param {string} name @param {string} value @param {string} part */
   const row = (lines, name, value, part, colour = "text") => [
     region(part, padding / 2, (lines - 0.5) * line, width - padding, line, { part, radius: 6 }),
@@ -102,7 +105,7 @@ export function serviceCard({ key, address = "", ports, selector = [], isMissing
     isMissing && text(width / 2, first * line, "does not exist", { size, colour: "failed", ...MIDDLE }),
     address && row(first, /^[\d.]+$/.test(address) ? "IP" : "", address, "addresses"),
     ports && row(first + 1, "port", ports.text, "ports", ports.matches === false ? "failed" : "text"),
-    selector.length && label(padding, (first + 2.15) * line, "selector", { size }),
+    selector.length && !isCrowded && label(padding, (first + 2.15) * line, "selector", { size }),
     tagColumn(selector, padding + indent, (first + (isNarrow ? 2.15 : 3.2)) * line, fit - indent, layout, {
       isSelector: true,
     }),

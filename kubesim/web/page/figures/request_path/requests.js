@@ -100,7 +100,7 @@ function failure(key, point, trail, state, layout) {
   return [
     first?.trail === trail && note(`${key} reason`, place, trail.reason ?? "", layout),
     !trail.isRelayed && badge(`${key} cross ${x} ${y}`, x, y, "cross", scale),
-    circle(`${key} halo`, x, y, 15 * scale, { stroke: "none", part: "failure" }),
+    !trail.isConsequence && circle(`${key} halo`, x, y, 15 * scale, { stroke: "none", part: "failure" }),
   ];
 }
 
@@ -115,12 +115,13 @@ function needsNote(trail, { services, groups }) {
 }
 
 /** @param {Point} cross @param {Trail} trail @param {Layout} layout */
-function reasonPlace([x, y], { end }, { isNarrow, width, groups }) {
+function reasonPlace([x, y], { end, service = "" }, { isNarrow, width, groups, services, back }) {
   if (isNarrow) {
     if (end === "service") return area(width - 176, y + 10, 170, 0);
     const offsets = { dns: 12, pod: -24, policy: -16, ingress: -8, network: -24, egress: 6, node: -16 };
     return area(x < width - 140 ? x + 10 : x - 134, y + offsets[end], 124, 0);
   }
+  const isRising = service in services && back(services[service])[1] > y + 8;
   /** @type {Record<Trail["end"], [number, number, number]>} The left, the top and the width. */
   const places = {
     dns: [12, 16, 130],
@@ -130,7 +131,7 @@ function reasonPlace([x, y], { end }, { isNarrow, width, groups }) {
     ingress: [-164, -40, 156],
     service: [-160, -40, 176],
     policy: [-84, 20, 80],
-    pod: [(Object.values(groups)[0]?.x ?? x) - x - 104, 20, 100],
+    pod: [(Object.values(groups)[0]?.x ?? x) - x - 104, isRising ? -52 : 20, 100],
   };
   const [left, top, room] = places[end];
   return area(x + left, y + top, room, 0);
@@ -141,17 +142,21 @@ export function resultRows({ flows }, layout) {
   const { font, width, padding, resultsTop, resultRow, isNarrow } = layout;
   const step = isNarrow ? 18 : 34;
   const verdictY = Math.min(40, resultRow - 15);
-  const rows = flows.map(({ title, results, isEarlier }, index) => {
+  const rows = flows.map(({ title, results, isEarlier, isSample }, index) => {
     const failed = results.filter((each) => each.failure).length;
     const count = failed ? `${failed} of ${results.length} failed` : `${results.length} succeeded`;
-    const verdict = results.length && (isEarlier ? `earlier: ${count}` : count);
+    const kind = [isEarlier && "earlier", isSample && "sample"].filter(Boolean).join(" ");
+    const verdict = results.length && (kind ? `${kind}: ${count}` : count);
     const opacity = isEarlier ? 0.4 : 1;
     const look = { size: font, colour: failed && !isEarlier ? "failed" : "quiet", key: "verdict" };
     const left = width - 7 - step * (RESULTS_MAX - 0.5);
+    const titleRoom = isNarrow ? Math.min(204, width - 3 * padding - widthOf(verdict || "", font)) : 250;
     return group(`results ${index}`, 0, resultsTop + index * resultRow, [
-      text(padding, font, title, { size: font, bold: true, fit: isNarrow ? 204 : 250 }),
+      text(padding, font, title, { size: font, bold: true, fit: titleRoom }),
       verdict &&
-        (isNarrow ? text(width - padding, font, verdict, { ...look, ...END }) : text(padding, verdictY, verdict, look)),
+        (isNarrow
+          ? text(width - padding, font, verdict, { ...look, ...END })
+          : text(padding, verdictY, verdict, { ...look, fit: 250 })),
       results.map((each, place) =>
         group(`${place}`, left + place * step, isNarrow ? 32 : 28, square(each, layout), { opacity }),
       ),

@@ -8,7 +8,7 @@
 /** @typedef {{usesDns?: boolean, usesBalancer?: boolean, node?: string, rule?: string, service?: string, pod?: string}} Hops */
 /** @typedef {Hops & {end: End, label: string, response: string, reason?: string, isLost?: boolean, isRelayed?: boolean, isConsequence?: boolean}} Trail */
 /** @typedef {{letter?: string, colour?: number, failure?: string}} Result */
-/** @typedef {{client: string, title: string, results: Result[], trail?: Trail, isSending?: boolean, isEarlier?: boolean}} Flow */
+/** @typedef {{client: string, title: string, results: Result[], trail?: Trail, isSending?: boolean, isEarlier?: boolean, isSample?: boolean}} Flow */
 /** @typedef {{key: string, name: string, pod?: Pod, tags?: Tag[], isIsolated?: boolean, unused?: string[]}} Client */
 /** @typedef {{name: string, address: string, service?: string, workload?: string, pods?: Pod[]}} Dns */
 /** @typedef {{key: string, object: string, title: string, text: string, service?: string}} Entrance */

@@ -46,6 +46,7 @@ function clientRow({ route, results, failure }, index, { clients: area, client: 
   const top = area.y + index * height;
   const [wordsY, resultsY] = isNarrow ? [top + 12, top + 36] : [top + height / 2, top + height / 2];
   const fit = (isNarrow ? area.width / 2 : left) - 1.5 * padding;
+  const name = route.startsWith("client → ") ? route : `Client: ${route}`;
   const failed = results.filter((each) => each.failure);
   const separator = failed.every((each) => each.failure === failure) ? "×" : "failed, last:";
   const verdict = failure ? `${failed.length} ${separator} ${failure}` : `${results.length} answered`;
@@ -65,7 +66,7 @@ function clientRow({ route, results, failure }, index, { clients: area, client: 
     );
   });
   return [
-    text(padding, wordsY, `Client: ${route}`, { size: font, bold: true, fit }),
+    text(padding, wordsY, name, { size: font, bold: true, fit }),
     squares,
     text(area.width - padding, wordsY, verdict, { size: font, colour: failure ? "failed" : "quiet", fit, ...END }),
   ];
