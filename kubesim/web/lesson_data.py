@@ -20,8 +20,12 @@ JOINING_SPACE = re.compile(r"(?<=\d) (?=(?:ms|s|min|h)\b)|(?<=\d min) (?=\d+ s\b
 
 def lesson_data(rows: Sequence[Object], stops: Sequence[Stop]) -> Object:
     """Returns the stops of a recording, and the explanations of their objects."""
+    stop_rows = list(map(stop_row, stops))
+    last = next((row.get("stop") for row in reversed(rows) if "end" in row), None)
+    if stop_rows and isinstance(last, dict) and "tables" in last:
+        stop_rows[-1]["tables"] = last["tables"]
     return {
-        "stops": list(map(stop_row, stops)),
+        "stops": stop_rows,
         "explanations": explain_stops(rows, stops),
         "events": events_by_object(rows),
     }

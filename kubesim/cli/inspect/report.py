@@ -59,7 +59,7 @@ def report(recording: str, page: Path | None, seconds: float | None, output: str
             raise click.UsageError(
                 f"--at requires FILE.svg or FILE.md; to open a page at that time, use FILE.html#t={seconds:g}"
             )
-        write_report(page, rows_of(recording))
+        write_report(page, rows_of(recording, needs_verdict=True))
         return 0
     rows = rows_of(recording)
     what, text = figure_of(rows, form, seconds, theme)

@@ -9,28 +9,18 @@ import click
 from kubesim.cli.learn.run_progress import mark_run_done
 from kubesim.cli.shared.timeline import Timeline
 from kubesim.cli.visible import visible
-from kubesim.scenario import Loaded, RunResult, ScenarioError
-from kubesim.scenario.experiment.measurements import goal_text
-from kubesim.scenario.experiment.outcomes import Outcome, experiment_of, run_experiment
+from kubesim.scenario import Loaded
+from kubesim.scenario.experiment.outcomes import Outcome, experiment_of
 from kubesim.scenario.experiment.schema import Experiment
 from kubesim.scenario.experiment.settings import shown_settings
+from kubesim.scenario.experiment.summary import readings_by_case, verdict_of
 from kubesim.scenario.parameters import CASE
-from kubesim.sim import SimulationError
 from kubesim.sim.doubts import Doubt
 from kubesim.system.processes import quote_path
 
 
-def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, timeline: Timeline) -> list[Doubt]:
-    """Runs the other cases, and prints the outcome. Marks a solution as done, and returns the doubts about it."""
-    assert narrated.readings is not None, "the run of an experiment has a meter"
-    try:
-        outcome = run_experiment(loaded, seed=narrated.seed, known={loaded.case: narrated.readings})
-    except ScenarioError as error:
-        raise click.UsageError(str(error)) from None
-    except SimulationError as error:
-        raise click.ClickException(str(error)) from None
-    if outcome.rejection:
-        raise click.UsageError(f"Kubernetes rejects these settings in another case: {outcome.rejection}")
+def conclude_experiment(argument: str, loaded: Loaded, outcome: Outcome, timeline: Timeline) -> list[Doubt]:
+    """Prints the outcome. Marks a solution as done, and returns the doubts about it."""
     for doubt in () if outcome.is_solution else outcome.doubts:
         click.echo(f"Warning: {visible(str(doubt))}", err=True)
     print_settings(loaded)
@@ -41,17 +31,16 @@ def conclude_experiment(argument: str, loaded: Loaded, narrated: RunResult, time
         if hint := hint_for(experiment, outcome):
             timeline.prose(" ".join(hint.split()))
             timeline.paragraph()
-        met = sum(each.is_met for each in outcome.results)
-        timeline.paragraph(f"Goals met: {met} of {len(outcome.results)}. Change one setting at a time, as in:", "bold")
+        timeline.paragraph(f"{verdict_of(outcome)}. Change one setting at a time, as in:", "bold")
         click.echo(visible(f"  {example_command(argument, loaded)}"))
         return []
     mark_run_done("experiment", loaded.path)  # A student cannot end a doubt.
     if outcome.doubts:
-        timeline.paragraph("No verdict, although all goals are met:", "bold yellow")
+        timeline.paragraph(f"{verdict_of(outcome)}:", "bold yellow")
         for doubt in outcome.doubts:
             timeline.paragraph(visible(str(doubt)), mark="?")
         return outcome.doubts
-    timeline.paragraph("All goals are met.", "bold green")
+    timeline.paragraph(f"{verdict_of(outcome)}.", "bold green")
     timeline.prose(" ".join(experiment.conclusion.split()))
     return []
 
@@ -81,16 +70,13 @@ def print_measurements(loaded: Loaded, outcome: Outcome) -> None:
     experiment = experiment_of(loaded)
     title_width = max(len(each.title) for each in experiment.measurements)
     value_width = max(len(each.text) for each in outcome.results)
-    for case, heading in (experiment.cases or {"": "Measurements"}).items():
+    for case, readings in readings_by_case(experiment, outcome).items():
+        heading = experiment.cases.get(case, "Measurements")
         note = "" if case == loaded.case else f" (--set {CASE}={case} narrates this case)"
         click.echo(f"\n{click.style(visible(heading), bold=True)}{click.style(note, dim=True)}")
-        for measurement, result in zip(experiment.measurements, outcome.results, strict=True):
-            if measurement.case == case:
-                mark = click.style("✔", fg="green") if result.is_met else click.style("✘", fg="red")
-                title = visible(measurement.title)
-                click.echo(
-                    f"  {mark} {title:<{title_width}}  {result.text:>{value_width}}  goal: {goal_text(measurement)}"
-                )
+        for title, value, goal, is_met in readings:
+            mark = click.style("✔", fg="green") if is_met else click.style("✘", fg="red")
+            click.echo(f"  {mark} {visible(title):<{title_width}}  {value:>{value_width}}  goal: {goal}")
 
 
 def example_command(argument: str, loaded: Loaded) -> str:

@@ -18,6 +18,7 @@ from kubesim.cli.main import FAILED, NO_VERDICT
 from kubesim.cli.shared.many_nodes import advise_numpy
 from kubesim.cli.shared.output_files import check_page_path, check_trace_path, refuse_inputs, write_trace
 from kubesim.cli.shared.quiz import Quiz
+from kubesim.cli.shared.run_ending import complete_run
 from kubesim.cli.shared.timeline import Timeline
 from kubesim.cli.shared.trust import load_with_consent
 from kubesim.cluster import NotReachedError, SimCluster
@@ -42,6 +43,7 @@ if TYPE_CHECKING:
     from kubesim.presentation.stops.storyboard import Stop
     from kubesim.presentation.turns.turn import Turn
     from kubesim.scenario.commentary import OrderedCommentary
+    from kubesim.scenario.experiment.outcomes import Outcome
     from kubesim.serve.bridge.run_bus import RunBus
 
 
@@ -157,15 +159,15 @@ class RunPrinter:
             for omission in self.commentary.storyboard.omissions:
                 warn_about(self._loaded, omission)
 
-    def sum_up(self, result: RunResult, argument: str, *, has_report: bool) -> RunResult:
+    def sum_up(self, result: RunResult, outcome: Outcome | None, argument: str, *, has_report: bool) -> RunResult:
         """Prints the results and suggests further options. `argument` is how the user has named the scenario.
 
         Returns the result, which for an experiment has the doubts about all its cases.
         """
-        if self._loaded.experiment is not None:
+        if outcome is not None:
             from kubesim.cli.learn.experiment_results import conclude_experiment
 
-            return replace(result, doubts=conclude_experiment(argument, self._loaded, result, self.timeline))
+            return replace(result, doubts=conclude_experiment(argument, self._loaded, outcome, self.timeline))
         notes = []
         if self._loaded.scenario.spec.levels:
             notes.append(
@@ -274,11 +276,13 @@ def bus_for(url: str | None, name: str) -> RunBus | None:
 
 def play_and_write(
     loaded: Loaded, telling: RunPrinter, options: RunOptions, files: OutputFiles, mqtt: str | None
-) -> tuple[RunResult | None, str]:
-    """Like `play`, and writes the recording to the files and the broker."""
+) -> tuple[RunResult | None, Outcome | None, str]:
+    """Like `play`, and writes the recording to the files and the broker. Also runs the other cases of an experiment."""
     outlets = RecordingSinks(io.BytesIO() if any(files) else None, bus_for(mqtt, loaded.scenario.metadata.name))
     try:
-        return play(loaded, telling, options, outlets)
+        result, error = play(loaded, telling, options, outlets)
+        outcome = None if result is None else complete_run(loaded, result, outlets.recording)
+        return result, outcome, error
     finally:
         files.write(outlets.recording)
         if outlets.bus is not None and (lost := outlets.bus.close()):

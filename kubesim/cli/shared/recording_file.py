@@ -12,11 +12,13 @@ from kubesim.cli.shared.output_files import YAML_SUFFIXES
 from kubesim.serve.errors import ServiceError
 
 
-def rows_of(argument: str, overrides: tuple[str, ...] = (), *, needs_stops: bool = True) -> list[dict[str, Any]]:
+def rows_of(
+    argument: str, overrides: tuple[str, ...] = (), *, needs_stops: bool = True, needs_verdict: bool = False
+) -> list[dict[str, Any]]:
     """The rows of a recording, or of the run of a scenario: a YAML file, a directory or a built-in name."""
     path = Path(argument)
     if path.is_dir() or path.suffix in YAML_SUFFIXES or not (path.suffix or path.exists()):
-        return record_scenario(argument, overrides=overrides, needs_stops=needs_stops)
+        return record_scenario(argument, overrides=overrides, needs_stops=needs_stops, needs_verdict=needs_verdict)
     if overrides:
         raise click.UsageError(f"--set needs a scenario, but {argument} is a recording")
     try:
@@ -36,9 +38,18 @@ def read(path: Path) -> list[dict[str, Any]]:
 
 
 def record_scenario(
-    scenario: str, seed: int | None = None, overrides: tuple[str, ...] = (), *, needs_stops: bool = True
+    scenario: str,
+    seed: int | None = None,
+    overrides: tuple[str, ...] = (),
+    *,
+    needs_stops: bool = True,
+    needs_verdict: bool = False,
 ) -> list[dict[str, Any]]:
-    """Runs a scenario without narration and returns the lines of its recording."""
+    """Runs a scenario without narration and returns the lines of its recording.
+
+    With `needs_verdict`, they end with the last stop that `kubesim run` records.
+    """
+    from kubesim.cli.shared.run_ending import complete_run
     from kubesim.cli.shared.trust import load_with_consent
     from kubesim.cluster import NotReachedError
     from kubesim.history.recording import decode_lines
@@ -49,9 +60,11 @@ def record_scenario(
     recording = io.BytesIO()
     try:
         loaded = load_with_consent(scenario, overrides, needs_stops=needs_stops)
-        run_on_virtual_time(lambda: run_scenario(loaded, lambda _: None, seed=seed, trace_to=recording))
+        result = run_on_virtual_time(lambda: run_scenario(loaded, lambda _: None, seed=seed, trace_to=recording))
     except (ScenarioError, SimulationError, NotReachedError) as error:
         raise click.ClickException(str(error)) from None
+    if needs_verdict:
+        complete_run(loaded, result, recording)
     return list(decode_lines(recording.getvalue().splitlines()))
 
 

@@ -39,16 +39,18 @@ def run_experiment(
     *,
     seed: int | None = None,
     known: Mapping[str, Readings] | None = None,
+    cases: Sequence[str] = (),
 ) -> Outcome:
     """Runs each case on a new event loop, unless its readings are `known`. `settings` are further values of `--set`.
 
+    With `cases`, the outcome covers only those.
     Raises ScenarioError if the file is wrong for these settings, and SimulationError if a run cannot finish.
     """
     results = {}
     charts = []
     doubts: list[Doubt] = []
     doubts_of_runs: list[Doubt] = []
-    for case in experiment_of(loaded).cases or [""]:
+    for case in cases or experiment_of(loaded).cases or [""]:
         try:
             varied = load_case(loaded, case, settings)
             readings = (known or {}).get(case) or _read(varied, seed)

@@ -13,9 +13,9 @@ from kubesim.api.consent import TRUSTED, Consent
 from kubesim.api.stored import Object
 from kubesim.cluster import NotReachedError
 from kubesim.scenario import Loaded, ScenarioError, load_scenario, run_scenario
-from kubesim.scenario.experiment.measurements import goal_text, result_of
-from kubesim.scenario.experiment.outcomes import experiment_of
-from kubesim.scenario.experiment.readings import Readings, Window
+from kubesim.scenario.experiment.outcomes import run_experiment
+from kubesim.scenario.experiment.readings import Readings
+from kubesim.scenario.experiment.summary import results_stop
 from kubesim.scenario.load import RejectedError
 from kubesim.scenario.parameters import as_text
 from kubesim.sim import SimulationError, run
@@ -86,18 +86,6 @@ def record_case(loaded: Loaded, progress: Progress = lambda _: None) -> Recorded
     progress(1)
     assert result.readings is not None, "the run of an experiment has a meter"
     *rows, end = recording.rows
-    data = data_of([*rows, end | {"stop": results_stop(loaded, result.readings)}])
+    outcome = run_experiment(loaded, known={loaded.case: result.readings}, cases=[loaded.case])
+    data = data_of([*rows, end | {"stop": results_stop(loaded, outcome, [loaded.case])}])
     return RecordedRun(msgspec.json.encode(data | {"manifests": manifests_of(data["changes"])}), result.readings)
-
-
-def results_stop(loaded: Loaded, readings: Readings) -> Object:
-    """The stop that lists the measurements of this run's case."""
-    experiment = experiment_of(loaded)
-    window = Window(experiment.from_, loaded.scenario.spec.until)
-    sentences = []
-    for measurement in experiment.measurements:
-        if measurement.case == loaded.case:
-            result = result_of(measurement, readings, window)
-            verdict = "✔" if result.is_met else "✘"
-            sentences.append(f"{verdict} {measurement.title}: **{result.text}** (goal: {goal_text(measurement)})")
-    return {"title": "Results", "say": "  \n".join(sentences) or "This case has no measurement."}

@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from tests.scenario.experiment.small import write_experiment
+
 pytestmark = pytest.mark.e2e
 
 
@@ -33,6 +35,16 @@ def test_details_shows_a_node_failure(browser: Any, report_url: str) -> None:
     browser.press("Enter")
     browser.push("YAML")
     browser.reads("#panel", "key: node.kubernetes.io/unreachable")
+    assert browser.complaints == []
+
+
+def test_the_last_stop_of_an_experiment_shows_a_missed_goal_and_the_settings(browser: Any, tmp_path: Path) -> None:
+    page = tmp_path / "run.html"
+    kubesim("report", str(write_experiment(tmp_path)), str(page))
+    browser.open(f"{page.as_uri()}#stop=99")
+    browser.reads("#stops .say", "Goals met: 0 of 1.")
+    rows = browser.run("[...document.querySelectorAll('#stops .results tr')].map((row) => row.innerText)")
+    assert [" ".join(row.split()) for row in rows] == ["Most Pods goal: at most 2 3 ✘", "Replicas 3"]
     assert browser.complaints == []
 
 

@@ -31,7 +31,8 @@ def test_a_recording_skips_the_set_up_stops_at_the_marks_and_ends_with_its_resul
         "Rollout",
     ]  # The last is marked.
     assert (stops[0]["figure"], {stop["figure"] for stop in stops[1:]}) == ("cluster", {"control-loop"})
-    assert stops[-1]["say"] == ["✔ Most Pods: ", ["strong", {}, "2"], " (goal: at least 2)"]
+    assert stops[-1]["say"] == [["strong", {}, "All goals of this case are met."]]
+    assert stops[-1]["tables"][0]["rows"] == [{"title": "Most Pods", "value": "2", "goal": "at least 2", "isMet": True}]
     assert (shares, shares[0] < 0.5, shares[-1]) == (sorted(shares), True, 1)
 
 

@@ -67,6 +67,6 @@
  * @property {Record<string, string>} [choices] The parts that answer an open question, with the text of each answer.
  * @property {Frame[]} frames The first is the state from which the stop starts.
  */
-/** @typedef {Sequence & {seconds: number, revision: number, title: string, say: any[], note: any[], ask: any, turns?: any[], command: string, output: string[]}} Stop */
+/** @typedef {Sequence & {seconds: number, revision: number, title: string, say: any[], note: any[], ask: any, turns?: any[], tables?: any[], command: string, output: string[]}} Stop */
 
 export {};

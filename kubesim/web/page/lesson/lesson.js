@@ -9,6 +9,7 @@
 import { $, make, whole } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { clock } from "../shared/words.js";
+import { resultTables } from "./result_tables.js";
 import { stopQuestion } from "./stop_question.js";
 
 const SAME_TIME_SECONDS = 0.0005;
@@ -138,6 +139,7 @@ export class Lesson {
       make("p", { class: "say" }, ...proseElements(stop.say).flatMap(unbroken)),
       transcript.length ? make("p", { class: "transcript" }, ...transcript) : "",
       stop.note.length ? make("p", { class: "note" }, ...proseElements(stop.note)) : "",
+      ...resultTables(stop.tables ?? []),
       stop.ask && this.asks ? this.#question().card : "",
       this.isAtEnd ? this.#unseenNote() : "",
     );
