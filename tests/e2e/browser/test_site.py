@@ -219,7 +219,7 @@ def test_a_run_of_a_shared_experiment_is_watched_and_each_combination_keeps_its_
     student.sees('the experiment has no replicas "9"')
     student.browser.open(f"{address}?set.replicas=2&watch=down&stop=99#{fragment}")
     student.sees("Replicas: 2 Scaling down", FRAME)
-    student.sees("Most Pods: 2", FRAME)
+    student.sees("Most Pods goal: at least 2 2 ✔", FRAME)
     student.click("Details", FRAME)
     student.until(f"!{FRAME}.querySelector('#panel').hidden")
     student.click("Try it yourself")

@@ -50,7 +50,7 @@ def test_every_kind_of_step_works_also_offline(course: Path, student: Student, b
     assert [path.name for path in course.glob("public/*/film-*")] == ["film-drain.html"]
     with serving(course / "public") as (home, sent):
         browser.open(f"{home}?experiment=small-experiment&set.replicas=2&watch=down&stop=99&embed")
-        student.sees("Most Pods: 2", FRAME)
+        student.sees("Most Pods goal: at least 2 2 ✔", FRAME)
         assert sum(sent) < 2_000_000, "a published run needs no Python"
         browser.open(home)
         student.sees("Klasse 8 <script>alert(1)</script> Skalierung und Ausfälle.")
