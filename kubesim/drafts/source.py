@@ -14,7 +14,7 @@ from kubesim.drafts.errors import DraftError
 from kubesim.drafts.own_images import with_own_images
 from kubesim.drafts.wiring import Wiring, wire_compose, wire_manifests
 from kubesim.importing.compose import ComposeError, convert, default_files, load_project
-from kubesim.importing.compose.origins import Origins, find_origins
+from kubesim.importing.compose.origins import Origins, find_origins, find_unset_places
 from kubesim.importing.compose.project import DEFAULT_FILES
 from kubesim.kubectl.manifests import ManifestError, compose, read_text
 from kubesim.testing.applications.installing.manifests import API_VERSION, manifest_files, read_application
@@ -51,7 +51,7 @@ def read_source(path: Path, environment: Mapping[str, str]) -> Source:
 def _converted(files: list[Path], environment: Mapping[str, str]) -> Source:
     """Keeps only the notes on the whole project. Those on a service are mostly about running it for real."""
     project = load_project(files, environment)
-    conversion = convert(project)
+    conversion = convert(project, find_unset_places(project))
     objects, assumed = with_own_images(conversion.objects)
     objects, wiring = wire_compose(objects, project)
     return Source(objects, [*conversion.notes.get("", []), *assumed], wiring, find_origins(project))

@@ -11,7 +11,7 @@ import click
 from kubesim.cli.teach.schema import with_schema
 from kubesim.cli.visible import visible
 from kubesim.drafts.application import Application
-from kubesim.drafts.credentials import replace_credentials
+from kubesim.drafts.credentials import Replaced, replace_credentials
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.gaps import advise_on_gaps, explain_gaps, explain_omitted_calls
 from kubesim.drafts.node_failure import draft_lesson
@@ -28,6 +28,7 @@ DRAFTERS = {"lesson": draft_lesson, "experiment": draft_experiment}
 def write_draft(folder: Path, name: str, kind: str, path: Path) -> None:
     """Writes the files into an empty directory, or raises an error and writes nothing."""
     click.echo(f"Running the application to write its {kind} …", err=True)
+    replaced = Replaced([], [])
     try:
         source = read_source(path, os.environ)
         replaced = replace_credentials(source.objects, source.origins)
@@ -35,7 +36,7 @@ def write_draft(folder: Path, name: str, kind: str, path: Path) -> None:
         tiers = run(partial(find_tiers, setup, source.wiring))
         draft = DRAFTERS[kind](name, setup, tiers)
     except DraftError as error:
-        raise click.ClickException(visible(str(error))) from None
+        raise click.ClickException(visible("\n".join([str(error), *replaced.advice]))) from None
     notes = [f"note: {each}" for each in (*source.notes, *explain_omitted_calls(source.wiring))]
     notes += [f"assumed: {each}" for each in setup.assumptions]
     notes += [*draft.notes, *tiers.problems.values()]

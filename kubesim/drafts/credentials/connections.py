@@ -30,7 +30,7 @@ DSN = re.compile(
 HOSTS = re.compile(r"tcp6?\((.*?)\)(?=/|$)|unix\(.*?\)|([^/?#;@]*)(?=[/?#;]|$)")
 DATABASE = re.compile(r"/([\w-]+)(?=[?;]|$)")
 PARAMETER = re.compile(r"[?&;#]([\w.-]+)=(\{[^}]*\}(?=;|$)|[^&;]*)")
-TOKEN_IN_PATH = re.compile(r"(?<=/)(?=[\w-]*[\dA-Z])[\w-]{16,}")
+TOKEN_IN_PATH = re.compile(r"(?<=/)(?=[\w-]*[\dA-Z])(?!(?:[a-z]{1,16}[_-])+[a-z]{,16}\d{,4}(?![\w-]))[\w-]{16,}")
 PAIR = r"""\s*(\w[\w .]*?)\s*=\s*(?:"((?:[^"]|"")*)"|'((?:[^'\\]|\\.)*)'|\{{([^}}]*)\}}|([^{0}]*))(?:[{0}]|$)"""
 FIRST_ADDRESSES = re.compile(r"(?:[\w.-]+(?::\d+)?,)+")  # As in `cache:6379,password=…`.
 HOST_KEYS = ("server", "host", "hostname", "data source", "address", "addr")

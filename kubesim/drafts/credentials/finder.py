@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterator, Sequence
 
 from kubesim.drafts.credentials.connections import Connection, find_connections
+from kubesim.drafts.credentials.files import find_in_file
 from kubesim.drafts.credentials.places import Form, Text
-from kubesim.drafts.credentials.positions import find_positions
+from kubesim.drafts.credentials.positions import CONTEXT_LENGTH, find_positions
 from kubesim.drafts.credentials.values import (
     ACCOUNTS_OF_IMAGES,
     Found,
@@ -17,17 +18,17 @@ from kubesim.drafts.credentials.values import (
     is_setting,
     mentions_credential,
     names_account,
+    names_port,
 )
 from kubesim.importing.compose.origins import Substitution
 
-CONTEXT_LENGTH = 100
 LAST_WORD = re.compile(r"[A-Za-z0-9]*[^A-Za-z0-9]*\Z")
 QUOTING = re.compile(r"""[\s\0"'\\$]""")
-BEFORE_PROGRAM = re.compile(r"""(\A|-c|[;&|]|\bexec)[\s"']*\Z""")
+STARTS_COMMAND = re.compile(r"""(\A|-c|[;&|]|\bexec)[\s"']*\Z""")
 COMMAND_WORD = re.compile(r"--[\w.-]+=?|-\w(?!\S)|\S+")
 SYNTAX = re.compile(r"""--[\w.-]+=?|-\w|["']?[a-z][a-z.-]{,15};?["']?|\W+""")
 INSIDE_PATH = re.compile(r"""(?:\A|[\s\0="'])/[\w./-]*\Z""")
-NUMBER_BEYOND_PORTS = re.compile(r"\d{6,}")
+NUMBER = re.compile(r"(?![01]\Z)-?\d+(\.\d+)?")  # 0 and 1 are booleans.
 
 
 class Finder:
@@ -50,25 +51,32 @@ class Finder:
             if not connection.is_internal and any(each.role is not Role.ACCOUNT for each in connection.parts):
                 whole = text.value[connection.start : connection.end]
                 found.append(Found(connection.start, connection.end, whole, Role.CREDENTIAL))
-        for each in find_positions(text.value):
-            if not any(connection.start <= each.start < connection.end for connection in connections):
-                found.append(each)
+        positions = list(find_positions(text.value, self._services))
+        if text.form in (Form.FILE, Form.SCRIPT) or (text.form is Form.OPTION and "\n" in text.value):
+            positions += find_in_file(text.value, self._services, is_script=text.form is Form.SCRIPT)
+        found += [each for each in positions if not any(_is_part(each, connection) for connection in connections)]
         return [each for each in found if each.value and not self._is_public_login(each)]
 
     def _whole(self, text: Text, connections: list[Connection]) -> Iterator[Found]:
         value = text.value.strip()
-        if text.form is Form.TEXT or not value:
+        if text.form in (Form.COMMAND, Form.SCRIPT, Form.FILE) or not value:
             return
         start = text.value.index(value)
         whole = Found(start, start + len(value), value, Role.PRIVATE)
         is_named = mentions_credential(text.name)
         if names_account(text.name):
             yield whole._replace(role=Role.ACCOUNT)
-        if text.form is Form.OPAQUE:
+        if text.form is Form.OPAQUE and self._is_kept(text.name, text.value, connections):
+            yield whole._replace(role=Role.SETTING)
+        elif text.form is Form.OPAQUE:
             yield whole if names_account(text.name) else whole._replace(role=Role.CREDENTIAL)
         elif text.form is Form.OPTION and value.rpartition("/")[2] in self._object_names:
             return
-        elif text.is_in_secret and NUMBER_BEYOND_PORTS.fullmatch(value):
+        elif (
+            text.is_in_secret
+            and NUMBER.fullmatch(value)
+            and not (names_port(text.name) or value in self._services.ports)
+        ):
             yield whole._replace(role=Role.CREDENTIAL)
         elif (is_named or text.is_private) and not self._is_kept(text.name, text.value, connections):
             is_credential = is_named or (text.is_in_secret and not names_account(text.name))
@@ -119,10 +127,17 @@ def pattern_of(value: str) -> str:
     return r"[\s\0]+".join(words)
 
 
+def _is_part(found: Found, connection: Connection) -> bool:
+    """An external URL that is the value of a credential is replaced whole."""
+    if found.start == connection.start:
+        return connection.is_internal
+    return connection.start < found.start < connection.end
+
+
 def _parts_of(substitution: Substitution) -> Iterator[Substitution]:
     """A program or a list of options is a part of its command. Only its arguments are values."""
     name, value, before, is_in_command, _ = substitution
-    is_syntax = is_in_command and (value.startswith("-") or BEFORE_PROGRAM.search(before))
+    is_syntax = is_in_command and (value.startswith("-") or STARTS_COMMAND.search(before))
     if not is_syntax or mentions_credential(name):
         yield substitution
         return

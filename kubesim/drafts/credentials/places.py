@@ -5,6 +5,7 @@ Names, labels, images, ports, mount paths and sizes are in other fields, so they
 
 from __future__ import annotations
 
+import json
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator, Sequence
@@ -16,6 +17,7 @@ from typing import Any, NamedTuple
 from kubesim.api.manifest import without
 from kubesim.api.masking import COPY_ANNOTATIONS
 from kubesim.api.stored import Object
+from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
 from kubesim.drafts.credentials.positions import SEPARATOR
 from kubesim.drafts.credentials.values import mentions_credential, names_account, names_credential
 from kubesim.importing.compose import ComposeError
@@ -45,7 +47,9 @@ class Form(Enum):
 
     VARIABLE = auto()
     OPTION = auto()  # An annotation or a parameter, which often names a Secret.
-    TEXT = auto()  # A command or a file.
+    COMMAND = auto()  # Also the path of a probe.
+    SCRIPT = auto()
+    FILE = auto()
     OPAQUE = auto()  # It is replaced whole.
 
 
@@ -99,12 +103,13 @@ class Places:
         match field, value:
             case "command" | "args", list() if value:
                 command = SEPARATOR.join(map(str, value))
-                new = self._rewrite(Text(f"a command of {owner}", command, Form.TEXT))
+                new = self._rewrite(Text(f"a command of {owner}", command, Form.COMMAND))
                 return value if new == command else new.split(SEPARATOR)
             case "env" | "httpHeaders", list():
                 return [self._name_and_value(each) for each in value]
             case "httpGet", {"path": str(path)}:
-                return self._walk(value, owner) | {"path": self._rewrite(Text(f"a probe of {owner}", path, Form.TEXT))}
+                new = self._rewrite(Text(f"a probe of {owner}", path, Form.COMMAND))
+                return self._walk(value, owner) | {"path": new}
             case _, dict() if field in OPTION_FIELDS:
                 return {key: self._option(str(key), each) for key, each in without(value, COPY_ANNOTATIONS).items()}
         return self._walk(value, owner)
@@ -120,7 +125,21 @@ class Places:
     def _option(self, key: str, value: Any) -> Any:
         if not isinstance(value, str):
             return value
+        if key == BEHAVIOUR_ANNOTATION and (behavior := _behavior(value)):
+            new = self._without_calls(behavior, key)
+            return value if new == behavior else json.dumps(new)
         return self._rewrite(Text(key, value, Form.OPAQUE if CHECKSUM.fullmatch(f"{key}={value}") else Form.OPTION))
+
+    def _without_calls(self, value: Any, name: str) -> Any:
+        """Rewrites the texts of a behavior, except for its calls."""
+        if isinstance(value, list):
+            return [self._without_calls(each, name) for each in value]
+        if isinstance(value, dict):
+            return value | {
+                field: self._without_calls(each, field if names_credential(field) else BEHAVIOUR_ANNOTATION)
+                for field, each in without(value, ("calls",)).items()
+            }
+        return self._rewrite(Text(name, value, Form.OPTION)) if isinstance(value, str) else value
 
     def _data(self, obj: Object, field: str) -> Object:
         is_encoded = field == DATA_FIELDS[obj["kind"]][0]
@@ -147,9 +166,9 @@ class Places:
         names = [key, *self._file_names.get(key, ())]
         if any(map(ENV_FILE.fullmatch, names)):
             return self._env_file(key, content, is_secret=is_secret)
-        if is_secret or any(map(_is_key_file, names)):
-            return self._rewrite(Text(key, content, Form.OPAQUE))
-        return self._rewrite(Text(key, COMMENT_ON_CREDENTIAL.sub("", content), Form.TEXT))
+        form = Form.OPAQUE if is_secret else _form_of(names, content)
+        is_file = form in (Form.SCRIPT, Form.FILE)
+        return self._rewrite(Text(key, COMMENT_ON_CREDENTIAL.sub("", content) if is_file else content, form))
 
     def _env_file(self, key: str, content: str, *, is_secret: bool) -> str:
         """The file is written again, without its comments."""
@@ -173,6 +192,24 @@ def mappings_in(value: Any) -> Iterator[Object]:
 def _mappings_at(mapping: Object, field: str) -> list[Object]:
     value = mapping.get(field)
     return [each for each in (value if isinstance(value, list) else [value]) if isinstance(each, dict)]
+
+
+def _form_of(names: list[str], content: str) -> Form:
+    """Of an entry of a ConfigMap that no variable uses. `names` are its key and the names under which it is mounted."""
+    key = names[0]
+    is_variable = "\n" not in content.strip() and (mentions_credential(key) or names_account(key))
+    if any(map(_is_key_file, names)) and not (is_variable and key.isupper() and len(names) == 1):
+        return Form.OPAQUE
+    if is_variable:
+        return Form.VARIABLE
+    return Form.SCRIPT if content.startswith("#!") or any(name.endswith(".sh") for name in names) else Form.FILE
+
+
+def _behavior(annotation: str) -> Object:
+    with suppress(ValueError):
+        if isinstance(behavior := json.loads(annotation), dict):
+            return behavior
+    return {}
 
 
 def _is_key_file(name: str) -> bool:

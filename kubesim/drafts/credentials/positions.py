@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from kubesim.drafts.credentials.values import Found, Role, holds_no_value, names_credential
+from kubesim.drafts.credentials.values import Found, Role, Services, holds_no_value, is_setting, names_credential
 
 SEPARATOR = "\0"  # Between the words of a command. No argument can contain it.
 SPACE = r"[ \t\0]"
@@ -14,6 +14,7 @@ QUOTED = r"""\\?"(?P<double>(?:[^"\\\n\0]|\\[^"\n])*)\\?"|'(?P<single>[^'\n\0]*)
 ARGUMENT = rf"""(?:{QUOTED}|(?P<listed>(?<=\0)[^\0-][^\0]*)|(?P<bare>\$+\([^)]*\)|[^\s\0"'`;&|<>-][^\s\0"'`;|<>]*))"""
 WORDS = rf"(?:{SPACE}+[^\s\0;&|]+){{0,30}}?{SPACE}+"
 NAME = r"(?<![\w.-])(?P<name>[A-Za-z_][\w.-]{0,80})"
+DEFAULT = r":(?![?+])[-=]?(?P<bare>[^{}\n\0]+)\}"  # The end of `${NAME:-default}` or of Spring's `${NAME:default}`.
 # In these, the name decides.
 NAMED = tuple(
     map(
@@ -21,8 +22,9 @@ NAMED = tuple(
         (
             rf"(?<![\w-])--?(?P<name>[A-Za-z][\w.-]{{1,80}})(?:=|{SPACE}+){ARGUMENT}",
             r"(?<![^\0])-*(?P<name>[A-Za-z_][\w.-]{0,80})=(?P<listed>[^\0 ]+)(?=\0|\Z)",
-            rf"""{NAME}(?:\\?["']\]?)?(?:[ \t]*=>?[ \t]*|(?<=["']):[ \t]*|:[ \t]+|(?<=["']),[ \t]*(?=["'].*["']\);))"""
+            rf"""{NAME}(?:\\?["']\]?)?(?:[ \t]*=>?[ \t]*|(?<=["']):[ \t]*|:[ \t]+|(?<=["']),[ \t]*(?=["'].*["']\)))"""
             rf"""(?:{QUOTED}|(?P<bare>[^\s\0"'`=<>{{\[|&*!%$][^\s\0"'`;]*))""",
+            rf"\$\{{(?P<name>[\w.-]{{1,80}}){DEFAULT}",
             r"<(?P<name>[\w.-]{1,80})>(?P<bare>[^<\n]+)</",
             rf"(?m)^[ \t#]*(?P<name>requirepass|masterauth|[\w.-]{{0,40}}password)[ \t]+(?![=:]){ARGUMENT};?[ \t]*$",
         ),
@@ -53,21 +55,48 @@ ACCOUNT_IN_TEXT = re.compile(
     r"(?i)(?:\b(?:database|exists|use|to|owner|user|role|on)[ \t]|\\c(?:onnect)?[ \t]"
     r"""|(?:user(?:_?name)?|db(?:_?name)?|database)["']?[ \t]*[=:])[ \t]*["'`]?(?=(\w[\w-]*))"""
 )
+BEFORE_PROGRAM = re.compile(
+    r"""(\A|-c|[\s\0]--|[;&|({!`\n]|\b(exec|if|then|else|do|until|while)|(?<![\w-])[A-Z_]+=[^\s\0]*)[\s\0"']*\Z"""
+)
+CONTEXT_LENGTH = 100
 PASSWORD_OPTION = rf"""(?:(?<![\w-])-[apPwW]{SPACE}*|\b(?i:auth|password){SPACE}+)["']?"""
 
 
-def find_positions(text: str) -> Iterator[Found]:
+def find_positions(text: str, services: Services) -> Iterator[Found]:
     """The values that the surrounding text marks as credentials, and the words that may name an account."""
-    named = (match for pattern in NAMED for match in _overlapping(pattern, text) if _is_assignment(match))
-    for match in (*named, *(match for pattern in PASSWORDS for match in pattern.finditer(text))):
-        group = match.lastgroup or ""
-        value = match[group].removesuffix(",") if group == "bare" else match[group]
-        if not holds_no_value(value) and not (group == "bare" and CODE.fullmatch(value)):
-            yield Found(match.start(group), match.start(group) + len(value), value, Role.CREDENTIAL)
+    for name, found in find_assignments(text):
+        if names_credential(name) and not is_setting(name, found.value, services):
+            yield found
+    for pattern in PASSWORDS:
+        yield from filter(None, map(value_of, pattern.finditer(text)))
     clients = DATABASE_CLIENT.finditer(text)
     arguments = (word for client in clients for word in CLIENT_ARGUMENT.finditer(text, *client.span(1)))
     for match in (*arguments, *ACCOUNT_IN_TEXT.finditer(text)):
         yield Found(*match.span(1), match[1], Role.ACCOUNT)
+
+
+def find_assignments(text: str) -> Iterator[tuple[str, Found]]:
+    """Each name with the value after it, whether or not that is a credential."""
+    for match in (match for pattern in NAMED for match in _overlapping(pattern, text)):
+        found = value_of(match)
+        if found and not found.value.startswith("//") and found.value not in AUTHORIZATION_SCHEMES:
+            yield match["name"], found
+
+
+def value_of(match: re.Match[str]) -> Found | None:
+    """The last group of a match, unless it only refers to a value."""
+    group = match.lastgroup or ""
+    value = match[group].removesuffix(",") if group == "bare" else match[group]
+    if holds_no_value(value) or (group == "bare" and CODE.fullmatch(value)):
+        return None
+    return Found(match.start(group), match.start(group) + len(value), value, Role.CREDENTIAL)
+
+
+def find_argument(command: str, password: str) -> Iterator[Found]:
+    """A known password as a whole argument, as in `mc alias set NAME URL USER PASSWORD`."""
+    for match in re.finditer(rf"""(?<=[\s\0])["']?({re.escape(password)})["']?(?![^\s\0;&|)])""", command):
+        if not BEFORE_PROGRAM.search(command, max(0, match.start() - CONTEXT_LENGTH), match.start()):
+            yield Found(*match.span(1), password, Role.CREDENTIAL)
 
 
 def find_password_option(text: str, password: str) -> Iterator[Found]:
@@ -82,8 +111,3 @@ def _overlapping(pattern: re.Pattern[str], text: str) -> Iterator[re.Match[str]]
     while match := pattern.search(text, at):
         yield match
         at = match.end("name")
-
-
-def _is_assignment(match: re.Match[str]) -> bool:
-    value = match[match.lastgroup or ""]
-    return names_credential(match["name"]) and not value.startswith("//") and value not in AUTHORIZATION_SCHEMES

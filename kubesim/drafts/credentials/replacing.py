@@ -5,20 +5,21 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64encode
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 from urllib.parse import quote, quote_plus
 
 from kubesim.api.stored import Object
 from kubesim.drafts.credentials.examples import Examples, with_required_form
 from kubesim.drafts.credentials.finder import Finder, pattern_of
-from kubesim.drafts.credentials.places import Places, Text, mappings_in
-from kubesim.drafts.credentials.positions import find_password_option
-from kubesim.drafts.credentials.values import Found, Role, Services, is_distinctive
+from kubesim.drafts.credentials.places import Form, Places, Text, mappings_in
+from kubesim.drafts.credentials.positions import find_argument, find_password_option
+from kubesim.drafts.credentials.values import ACCOUNTS_OF_IMAGES, Found, Role, Services, is_distinctive, names_password
 from kubesim.importing.compose.origins import Origins
 from kubesim.phrases import join_names
 
 NAME_FIELDS = ("name", "namespace", "image", "mountPath", "workingDir")
+PORT_FIELDS = ("port", "targetPort", "containerPort")
 LISTED_NAMES_MAX = 30
 
 
@@ -34,12 +35,22 @@ class Replaced(NamedTuple):
         listed = join_names(self.names, limit=LISTED_NAMES_MAX) if self.names else ""
         return [f"The draft has example values in place of yours in {listed}."] if listed else []
 
+    @property
+    def advice(self) -> list[str]:
+        """For an application that did not work with the example values."""
+        advice = (
+            "If the application needs one of your values, move it out of the Secret or the env file: put a "
+            "configuration file into a ConfigMap, and write a setting into the manifest or the Compose file."
+        )
+        return [*self.notes, advice] if self.names else []
+
 
 class Known(NamedTuple):
     """The values that one place has marked, and that others may use."""
 
     distinctive: dict[str, str]  # By each spelling. Any occurrence is replaced.
     passwords: list[str]  # Common words. They are replaced only where a password is expected.
+    arguments: list[str]  # The passwords that are also replaced as a whole argument of a command.
     accounts: set[str]  # They are replaced only where a user or a database is expected.
 
 
@@ -49,6 +60,7 @@ def replace_credentials(objects: Sequence[Object], origins: Origins) -> Replaced
     services = Services(
         frozenset(str(obj["metadata"].get("name")) for obj in objects if obj["kind"] == "Service"),
         frozenset(each.get("namespace") or "default" for each in metadata),
+        frozenset(_values_of(PORT_FIELDS, objects)),
     )
     finder = Finder(services, frozenset(str(each.get("name")) for each in metadata), origins.substitutions)
     found: dict[Text, list[Found]] = {}
@@ -61,7 +73,7 @@ def replace_credentials(objects: Sequence[Object], origins: Origins) -> Replaced
     collecting = Places(objects, origins.variables, collect)
     for obj in objects:
         collecting.rewritten(obj)
-    known = _known_values(list(found.values()), objects)
+    known = _known_values(found, objects, services)
     examples = Examples()
     new = {text: _with_examples(text.value, _to_replace(text, parts, known), examples) for text, parts in found.items()}
     rewritten = map(Places(objects, origins.variables, new.__getitem__).rewritten, objects)
@@ -71,21 +83,31 @@ def replace_credentials(objects: Sequence[Object], origins: Origins) -> Replaced
     )
 
 
-def _known_values(texts: Sequence[list[Found]], objects: Sequence[Object]) -> Known:
-    names = " ".join(str(each[field]) for each in mappings_in(objects) for field in NAME_FIELDS if field in each)
-    spelled_out = {each.value for parts in texts for each in parts if each.role is Role.ACCOUNT}
-    known = Known({}, [], set())
-    for parts in texts:
+def _values_of(fields: Sequence[str], objects: Sequence[Object]) -> list[str]:
+    return [str(each[field]) for each in mappings_in(objects) for field in fields if field in each]
+
+
+def _known_values(texts: Mapping[Text, list[Found]], objects: Sequence[Object], services: Services) -> Known:
+    names = " ".join(_values_of(NAME_FIELDS, objects))
+    spelled_out = {each.value for parts in texts.values() for each in parts if each.role is Role.ACCOUNT}
+    known = Known({}, [], [], set())
+    for parts in texts.values():
         accounts = {each[:2] for each in parts if each.role in (Role.ACCOUNT, Role.LOGIN)}
         for start, end, value, role in parts:
-            if role is Role.ACCOUNT or (role is Role.LOGIN and value in spelled_out):
+            if role in (Role.ACCOUNT, Role.SETTING) or (role is Role.LOGIN and value in spelled_out):
                 continue
             if (start, end) in accounts:
                 known.accounts.add(value)
-            if is_distinctive(value, role) and value not in names:
+            if is_distinctive(value, role) and value not in names and not services.is_address(value):
                 known.distinctive.update(dict.fromkeys(_spellings(value), value))
             elif role is Role.CREDENTIAL and not value.isdecimal() and value not in known.passwords:
                 known.passwords.append(value)
+    named = {text.value.strip() for text in texts if names_password(text.name)}
+    # An image has the name of its program.
+    public = {image.rpartition("/")[2].partition(":")[0] for image in _values_of(("image",), objects)}
+    public |= {*ACCOUNTS_OF_IMAGES, *(str(obj["metadata"].get("name")) for obj in objects)}
+    known.arguments.extend(each for each in known.passwords if each in named and each not in public)
+    known.accounts.update(known.arguments)
     return known
 
 
@@ -103,7 +125,9 @@ def _to_replace(text: Text, parts: Sequence[Found], known: Known) -> Iterator[Fo
     for password in known.passwords:
         if password in text.value:
             yield from find_password_option(text.value, password)
-    yield from (each for each in parts if each.role in (Role.CREDENTIAL, Role.PRIVATE) or each.value in known.accounts)
+            if text.form is Form.COMMAND and password in known.arguments:
+                yield from find_argument(text.value, password)
+    yield from (each for each in parts if each.role not in (Role.ACCOUNT, Role.LOGIN) or each.value in known.accounts)
 
 
 def _with_examples(text: str, parts: Iterator[Found], examples: Examples) -> str:

@@ -9,23 +9,30 @@ from typing import NamedTuple
 WORD_START = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|[^A-Za-z0-9]+")
 # These patterns apply to a name in snake case.
 CREDENTIAL_AT_END = re.compile(
-    r"(passw(or)?d|passphrase|secret|token|credential|(api|access|private|master)key|requirepass|masterauth"
-    r"|_key|(^|_)(pass|pwd|pw|pin|auth|authorization|salt|dsn|creds|cookie))s?_?\d*$"
+    r"(passw(or)?d|passphrase|secret|token|credential|(api|app|access|private|master)key|masterauth"
+    r"|_key|(?<!by)(?<!com)pass|(^|_)(pat|pwd|pw|pin|auth|authorization|salt|dsn|creds|cookie))s?_?\d*$"
 )
 CREDENTIAL_INSIDE = re.compile(
-    r"passw|passphrase|secret|token(?!i)|credential|(api|private|access|encryption)_?key|webhook_ur"
+    r"passw|passphrase|secret|token(?!i)|credential|(api|private|access|encryption)_?key|webhook"
+    r"|((?<!by)(?<!com)pass|[a-z\d_](?<!val)key|(^|_)(pat|pwd))(_|$)"
 )
 REFERS_TO_CREDENTIAL = re.compile(r"(^|_)no_|_(file|path|dir|name|namespace)$")
+NGINX_DIRECTIVE = re.compile(r"(proxy|fastcgi|uwsgi|scgi|grpc|memcached)_pass")  # `PROXY_PASS` may be a password.
+PASSWORD_NAME = re.compile(r"pass|secret|(^|_)pwd?(_|$)")
+PORT_NAME = re.compile(r"(^|_|pg|db)ports?(_|$)")
 ACCOUNT_NAME = re.compile(r"(user(_?name|_?id)?|uid|(db|database)(_?name)?|catalog)(_txt)?$")
 ACCOUNTS_OF_IMAGES = ("root", "postgres", "default", "sa")  # A server has them whatever its variables say.
 
 SWITCH = re.compile(r"|[01]|true|false|yes|no|on|off|null|none|trust", re.IGNORECASE)
 REFERENCE = re.compile(r"\$+\(.*\)|\$+\{.*\}|\$+[A-Z_][A-Z\d_]*|\{\{.*\}\}", re.DOTALL)
-PATH = re.compile(r"/|\.{0,2}(/[a-z\d_.-]{1,24})+/?")
+# Base64 can begin with `/`, but it has no dot, and it does not consist of words.
+SEGMENT = r"(?:[a-z\d_.-]{1,24}|(?:[A-Z]?[a-z]{2,16}|[A-Z]{2,16}|[_.-])++)"
+PATH = re.compile(rf"/|\.{{0,2}}(/{SEGMENT}(?![^/]))++/?")
+CERTAIN_PATH = re.compile(r"\.{0,2}(/[a-z\d_.-]{1,24}){2,}/?|(\.{0,2}|[a-z_-]+)(/[\w.-]{1,40})+\.[a-z][a-z\d]{1,5}")
 QUANTITY = re.compile(r"(-X[a-z]{2}|-)?\d+(\.\d+)?([kmgt]i?b?|b|ms|[shd%])?", re.IGNORECASE)
 PLAIN_WORD = re.compile(r"[A-Za-z][a-z]{,11}|[A-Z]{,12}|\d+")
-LOCAL_HOSTS = ("", "localhost", "127.0.0.1", "0.0.0.0", "[::]", "[::1]")
-HOST_AND_PORT = re.compile(r"(\[[:\d]+\]|[\w.-]*|.*\$[({]?\w+[)}]?[\w.-]*)(?::(?:\d+|\$+[({]?\w+[)}]?))?")
+LOCAL_HOSTS = ("", "localhost", "127.0.0.1", "0.0.0.0", "*", "+", "[::]", "[::1]")
+HOST_AND_PORT = re.compile(r"(\[[:\d]+\]|[*+]|[\w.-]*|.*\$[({]?\w+[)}]?[\w.-]*)(?::(?:\d+|\$+[({]?\w+[)}]?))?")
 IN_CLUSTER = re.compile(r"\.svc(\.cluster\.local\.?)?$")
 POD_PREFIX = re.compile(r"^[\w-]+-\d+\.")
 
@@ -35,6 +42,7 @@ class Role(Enum):
 
     CREDENTIAL = auto()
     PRIVATE = auto()  # Only its origin marks it: a Secret, the shell or an env file.
+    SETTING = auto()  # It is replaced as a part of a Secret or a key file, but stays in other places.
     LOGIN = auto()  # The user of a connection string. It stays if the application also spells it out.
     ACCOUNT = auto()  # A user or a database. It is replaced if that name is private in another place.
 
@@ -53,6 +61,11 @@ class Services(NamedTuple):
 
     names: frozenset[str] = frozenset()
     namespaces: frozenset[str] = frozenset()
+    ports: frozenset[str] = frozenset()  # Also those of containers.
+
+    def is_address(self, value: str) -> bool:
+        """Like `has`, for a value that may be a password with a dollar sign."""
+        return "$" not in value and self.has(value)
 
     def has(self, addresses: str) -> bool:
         """Whether each `HOST[:PORT]` of a list is a Service, the Pod itself, or a reference to a variable."""
@@ -69,13 +82,26 @@ class Services(NamedTuple):
 def names_credential(name: str) -> bool:
     """Whether a name ends with a word for a credential: `DB_PASSWORD`, `apiKey`."""
     snake = _snake_case(name)
-    return bool(CREDENTIAL_AT_END.search(snake)) and not REFERS_TO_CREDENTIAL.search(snake)
+    return bool(CREDENTIAL_AT_END.search(snake)) and not _is_exempt(name)
 
 
 def mentions_credential(name: str) -> bool:
     """Also true for `SECRET_KEY_BASE` and `TOKEN_TTL`, of which only the value shows what they are."""
-    snake = _snake_case(name)
-    return names_credential(name) or (bool(CREDENTIAL_INSIDE.search(snake)) and not REFERS_TO_CREDENTIAL.search(snake))
+    return names_credential(name) or (bool(CREDENTIAL_INSIDE.search(_snake_case(name))) and not _is_exempt(name))
+
+
+def _is_exempt(name: str) -> bool:
+    return bool(REFERS_TO_CREDENTIAL.search(_snake_case(name)) or NGINX_DIRECTIVE.match(name))
+
+
+def names_password(name: str) -> bool:
+    """False for `ROUTING_KEY` and `AUTH`, whose values are often ordinary words of a command."""
+    return names_credential(name) and bool(PASSWORD_NAME.search(_snake_case(name)))
+
+
+def names_port(name: str) -> bool:
+    """Whether a name is that of a port: `SMTP_PORT`, `PGPORT`."""
+    return bool(PORT_NAME.search(_snake_case(name)))
 
 
 def names_account(name: str) -> bool:
@@ -85,17 +111,18 @@ def names_account(name: str) -> bool:
 
 def holds_no_value(text: str) -> bool:
     """Whether the text in the position of a credential is a switch, a variable or the path of a file."""
-    return bool(SWITCH.fullmatch(text) or REFERENCE.fullmatch(text) or (PATH.fullmatch(text) and text.count("/") > 1))
+    return bool(SWITCH.fullmatch(text) or REFERENCE.fullmatch(text) or CERTAIN_PATH.fullmatch(text))
 
 
 def is_setting(name: str, value: str, services: Services) -> bool:
     """Whether a value stays, although it is private or its name mentions a credential."""
+    if ":" in value and services.is_address(value) and value.rpartition(":")[2] in services.ports:
+        return True
     if names_credential(name):
         return holds_no_value(value) and not re.fullmatch(r"\$\w+", value)  # A password may begin with `$`.
     if holds_no_value(value) or PATH.fullmatch(value) or all(map(QUANTITY.fullmatch, value.split())):
         return True
-    is_address = "$" not in value and services.has(value)
-    return is_address or (names_account(name) and value in ACCOUNTS_OF_IMAGES)
+    return services.is_address(value) or (names_account(name) and value in ACCOUNTS_OF_IMAGES)
 
 
 def is_distinctive(value: str, role: Role) -> bool:

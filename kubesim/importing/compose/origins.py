@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubesim.importing.compose.errors import ComposeError
 from kubesim.importing.compose.interpolation import Unset, Variables, interpolate, read_env_file, read_raw_env_file
 from kubesim.importing.compose.project import ComposeProject
+from kubesim.kubectl.manifests import read_text
 
 NAMED_FIELDS = ("environment", "labels", "annotations")
 COMMAND_FIELDS = ("command", "entrypoint", "test")
@@ -52,6 +54,34 @@ def find_origins(project: ComposeProject) -> Origins:
         if config.environment:
             substitutions.append(Substitution(config.environment, project.variables.get(config.environment, ""), ""))
     return Origins(tuple(substitutions), frozenset(variables))
+
+
+def find_unset_places(project: ComposeProject) -> dict[str, str]:
+    """The place of each unset variable whose name may be a part of a password, as in `pa$word`."""
+    places: dict[str, str] = {}
+    unset: list[str] = []
+
+    def note(place: str, text: str) -> None:
+        places.update((name, place) for name in unset if not _is_intended(name, text))
+        unset.clear()
+
+    for file in project.files:
+        for field, lead, text in _texts(file.document.object):
+            with suppress(ValueError):  # A field that `!reset` has removed can be invalid.
+                interpolate(text, file.variables, unset.append)
+            name = (lead or text).partition("=")[0]
+            is_named = field in NAMED_FIELDS and "$" not in name
+            note(f"the value of {name}" if is_named else f"the field `{field}`", text)
+    for service in project.services:
+        for path, _ in read_env_files(project, service, unset.append):
+            note(path.name, read_text(path))
+    return places
+
+
+def _is_intended(variable: str, text: str) -> bool:
+    """Whether a variable has braces, or is a separate word in capital letters."""
+    is_word = re.fullmatch(r"[A-Z_]+", variable) and re.search(rf"(?<![^\s=:/@'\"])\${variable}\b", text)
+    return bool(is_word) or f"${{{variable}}}" in text
 
 
 def read_env_files(

@@ -61,6 +61,24 @@ def test_a_lesson_passes_and_is_published_with_example_values(tmp_path):
     assert warnings == [WARNING]
 
 
+def test_a_refusal_names_what_was_replaced(tmp_path):
+    text = """\
+services:
+  web:
+    image: nginx:1.27
+    ports: ["80:80"]
+    secrets: [{source: site, target: /etc/nginx/conf.d/default.conf}]
+secrets:
+  site: {file: site.conf}
+"""
+    (tmp_path / "compose.yaml").write_text(text, "utf-8")
+    (tmp_path / "site.conf").write_text("server {\n  listen 80;\n}\n", "utf-8")
+    result = CliRunner().invoke(new, ["scenario", str(tmp_path / "shop"), "--from", str(tmp_path)])
+    assert result.exit_code != 0
+    assert "example values in place of yours in site" in result.output
+    assert "put a configuration file into a ConfigMap" in result.output
+
+
 def test_an_experiment_has_example_values(tmp_path):
     assert "FROM_SHELL" in draft(tmp_path, "experiment")
 

@@ -18,7 +18,10 @@ from kubesim.drafts.source import read_source
 from kubesim.importing.compose.origins import Origins
 from kubesim.kubelet.image.pull_secrets import docker_config
 
-SERVICES = [{"kind": "Service", "metadata": {"name": name}} for name in ("db", "api", "auth", "postgres")]
+SERVICES = [
+    {"kind": "Service", "metadata": {"name": name}, "spec": {"ports": [{"port": 8080}]}}
+    for name in ("db", "api", "auth", "postgres")
+]
 KEY = "-----BEGIN PRIVATE KEY-----\nhush\n-----END PRIVATE KEY-----\n"
 
 
@@ -102,6 +105,15 @@ def test_an_external_connection_string_is_replaced_whole(form, password):
         ("TOKEN_TTL", "3600"),
         ("TOKEN_SERVICE", "auth:8080"),
         ("AUTH", "http://auth:8080/login"),
+        ("SERVICE_AUTH", "auth:8080"),
+        ("TLS_KEY", "/certs/serverKey.pem"),
+        ("JWT_PRIVATE_KEY", "keys/private.pem"),
+        ("OPTIONS", "--tls-key=/tls.key"),
+        ("CACHE_BYPASS", "always"),
+        ("proxy_pass", "http://example.com"),
+        ("VALKEY", "cache"),
+        ("RSA_KEY_BITS", "2048"),
+        ("WEBHOOK", "http://api/hook"),
         ("HOMEPAGE", "https://example.com/docs?page=2"),
     ],
 )
@@ -111,7 +123,7 @@ def test_a_variable_without_a_credential_stays(name, value):
 
 def test_a_secret_keeps_only_the_settings_among_its_variables():
     settings = {"PORT": "5432", "PGDATA": "/var/lib/data", "HOST": "db", "HEAP": "512m", "DB_USER": "postgres"}
-    others = {"PASSWORD": "postgres", "PIN": "1234", "CODE": "482913", "PARTNER": "api.hush.com"}
+    others = {"PASSWORD": "postgres", "PIN": "1234", "CODE": "48291", "PARTNER": "api.hush.com"}
     assert from_secret(**others, **settings) == settings | {name: f"example{n}" for n, name in enumerate(others, 1)}
 
 
@@ -162,6 +174,106 @@ def test_mounted_files_lose_their_credentials():
     assert b64decode(new["binaryData"]["store.p12"]).startswith(b"example")
     assert [new["data"][name] for name in ("nginx.conf", "app.py")] == [nginx, files["app.py"]]
     assert new["data"][".env"].startswith("PORT=80\nPARTNER=example")
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "DBPASS",
+        "PGPASS",
+        "DB_PASS_PROD",
+        "STRIPE_KEY_LIVE",
+        "JWT_KEY_BASE64",
+        "APPKEY",
+        "GITHUB_PAT",
+        "SLACK_WEBHOOK",
+        "AWS_ACCESS_KEY_ID",
+    ],
+)
+@pytest.mark.parametrize("value", ["hush", "https://chat.example.com/hush"])
+def test_a_name_counts_in_a_variable_a_config_map_and_a_file(name, value):
+    for obj in (
+        pod({name: value}),
+        *(named("ConfigMap", data=data) for data in ({name: value}, {"a": f"{name}={value}"})),
+    ):
+        assert "hush" not in json.dumps(replaced(obj))
+
+
+@pytest.mark.parametrize(
+    "value",
+    ["/var/lib/PostgreSQL/PGDATA", "./Uploads", "http://+:81", "*:81", "http://api/v1/customer-orders-v2", "8080", "1"],
+)
+def test_a_private_path_or_port_stays(value):
+    assert from_secret(VALUE=value) == {"VALUE": value}
+
+
+@pytest.mark.parametrize("value", ["/hush9Xk2/aB3dE/f7Gh", "/hushQxZpLm", "http://api/hush-4f9a1c77e2b04d", "48213"])
+def test_a_private_value_that_resembles_a_path_or_a_port_is_replaced(value):
+    assert "example1" in from_secret(VALUE=value)["VALUE"]
+
+
+@pytest.mark.parametrize("value", ["db:5432", "http://api:8080/orders", "/var/lib/data"])
+def test_a_setting_in_an_unused_secret_stays_in_other_places(value):
+    secret, client = replaced(named("Secret", stringData={"endpoint": value}), pod({"TARGET": value}))
+    assert secret["stringData"] != {"endpoint": value}
+    assert client == pod({"TARGET": value})
+
+
+def test_the_calls_of_a_behavior_stay():
+    def with_behavior(password):
+        behavior = json.dumps({"main": {"calls": ["other:5000"], "logs": [password]}})
+        return pod({"PASSWORD": password}) | {"metadata": {"annotations": {"kubesim.dev/behavior": behavior}}}
+
+    assert replaced(with_behavior("other:5000")) == [with_behavior("example1")]
+
+
+def test_a_password_that_is_also_the_user_changes_in_both():
+    def application(word):
+        command = ["sh", "-c", f"admin wait && admin alias http://api {word} '{word}'; until admin /admin; do :; done"]
+        return pod({"ROOT_USER": word, "ROOT_PASSWORD": word, "TITLE": "admin"}, command=command)
+
+    assert replaced(application("admin")) == [application("example1")]
+
+
+def test_another_word_of_a_secret_stays_in_a_command():
+    client = pod({"ROUTING_KEY": "worker"}, command=["celery", "worker", "--loglevel", "warning"])
+    new = replaced(named("Secret", stringData={"level": "warning"}), client)[1]
+    assert new["spec"]["containers"][0]["command"] == ["celery", "worker", "--loglevel", "warning"]
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("password: ${DB_PW_X:%s}\n", "hush"),
+        ("url: a ${DB_PASSWORD:-%s}\n", "hush"),
+        ('SECRET_KEY = os.environ.get("SECRET_KEY", "%s")\n', "hush"),
+        ('A = {"PASSWORD": os.getenv("DB_PASS", "%s")}\n', "hush"),
+        ('SECRET_KEY_BASE = "%s"\n', "hush"),
+        ("jwt:\n  secret: %s\n  header: a\n", ">-\n    hush\n\n    hush"),
+        ("users:\n- password: %s\n  name: a\n", "a hush # hush"),
+        ("credentials:\n  port: 81\n  alice: %s\nmode: a\n", "hush"),
+        ("tokens:\n  - %s\n", "hush"),
+        ('{"Jwt": {"Key": "%s", "Issuer": "a"}}', "hush"),
+        ('{\n  "password": "%s", "port": 81\n}', "a hush"),
+        ("db.password=%s\r\nport=81\r\n", "!a;hush hush"),
+        ("#!/bin/sh\nPGPASSWORD=%s psql -h db\n", "hush"),
+        ("location / { proxy_set_header X-Api-Key %s; }", "hush"),
+        ('set $api_token "%s";\nset $auth auth;\nproxy_set_header Authorization $http_authorization;\n', "hush"),
+    ],
+)
+def test_a_file_loses_the_whole_value_and_nothing_else(text, value):
+    (new,) = replaced(named("ConfigMap", data={"file": text % value}))
+    assert new["data"] == {"file": text % "example1"}
+
+
+def test_a_note_names_the_place_of_a_dollar_sign_in_a_password(tmp_path):
+    (tmp_path / "a.env").write_text("PASSWORD=a$hush1\n", "utf-8")
+    service = "{image: redis, env_file: a.env, command: a -p a$hush2, environment: [A=a$hush3, 'B=${b}$c', C=$HOST]}"
+    (tmp_path / "compose.yaml").write_text(f"services:\n  db: {service}\n", "utf-8")
+    notes = "\n".join(read_source(tmp_path, {}).notes)
+    assert "hush" not in notes
+    for part in ("a.env has", "the field `command` has", "the value of A has", "variable b is", "variable HOST is"):
+        assert part in notes
 
 
 def test_no_annotation_keeps_a_copy_or_a_hash():

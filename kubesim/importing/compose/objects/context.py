@@ -28,8 +28,9 @@ REFERENCE = re.compile(r"\$\$|\$\((\w+)\)")
 class Context:
     """The state of one conversion."""
 
-    def __init__(self, found: ComposeProject) -> None:
+    def __init__(self, found: ComposeProject, unset_places: Mapping[str, str] | None = None) -> None:
         self.found = found
+        self._unset_places = unset_places or {}
         self.services: Mapping[str, Service] = found.services
         self.names = _names(found.services)
         self._files: dict[str, Path] = {}  # By the name of the object that holds it.
@@ -48,7 +49,10 @@ class Context:
 
     def report_unset(self, variable: str) -> None:
         """Adds the note for a variable that is used but not set."""
-        self.say("", f"the variable {variable} is not set; using an empty string")
+        if place := self._unset_places.get(variable):
+            self.say("", f"{place} has a variable that is not set; using an empty string (`$$` is a dollar sign)")
+        else:
+            self.say("", f"the variable {variable} is not set; using an empty string")
 
     def unique_name(self, section: str, name: str, source: object) -> str:
         """A name among the volumes, configs or secrets, with a number if an object from another source has it."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from itertools import combinations
 from pathlib import Path
 from posixpath import basename
@@ -73,9 +74,9 @@ MADE_UP_ANSWER = (
 )
 
 
-def convert(project: ComposeProject) -> Conversion:
-    """Turns a project into objects."""
-    context = Context(project)
+def convert(project: ComposeProject, unset_places: Mapping[str, str] | None = None) -> Conversion:
+    """Turns a project into objects. For a variable in `unset_places`, a note has the place instead of the name."""
+    context = Context(project, unset_places)
     objects: list[Object] = []
     for variable in project.unset:
         context.report_unset(variable)
