@@ -12,6 +12,8 @@ from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.program import run_immediately
 from kubesim.containers.redis import Redis, decode_resp
 from kubesim.containers.shell.files import Files
+from kubesim.drafts.credentials import replace_credentials
+from kubesim.importing.compose.origins import Origins
 from tests.containers.conftest import Pods
 from tests.containers.test_first_lessons import mounted
 
@@ -87,6 +89,16 @@ async def test_tables_outlive_their_pod_in_a_volume(pods: Pods) -> None:
     assert await pods.sh("without", "mysql -ppw shop") == "ERROR 1049 (42000): Unknown database 'shop'\n"
     assert not await pods.sh("second", "mysql -ppw shop -e 'drop database shop; create database shop'")
     assert "No database selected" in await pods.sh("second", "mysql -ppw shop -e 'drop database shop; show tables'")
+
+
+async def test_a_server_runs_the_seed_file_of_a_draft(pods: Pods) -> None:
+    seed = """CREATE TABLE t (password TEXT UNIQUE, city TEXT);
+INSERT INTO t ("password", "city") VALUES ('it''s', 'Oslo'), ('hush', 'Rome');"""
+    config_map = {"kind": "ConfigMap", "metadata": {"name": "seed"}, "data": {"seed.sql": seed}}
+    await pods.make("ConfigMap", "seed", data=replace_credentials([config_map], Origins()).objects[0]["data"])
+    volume = mounted("/docker-entrypoint-initdb.d", source={"configMap": {"name": "seed"}})
+    await pods.run("pg", "postgres:16", env={"POSTGRES_PASSWORD": "pw"}, **volume)
+    assert await pods.sh("pg", "psql -U postgres -tAc 'select * from t'") == "example1|Oslo\nexample2|Rome\n"
 
 
 async def test_psql_queries_a_sandboxed_server(pods: Pods, tmp_path: Path) -> None:

@@ -1,7 +1,7 @@
 """Replaces an application's credentials with example values, because a draft is made to be published.
 
 `places` visits the texts that can hold a value. `finder` locates the values in one text, with `connections`,
-`positions` and `files`. `replacing` visits all texts twice: to collect the values, and to replace them everywhere.
+`positions`, `inserts` and `files`. `replacing` visits all texts twice: to collect the values, and to replace them.
 """
 
 from kubesim.drafts.credentials.replacing import Replaced, replace_credentials

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from kubesim.drafts.credentials.inserts import find_inserted
 from kubesim.drafts.credentials.values import Found, Role, Services, holds_no_value, is_setting, names_credential
 
 SEPARATOR = "\0"  # Between the words of a command. No argument can contain it.
@@ -77,9 +78,14 @@ def find_positions(text: str, services: Services) -> Iterator[Found]:
 
 def find_assignments(text: str) -> Iterator[tuple[str, Found]]:
     """Each name with the value after it, whether or not that is a credential."""
+    inserted = list(find_inserted(text))
+    yield from ((name, found) for name, found in inserted if not holds_no_value(found.value))
+    items = {found.start for _, found in inserted}  # In these lists, an item does not name the next one.
     for match in (match for pattern in NAMED for match in _overlapping(pattern, text)):
         found = value_of(match)
-        if found and not found.value.startswith("//") and found.value not in AUTHORIZATION_SCHEMES:
+        if not found or found.start in items:
+            continue
+        if not found.value.startswith("//") and found.value not in AUTHORIZATION_SCHEMES:
             yield match["name"], found
 
 

@@ -266,6 +266,28 @@ def test_a_file_loses_the_whole_value_and_nothing_else(text, value):
     assert new["data"] == {"file": text % "example1"}
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "INSERT INTO `a` (`id`, `password`, `city`) VALUES\n(1, '%s', 'Oslo'),\n(2, '%s', 'Rome');\n",
+        """insert into public.a("token", "city") values ('%s', 'Oslo'), (NULL, ''), ('', 'a'), ('%s', 'Rome')""",
+        "INSERT INTO a (b, pwd) VALUES (f(1, 'a'), MD5('%s')), -- It's (2).\n('a''), (;', '%s') RETURNING (1, 'a');",
+        'REPLACE INTO a (b, password_hash) VALUES ("a\\"", "%s");\nINSERT INTO a (api_key) VALUES (\'%s\');',
+        "INSERT INTO a (name, value) VALUES ('smtp_password', '%s'), ('city', 'Oslo'), ('url', 'a?token=%s');",
+        "INSERT INTO a (k, v) VALUES ('smtp_password', '%s'), ('api_key', '%s'), (1, 'secret'), (2, 'Oslo');",
+    ],
+)
+@pytest.mark.parametrize("password", ["hush", "hush_pass1"])
+def test_an_insert_loses_the_strings_of_its_credential_columns(text, password):
+    (new,) = replaced(named("ConfigMap", data={"seed.sql": text % (password, "quiet")}))
+    assert new["data"] == {"seed.sql": text % ("example1", "example2")}
+
+
+def test_a_value_of_an_insert_does_not_name_the_next_one():
+    seed = named("ConfigMap", data={"seed.sql": "INSERT INTO films (title, city) VALUES ('The secret', 'Oslo');"})
+    assert replaced(seed) == [seed]
+
+
 def test_a_note_names_the_place_of_a_dollar_sign_in_a_password(tmp_path):
     (tmp_path / "a.env").write_text("PASSWORD=a$hush1\n", "utf-8")
     service = "{image: redis, env_file: a.env, command: a -p a$hush2, environment: [A=a$hush3, 'B=${b}$c', C=$HOST]}"
