@@ -32,6 +32,7 @@ from kubesim.sim import Simulation
 
 NAMES_MAX = 200
 CALL_PERIOD_SECONDS = 2  # Of equal calls whose results a sender records, the hops are published this often.
+CALL_PODS_MAX = 5  # So are those of the first call to each Pod in a window, for this many further Pods.
 
 Masking = Callable[[Attempt], Attempt]
 LazyCalls = list[Callable[[], CallResult]]
@@ -59,6 +60,7 @@ class PathLog:
         self._repeats: Counter[tuple[object, ...]] = Counter()
         self._counts: Counter[str] = Counter()  # By source address, in the current window.
         self._call_results: dict[tuple[object, ...], CallResult] = {}  # Of the current window. Masking is slow.
+        self._called_pods: set[tuple[object, ...]] = set()  # Of the calls that were published in the current window.
 
     def note_connection(self, node: str, connection: Connection, reply: Reply, service: str, entry: str) -> None:
         """Notes a connection that the rules of the node `entry` have matched with a Service."""
@@ -86,7 +88,7 @@ class PathLog:
         key = (*ends, connection.port, reply.outcome, reply.code)
         if call is not None and (calls := CALLS.get()) is not None:
             calls.append(lambda: self._result_of(path, *key, name, call.path, reply.pod, reply.reason))
-            if self._is_sampled(*key, self._sim.clock.now() // CALL_PERIOD_SECONDS, repeats_max=1):
+            if self._is_call_sampled(reply.pod, *key):
                 self._sim.trace.publish(PROGRAM_REQUEST, hops=msgspec.to_builtins(path()), of_traffic=True)
         elif connection.paths is not None or self._is_sampled(*key):
             self._report(path, connection)
@@ -126,6 +128,14 @@ class PathLog:
         else:
             message.paths.append(path)
 
+    def _is_call_sampled(self, pod: str, source: str, *call: object) -> bool:
+        is_due = self._is_sampled(source, *call, self._sim.clock.now() // CALL_PERIOD_SECONDS, repeats_max=1)
+        key = (pod, source, *call)
+        if is_due or (key not in self._called_pods and self._is_sampled(source, *call, repeats_max=CALL_PODS_MAX)):
+            self._called_pods.add(key)
+            return True
+        return False
+
     def _is_sampled(self, source: str, *request: object, repeats_max: int = REPEATS_MAX) -> bool:
         if _IS_UNDRAWN.get():
             return False
@@ -135,6 +145,7 @@ class PathLog:
             self._repeats.clear()
             self._counts.clear()
             self._call_results.clear()
+            self._called_pods.clear()
         key = (source, *request)
         is_full = self._counts[source] >= SOURCE_RECORDS_MAX or self._counts.total() >= WINDOW_RECORDS_MAX
         if is_full or self._repeats[key] >= repeats_max:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object
-from kubesim.presentation.stops.sentences import escape_markdown
+from kubesim.presentation.stops.sentences import escape_outside_code
 from kubesim.sim.doubts import SHOWN_MAX, Doubt
 
 
@@ -17,7 +17,7 @@ def no_verdict_stop(doubts: Sequence[Doubt]) -> Object:
 
 def describe_doubts(doubts: Sequence[Doubt]) -> str:
     """Markdown with a line for each doubt."""
-    lines = [escape_markdown(str(doubt)) for doubt in doubts[:SHOWN_MAX]]
+    lines = [escape_outside_code(str(doubt)) for doubt in doubts[:SHOWN_MAX]]
     if len(doubts) > SHOWN_MAX:
         lines.append(f"… and {len(doubts) - SHOWN_MAX} more.")
     return "  \n".join(lines)

@@ -93,6 +93,21 @@ test("a Pod whose call has timed out has neither a cross nor the mark of the fai
   assert.deepEqual(signs({ isRelayed: true, isConsequence: true }), [false, false]);
 });
 
+test("failures at two Pods have a note each, unless their reasons are equal", () => {
+  const client = { key: "Node n", name: "n" };
+  const room = { clients: [client], services: [{ key: "Service default/a" }], groups: [{ key: "a", pods: 2 }] };
+  const other = { ...POD, key: "Pod default/other" };
+  const groups = [{ key: "a", workload: POD.key, tags: [], backends: [{ pod: POD }, { pod: other }] }];
+  const notes = (reason = "") => {
+    const trail = { end: "pod", service: "Service default/a", pod: POD.key, label: "a", response: "", reason: "full" };
+    const trails = [trail, { ...trail, pod: other.key, reason }];
+    const flows = trails.map((each) => ({ client: client.key, title: "", results: [], trail: each }));
+    return requestPath({ clients: [client], flows, groups, room }).words.match(/full|slow/g);
+  };
+  assert.deepEqual(notes("slow"), ["full", "slow"]);
+  assert.deepEqual(notes("full"), ["full"]);
+});
+
 test("a selector can be marked while a question hides whether it matches", () => {
   assert.ok(requestPath().parts.includes("selector"));
 });

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, override
@@ -18,7 +17,6 @@ from kubesim.presentation.stops.selection import StopSpec
 CODE_SPAN = re.compile(r"(`[^`]*`)")
 MARKUP = re.compile(r"[\\`*_\[\]<>&~]")
 FORMATS = ("duration", "percent", "list", "#NOUN", "?ONE|MANY")
-CLOCK_TOLERANCE_SECONDS = 0.001  # As in `clock` of web/page/shared/words.js.
 QUESTION_TEXTS = ("question", "answer", "text", "say")
 
 
@@ -40,6 +38,11 @@ def escape_markdown(text: str) -> str:
     return MARKUP.sub(r"\\\g<0>", text)
 
 
+def escape_outside_code(text: str) -> str:
+    """Returns Markdown for plain text that can have `code`."""
+    return "".join(part if index % 2 else escape_markdown(part) for index, part in enumerate(CODE_SPAN.split(text)))
+
+
 def code_span(text: str) -> str:
     """Returns Markdown that displays the text as code."""
     fence = "`" * (1 + max(map(len, re.findall("`+", text)), default=0))
@@ -58,13 +61,6 @@ def fill_markdown(template: str, values: Mapping[str, Any], *, allows_empty: boo
         else:
             parts.append((index % 2 == 1, part))
     return "".join((in_code if is_code else in_prose).fill_strictly(part, values) for is_code, part in parts)
-
-
-def elapsed_on_clock(began: float, seconds: float) -> float:
-    """From one minute on, the difference of the two times as the page's clock shows them, without their fractions."""
-    if seconds - began < 60:
-        return seconds - began
-    return math.floor(seconds + CLOCK_TOLERANCE_SECONDS) - math.floor(began + CLOCK_TOLERANCE_SECONDS)
 
 
 def fill_words(spec: StopSpec, values: Mapping[str, Any], name_pod: Callable[[str], str]) -> Words:

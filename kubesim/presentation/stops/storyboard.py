@@ -22,6 +22,7 @@ from kubesim.history.recording.moments import Write
 from kubesim.history.where import CheckError
 from kubesim.phrases import format_duration
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
+from kubesim.presentation.figures.clock import elapsed_on_clock
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame
 from kubesim.presentation.figures.targets import find_target, is_target
@@ -39,7 +40,7 @@ from kubesim.presentation.stops.frames import FrameRecorder
 from kubesim.presentation.stops.merged_order import MergedOrder
 from kubesim.presentation.stops.news import is_command_output, is_refusal
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Omission, StopSpec, WrittenStops
-from kubesim.presentation.stops.sentences import SentenceError, Words, elapsed_on_clock, fill_words
+from kubesim.presentation.stops.sentences import SentenceError, Words, fill_words
 from kubesim.presentation.stops.transcript import fitting_output
 from kubesim.presentation.turns.question import DecisionQuestion
 from kubesim.presentation.turns.turn import Turn

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.history.recording import decode_lines
+from kubesim.scenario.last_stop import describe_doubts
 from kubesim.web import data_of
 from tests.cli.learn.test_no_verdict import JOB_SUCCEEDS, NODES_EXIST, UNRUN_JOB, WEB
 from tests.scenario.experiment.small import PEAK, STEPS, write_experiment
@@ -45,6 +46,10 @@ def test_the_report_of_a_recording_or_of_the_experiment_itself_is_that_of_its_ru
     for source in ("run.jsonl", "scenario.yaml"):
         assert call("report", source, "again.html").code == 0
         assert Path("again.html").read_bytes() == Path("run.html").read_bytes()
+
+
+def test_a_doubt_keeps_its_code_spans():
+    assert describe_doubts(["no pod/a_*; write `a_b`"]) == r"no pod/a\_\*; write `a_b`"
 
 
 def test_a_solution_with_a_doubt_has_no_verdict(last_stop, tmp_path):

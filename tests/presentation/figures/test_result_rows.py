@@ -7,6 +7,7 @@ import pytest
 from kubesim.presentation.figures.client_requests import Result
 from kubesim.presentation.figures.request_path.result_rows import Place, ResultLog, rows_of
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.scenario import traffic as load
 from tests.presentation.stops import lessons
 from tests.presentation.stops.lessons import final_state
 
@@ -28,6 +29,17 @@ def record(directory, rate):
         {"at": 30, "fault": {"partition": link}, "stops": stops},
         {"at": 45, "fault": {"repair": link}, "stops": stops},
     ]
+    return record_steps(directory, rate, steps)
+
+
+def stops_after(directory, commands, *, setup=(), rate=3, **changes):
+    """Runs commands in second 30, and then stops every 1.3 s."""
+    stops = [STOP | changes | {"after": "1.3s", "title": f"Stop {number}"} for number in range(22)]
+    steps = [{"kubectl": [*SETUP, *setup], "stops": []}, {"at": 30, "kubectl": commands, "stops": stops}]
+    return stops_of(record_steps(directory, rate, steps))[0]
+
+
+def record_steps(directory, rate, steps):
     traffic = [{"name": "users", "to": "http://front", "at": 15, "rate": rate}]
     spec = {"title": "Rows", "cluster": {"nodes": 3, "images": IMAGES}, "until": 62, "steps": steps, "traffic": traffic}
     document = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "rows"}, "spec": spec}
@@ -78,8 +90,44 @@ def test_the_results_of_heavy_traffic_are_marked_as_a_sample(tmp_path):
         assert failures_of(requests) == failures_of(calls)
 
 
+def test_the_drawn_call_is_like_the_last_result_of_its_row(tmp_path):
+    setup = ["scale deployment db --replicas=2"]
+    closed = ["run closed --image=nginx --labels=app=db --command -- sleep 1000"]
+    outcomes = set()
+    for stop in stops_after(tmp_path, closed, setup=setup):
+        state = final_state(stop)
+        calls = state.flows[1]
+        letters = {each.pod.key: each.pod.letter for group in state.groups for each in group.backends}
+        last = calls.results[-1]
+        outcomes.add((last.letter, last.failure))
+        assert calls.trail.response == (last.failure or "HTTP 200")
+        assert last.failure or letters[calls.trail.pod] == last.letter
+    assert len(outcomes) == 3
+
+
+def test_sparse_results_have_their_own_period_and_end_with_the_current_outcome(tmp_path, monkeypatch):
+    monkeypatch.setattr(load, "SAMPLES_MAX", 30)  # The last of them is in second 24.7.
+    rows = [final_state(stop).flows for stop in stops_after(tmp_path, ["scale deployment db --replicas=0"])]
+    assert [failures_of(each) for each in rows[2]] == [[True], [True]]
+    assert [failures_of(each) for each in rows[-1]] == [[True] * 3, [True] * 3]
+    assert all(each.is_sample for each in rows[-1])
+
+
+def test_a_sentence_does_not_count_the_failed_lookups_of_a_tier(tmp_path):
+    stop = stops_after(tmp_path, ["delete service db"], show=["service/front"])[-1]
+    assert final_state(stop).flows[1].trail.end == "dns"
+    assert stop.words.say == "20 of 20."
+
+
+def test_a_cause_beyond_the_drawn_tiers_is_named_at_the_last_of_them(tmp_path):
+    stop = stops_after(tmp_path, ["scale deployment db --replicas=0"], show=["service/front", "service/back"])[-1]
+    trails = [(each.trail.reason, each.trail.is_consequence) for each in final_state(stop).flows]
+    assert trails == [("call to back fails", True), ("call to db fails", False)]
+
+
 def test_a_row_leaves_out_the_results_that_are_older_than_those_of_a_full_row():
     frequent, rare, finished = ResultLog(), ResultLog(), ResultLog()
+    finished.add(Place(1, 0.5), Result())
     finished.add(Place(1, 1), Result(failure="refused"))
     for second in range(2, 41):
         frequent.add(Place(second, second), Result())

@@ -28,13 +28,14 @@ def test_all_runs_to_the_last_match_and_names_every_object():
 
 def test_after_runs_on_and_a_stop_without_see_keeps_the_previous_values():
     stops = [request(200, after=5), stop(say="{name} after {elapsed} s", after=1.5)]
-    assert said(run(stops, 200)) == ([(15, "200 p1"), (16.5, "p1 after 16.5 s")], [])
+    assert said(run(stops, 200)) == ([(15, "200 p1"), (16.5, "p1 after 16 s")], [])
 
 
-def test_an_elapsed_time_agrees_with_the_clock():
-    rows = [step(0, stops=[stop("request", "{elapsed:duration}")]), record(371.6), end(400)]
+@pytest.mark.parametrize(("seconds", "words"), [(371.6, "6 min 11 s"), (9.5, "9 s"), (0.5, "500 ms")])
+def test_an_elapsed_time_agrees_with_the_clock(seconds, words):
+    rows = [step(0, stops=[stop("request", "{elapsed:duration}")]), record(seconds), end(400)]
     ((_, text),), _ = said(rows)
-    assert text.split() == ["6", "min", "11", "s"]
+    assert text.split() == words.split()
 
 
 def test_the_owner_tells_a_pod_from_those_of_a_workload_with_a_longer_name():

@@ -126,9 +126,10 @@ class RequestPathFigure(Figure):
         trail = trail_of(drawn, history.to, balancer) if drawn else None
         if trail and trail.pod and trail.is_lost and self._is_on_failed_node(trail.pod):
             trail = replace(trail, reason="node is down")
-        is_cause_drawn = any(each is history.cause for each in subject.flows if each is not history)
-        if trail and drawn and drawn.path.call and is_cause_drawn:
-            trail = replace(trail, is_consequence=True)
+        if trail and drawn and drawn.path.call:
+            called = self._log.flow_of(drawn.path.call)
+            others = (each for each in subject.flows if each is not history)
+            trail = replace(trail, is_consequence=any(each is history.cause or each is called for each in others))
         is_outdated = bool(history.latest.path.node) and not (history.current_count or history.has_newer_result)
         return Flow(
             history.client,
@@ -167,8 +168,8 @@ class RequestPathFigure(Figure):
         cluster = self.cluster
         subject = subject_of(cluster, self._log, focus)
         pairs = zip(subject.flows, rows_of([each.results for each in subject.flows]), strict=True)
-        rows = [(flow.latest.path.is_call, row) for flow, row in pairs if not row.is_before_period]
-        counted = [row for is_call, row in rows if not is_call] or [row for _, row in rows]
+        rows = [(_is_between_tiers(flow, subject), row) for flow, row in pairs if not row.is_before_period]
+        counted = [row for is_between_tiers, row in rows if not is_between_tiers] or [row for _, row in rows]
         failures = [each.failure for row in counted for each in row.results]
         values: dict[str, Any] = {"requests": len(failures), "failed_requests": sum(map(bool, failures))}
         workload = cluster.main_workload([*focus.objects, *subject.named])
@@ -183,6 +184,11 @@ class RequestPathFigure(Figure):
     @override
     def describe(self, state: PathState, focus: Focus) -> str:
         return " ".join(sentences_of(state)) or "There is no Service, and no request has been sent."
+
+
+def _is_between_tiers(flow: FlowHistory, subject: Subject) -> bool:
+    """Whether a flow has the calls of a server, or the lookups at which another drawn flow has failed."""
+    return flow.latest.path.is_call or any(each.cause is flow for each in subject.flows if each is not flow)
 
 
 def _most_relevant(policies: Sequence[PolicyCard], named: Sequence[str]) -> list[PolicyCard]:

@@ -17,6 +17,7 @@ from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, service_of
 from kubesim.api.stored import Object
 from kubesim.api.traffic import (
     AT_API_SERVER,
+    CHANGE_SAMPLE,
     CLIENT_REQUEST,
     LOST,
     PROGRAM_REQUEST,
@@ -62,6 +63,7 @@ class FlowHistory:
     requests: deque[Request] = field(default_factory=lambda: deque(maxlen=RESULTS_MAX))
     results: ResultLog = field(default_factory=ResultLog)  # It also has the calls whose paths were not recorded.
     has_newer_result: bool = False  # Such a call has followed the last change of an object on its path.
+    call_result: Result | None = None  # Of the last call of `traffic`, unless a path has been recorded since.
     current_count: int = 0  # This many were sent since an object on their path has changed.
     actor: str = ""  # `traffic/NAME`.
     seconds: float = 0.0
@@ -77,6 +79,16 @@ class FlowHistory:
         """Returns the requests whose paths still apply, newest first."""
         return [each for each in list(reversed(self.requests))[: self.current_count] if each.path.hop]
 
+    def like_last_result(self) -> list[Request]:
+        """Returns the requests that ended like the last call, whose own path may not have been recorded."""
+        last = self.call_result
+        if last is None or not self.current_count:
+            return []
+        similar = [each for each in self.current() if each.result.failure == last.failure]
+        # A success shows that an older path to the same Pod still applies.
+        candidates = similar if last.failure else reversed(self.requests)
+        return [each for each in candidates if each.result == last and each.path.hop] or similar
+
 
 class RequestLog:
     """Follows the requests of a scenario and of programs in containers."""
@@ -91,12 +103,18 @@ class RequestLog:
         self._count = 0
         self._limits = RecordLimits()
         self._totals: dict[str, int] = {}  # By the name of a traffic: the number of its results so far.
+        self._sparse: set[str] = set()  # The traffic of which only few results are still recorded.
+        self._changes: dict[str, tuple[Place, list[ResultLog]]] = {}  # By traffic: its last result, if a change.
         self._rules: dict[str, list[Any]] = {}  # The spec and annotations of each Ingress and NetworkPolicy.
         self._rules_changed_seconds = 0.0
 
     def histories(self) -> list[FlowHistory]:
         """Returns the flows. The first is the last one that began, resumed or had a new outcome."""
         return list(reversed(self._histories.values()))
+
+    def flow_of(self, path: RequestPath) -> FlowHistory | None:
+        """Returns the flow to which a program's request belongs."""
+        return self._histories.get(self._key_of(path))
 
     def has_connected(self, client: str, service: str) -> bool:
         """Whether a client, or another Pod of its workload, has connected to a Service."""
@@ -135,13 +153,27 @@ class RequestLog:
         request = self._request(path, client, fields["failure"], fields["pod"])
         history = self._add(key, client, fields["to"], request, has_results_of_calls="calls" in fields)
         history.actor = f"traffic/{fields.get('traffic', '')}"
+        if "sampling" in fields:
+            self._prepare_for_sparse_result(history)
         place = self._add_result(history)
         logs = [history.results, *self._add_calls(fields.get("calls", ()), place)]
+        if fields.get("sampling") == CHANGE_SAMPLE:
+            self._changes[history.actor] = place, logs
         if "results" in fields:
             if fields["results"] > self._totals.get(history.actor, 0) + 1:
                 for each in logs:
                     each.sampled_until_seconds = max(each.sampled_until_seconds, place.seconds)
             self._totals[history.actor] = fields["results"]
+
+    def _prepare_for_sparse_result(self, history: FlowHistory) -> None:
+        """A row has evenly spaced results, and then the latest one. Earlier changes would distort its counts."""
+        if history.actor not in self._sparse:
+            self._sparse.add(history.actor)
+            history.results.restart()
+        if history.actor in self._changes:
+            place, logs = self._changes.pop(history.actor)
+            for each in logs:
+                each.remove(place)
 
     def _add_result(self, history: FlowHistory) -> Place:
         place = Place(history.latest.number, history.seconds)
@@ -154,10 +186,11 @@ class RequestLog:
         logs = []
         for call in map(CallResult._make, calls):
             path = RequestPath(source=call.source, host=call.host, port=call.port, path=call.path, is_call=True)
-            if history := self._histories.get(self._key_of(path)):
+            if history := self.flow_of(path):
                 pod = call.pod and f"Pod {call.pod}"
                 failure = TIMED_OUT if call.failure == LOST else call.failure
-                history.results.add(place, Result(cluster.letter_of(pod), cluster.colour_of(pod), failure))
+                history.call_result = Result(cluster.letter_of(pod), cluster.colour_of(pod), failure)
+                history.results.add(place, history.call_result)
                 history.has_newer_result = not history.current_count
                 logs.append(history.results)
         return logs
@@ -182,12 +215,12 @@ class RequestLog:
         """The network records only a sample of the calls, so the flow may lack this failure."""
         while call.call is not None:
             call = call.call
-        known = self._histories.get(self._key_of(call))
+        known = self.flow_of(call)
         if known is None or not (known.current_count and known.latest.path.has_failed):
             added = self._add_of_program(call)
             if added and not (has_result and call.port):
                 self._add_result(added)
-        return self._histories.get(self._key_of(call))
+        return self.flow_of(call)
 
     def _add_of_program(self, path: RequestPath, *, has_results_of_calls: bool = False) -> FlowHistory | None:
         client = self._client_of(path)
@@ -243,6 +276,7 @@ class RequestLog:
         history.seconds = now
         history.requests.append(request._replace(number=self._count))
         history.has_newer_result = False
+        history.call_result = None
         history.current_count = history.current_count + 1 if request.path.node else 0
         if len(self._histories) > HISTORIES_MAX:
             del self._histories[next(iter(self._histories))]

@@ -28,7 +28,7 @@ class Row(NamedTuple):
 
     results: list[Result]
     is_sample: bool  # The recording may lack other requests of the same period.
-    is_before_period: bool  # It has no request in the period, and shows its last ones.
+    is_before_period: bool  # It has no request in the period, and shows its last one.
 
 
 class ResultLog:
@@ -36,22 +36,31 @@ class ResultLog:
 
     def __init__(self) -> None:
         self.entries: deque[tuple[Place, Result]] = deque()
-        self.dropped = BEGINNING  # Of the newest result that it has no room for.
+        self.dropped = BEGINNING  # Of the newest result that it has no room for, or that precedes a restart.
         self.sampled_until_seconds = -math.inf  # From then on, every request has been recorded.
 
     def add(self, place: Place, result: Result) -> None:
         """Adds the newest result."""
         self.entries.append((place, result))
         if len(self.entries) > RESULTS_MAX:
-            self.dropped = self.entries.popleft()[0]
+            self.dropped = max(self.dropped, self.entries.popleft()[0])
+
+    def remove(self, place: Place) -> None:
+        """Removes the results of a request."""
+        self.entries = deque(each for each in self.entries if each[0] != place)
+
+    def restart(self) -> None:
+        """Begins a new period after the results so far."""
+        if self.entries:
+            self.dropped = self.entries[-1][0]
 
     def row(self, begin: Place, travelling: int) -> Row:
         """Returns the results after `begin`, apart from those of the request with the number `travelling`."""
-        is_before_period = bool(self.entries) and self.entries[-1][0] <= begin
-        if is_before_period:
-            begin = self.dropped
+        if self.entries and self.entries[-1][0] <= begin:
+            place, result = self.entries[-1]
+            return Row([result], self.sampled_until_seconds >= place.seconds, is_before_period=True)
         results = [result for place, result in self.entries if place > begin and place.number != travelling]
-        return Row(results, self.sampled_until_seconds > begin.seconds, is_before_period)
+        return Row(results, self.sampled_until_seconds > begin.seconds, is_before_period=False)
 
 
 def rows_of(logs: Sequence[ResultLog], travelling: int = 0) -> list[Row]:

@@ -124,10 +124,10 @@ def _service_of(flow: FlowHistory) -> str:
 def _drawn(flow: FlowHistory, focus: Focus) -> Request | None:
     """Returns the latest request that shows what the stop highlights, or else the latest one."""
     current = flow.current()
-    marked = [
-        each for each in current if each.pod in focus.objects or (focus.mark == "failure" and each.result.failure)
-    ]
-    return next(iter(marked or current), None)
+    # The paths of calls are a sample, so they can be older than all results.
+    marks_failure = focus.mark == "failure" and any(result.failure for _, result in flow.results.entries)
+    marked = [each for each in current if each.pod in focus.objects or (marks_failure and each.result.failure)]
+    return next(iter(marked or flow.like_last_result() or current), None)
 
 
 def _is_broken(cluster: ClusterState, service: str) -> bool:

@@ -16,7 +16,7 @@ from kubesim.presentation.stops.counterexample.placement import Placement, toler
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance, stems_of
 from kubesim.presentation.stops.news_text import SENTENCE_END
 from kubesim.presentation.stops.selection import StopSpec
-from kubesim.presentation.stops.sentences import CODE_SPAN, escape_markdown
+from kubesim.presentation.stops.sentences import escape_markdown, escape_outside_code
 
 CAUSE_TITLE = "Why this happens"
 NOTE_WORDS_MAX = 90
@@ -103,5 +103,4 @@ def _count_words(sentences: Iterable[str]) -> int:
 
 def as_markdown(sentences: Iterable[str]) -> str:
     """Escapes plain text that can have `code`."""
-    parts = CODE_SPAN.split(" ".join(" ".join(sentences).split()))
-    return "".join(part if index % 2 else escape_markdown(part) for index, part in enumerate(parts))
+    return escape_outside_code(" ".join(" ".join(sentences).split()))

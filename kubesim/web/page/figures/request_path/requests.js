@@ -91,7 +91,9 @@ function failure(key, point, trail, state, layout) {
   if (trail.end === "service" && state.hidesEndpoints)
     return circle(`${key} halo`, ...layout.moved(point, 16), 19, { stroke: "none", part: "failure" });
   const isAtEdge = trail.end === "pod" || (trail.end === "service" && !service?.hasNoEndpoints);
-  const first = state.flows.find((each) => each.trail?.end === trail.end && needsNote(each.trail, state));
+  const first = state.flows.find(
+    (each) => each.trail && sharesNote(each.trail, trail, layout) && needsNote(each.trail, state),
+  );
   const [x, y] = isAtEdge ? layout.moved(point, layout.isNarrow && trail.end === "service" ? -3 : -14) : point;
   const isInGap = trail.end === "dns" && dnsDeadEnd(state, layout).length > 0;
   const gap = layout.isNarrow ? area(x - 60, y + 44, 120, 0) : area(x - 70, y + 22, 140, 0);
@@ -102,6 +104,12 @@ function failure(key, point, trail, state, layout) {
     !trail.isRelayed && badge(`${key} cross ${x} ${y}`, x, y, "cross", scale),
     !trail.isConsequence && circle(`${key} halo`, x, y, 15 * scale, { stroke: "none", part: "failure" }),
   ];
+}
+
+/** Whether two notes would be equal or overlap. @param {Trail} one @param {Trail} other @param {Layout} layout */
+function sharesNote(one, other, { isNarrow }) {
+  const isSamePlace = one.pod === other.pod && (Boolean(one.pod) || one.service === other.service);
+  return one.end === other.end && (one.reason === other.reason || isSamePlace || isNarrow);
 }
 
 /** Whether a request has failed for a reason that no card shows. @param {Trail} trail @param {State} state */
