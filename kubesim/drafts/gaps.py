@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
 from kubesim.drafts.application import Application
-from kubesim.drafts.wiring import DEPENDS_ON, ROUTED, Link, Obstacle, Wiring
+from kubesim.drafts.roles import Role
+from kubesim.drafts.wiring import ROUTED, Link, Obstacle, Wiring
 from kubesim.phrases import join_names, pluralize
 from kubesim.testing.applications.model.workloads import Workload
 
 REASONS = {
+    Obstacle.NO_PODS: "The number of replicas is 0 for {callees}.",
     Obstacle.NO_PORT: "No port is declared for {callees}.",
     Obstacle.OTHER_PORT: "{caller} names a port that the Service of {callees} does not have.",
     Obstacle.KNOWN_CALLER: "kubesim knows the program of {caller}, and simulates it without calls to {callees}.",
@@ -23,7 +25,6 @@ REASONS = {
     Obstacle.LISTED: "{caller} names {callees} only in a list of hosts, which may be alternatives.",
     Obstacle.SHARED: "{caller} names {callees} only in settings that may be meant for other programs.",
     Obstacle.COPY: "The simulated {caller} does not call {callees}, because one copy of a program is enough.",
-    Obstacle.TOOL: "The simulated {caller} does not call {callees}, because a request rarely waits for such a tool.",
 }
 COMPOSE_FIXES = {
     Obstacle.NO_PORT: "give {callees} `expose: [PORT]`, with the port that the program listens on",
@@ -35,35 +36,59 @@ MANIFEST_FIXES = {Obstacle.NO_PORT: "give the Service of {callees} a TCP port"}
 DESCRIBABLE = (
     Obstacle.KNOWN_CALLER, Obstacle.DESCRIBED_CALLER, Obstacle.OTHER_PORT, Obstacle.LISTED, Obstacle.SHARED,
 )  # fmt: skip
+NO_TOOLS = "A request rarely waits for a tool such as {}, so the draft does not call it."
 AGAIN = "Then run this command again with a new directory."
 
 
+class Bypass(NamedTuple):
+    """Users enter at this workload, but the draft's requests go to one behind it."""
+
+    workload: Workload
+    failure: str  # What its address gives; "" if it answers.
+
+
 class Gaps(NamedTuple):
-    """The workloads that a request does not reach, each in one of the last five fields."""
+    """The workloads that a request does not reach. Each is in one of the fields after `workloads`."""
 
     is_compose: bool
     workloads: list[Workload]
-    routed: list[Workload]  # Users have a separate route to it.
-    blocked: list[Link]  # A reached workload refers to it, but there is an obstacle.
+    bypass: Bypass | None
     other_paths: dict[Workload, str]  # Only a request to this URL reaches it.
+    tools: list[Workload]
+    routed: list[Workload]  # Users have a separate route to it.
+    blocked: list[Link]  # A reached or bypassed workload refers to it, but there is an obstacle.
+    published: list[Workload]  # It is a server with a port of its own.
     indirect: list[Link]  # Only workloads that are not reached refer to it.
     unnamed: list[Workload]
 
 
 def find_gaps(
-    wiring: Wiring, reached: Sequence[Workload], others: list[Workload], other_paths: Mapping[Workload, str]
+    wiring: Wiring,
+    reached: Sequence[Workload],
+    others: Mapping[Workload, Role],
+    other_paths: Mapping[Workload, str],
+    bypass: Bypass | None,
 ) -> Gaps:
-    """Sorts the `others` by the reason why they are not reached."""
-    elsewhere = {each: other_paths[each] for each in others if each in other_paths}
-    routed = [each for each in others if wiring.exposure.get(each) == ROUTED and each not in elsewhere]
-    links = [each for each in wiring.links if each.callee in others and each.callee not in (*elsewhere, *routed)]
-    blocked = [each for each in links if each.caller in reached and each.obstacles]
-    explained = {each.callee for each in blocked}
-    indirect = [each for each in links if each.caller not in reached and each.callee not in explained]
-    named = {*elsewhere, *routed, *(each.callee for each in links)}
-    return Gaps(
-        wiring.is_compose, others, routed, blocked, elsewhere, indirect, [each for each in others if each not in named]
-    )
+    """Sorts the `others` by the first reason why they are not reached."""
+    fronts = [bypass.workload] if bypass else []
+    left = [each for each in others if each not in fronts]
+
+    def take(applies: Callable[[Workload], object]) -> list[Workload]:
+        taken = list(filter(applies, left))
+        left[:] = [each for each in left if each not in taken]
+        return taken
+
+    links = [each for each in reversed(wiring.links) if each.obstacles]
+    obstructed = {each.callee: each for each in links if each.caller in (*reached, *fronts)}
+    elsewhere = {each: other_paths[each] for each in take(other_paths.get)}
+    tools = take(lambda each: others[each] is Role.TOOL)
+    routed = take(lambda each: wiring.exposure.get(each) == ROUTED)
+    blocked = [each for each in links if each.caller in fronts and each.callee == reached[0]][:1]
+    blocked += [obstructed[each] for each in take(obstructed.get)]
+    published = take(lambda each: wiring.exposure.get(each) and others[each] is Role.SERVER)
+    indirect = [each for each in wiring.links if each.callee in left and each.caller not in reached]
+    take(lambda each: any(link.callee == each for link in wiring.links))
+    return Gaps(wiring.is_compose, list(others), bypass, elsewhere, tools, routed, blocked, published, indirect, left)
 
 
 def explain_gaps(gaps: Gaps) -> str:
@@ -71,10 +96,18 @@ def explain_gaps(gaps: Gaps) -> str:
     if not gaps.workloads:
         return ""
     sentences = [f"In this simulation, the requests do not reach {_names(gaps.workloads)}."]
+    if gaps.bypass and gaps.bypass.failure:
+        sentences.append(f"{gaps.bypass.failure}.")
+    elif gaps.bypass and all(each.caller != gaps.bypass.workload for each in gaps.blocked):
+        sentences.append(f"kubesim finds no call from {gaps.bypass.workload.name}.")
     sentences += _by_obstacle(gaps.blocked, REASONS)
     sentences += [f"Only requests to {url} reach {each.name}." for each, url in gaps.other_paths.items()]
     if gaps.routed:
         sentences.append(f"Users have a separate route to {_names(gaps.routed)}.")
+    if gaps.published:
+        sentences.append(f"A separate port is published for {_names(gaps.published)}.")
+    if gaps.tools:
+        sentences.append(NO_TOOLS.format(_names(gaps.tools, "or")))
     if gaps.unnamed:
         names = _names(gaps.unnamed, "or")
         sentences.append(
@@ -91,14 +124,13 @@ def explain_gaps(gaps: Gaps) -> str:
 
 
 def explain_omitted_calls(wiring: Wiring) -> list[str]:
-    """A sentence for each workload that does not call a further copy of a program, or a tool in its `depends_on`."""
-    links = [each for each in wiring.links if Obstacle.COPY in each.obstacles or each.origin == DEPENDS_ON]
-    return list(_by_obstacle(links, {each: REASONS[each] for each in (Obstacle.COPY, Obstacle.TOOL)}))
+    """A sentence for each workload that does not call a further copy of a program."""
+    return list(_by_obstacle(wiring.links, {Obstacle.COPY: REASONS[Obstacle.COPY]}))
 
 
 def advise_on_gaps(gaps: Gaps, application: Application) -> str:
     """How to connect the workloads; "" if there is nothing to do."""
-    links = [each for each in gaps.blocked if {Obstacle.TOOL, Obstacle.CYCLE, Obstacle.COPY}.isdisjoint(each.obstacles)]
+    links = [each for each in gaps.blocked if {Obstacle.CYCLE, Obstacle.COPY}.isdisjoint(each.obstacles)]
     fixes = list(_by_obstacle(links, COMPOSE_FIXES if gaps.is_compose else MANIFEST_FIXES))
     described = [each for each in links if not set(DESCRIBABLE).isdisjoint(each.obstacles)]
     for caller in dict.fromkeys(each.caller for each in described):
@@ -107,7 +139,7 @@ def advise_on_gaps(gaps: Gaps, application: Application) -> str:
     if fixes:
         count = len({each.callee for each in links})
         return f"To connect {pluralize(count, 'more tier')}, {', and '.join(fixes)}. {AGAIN}"
-    if not gaps.unnamed:
+    if not (gaps.unnamed or gaps.published or gaps.bypass):
         return ""
     fix = _describing("the caller", ["SERVICE:PORT"], is_compose=gaps.is_compose)
     port = "`ports` or `expose`" if gaps.is_compose else "a Service with that port"

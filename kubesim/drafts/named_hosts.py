@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kubesim.api.stored import Object
-from kubesim.drafts.application import CLUSTER_DOMAIN, Application
+from kubesim.drafts.application import CLUSTER_DOMAIN, Application, namespace_of
 from kubesim.testing.applications.model.workloads import Workload
 
 HOST = r"([a-z][a-z0-9.-]*)"
@@ -42,7 +42,8 @@ class NamedHost(NamedTuple):
     host: str
     port: int | None
     service: Object
-    is_listed: bool  # The value has several hosts, which may be alternatives.
+    source: str  # As in `Setting`.
+    is_listed: bool  # The value has several Services, which may be alternatives.
     is_shared: bool  # It comes from a source that also names the workload itself, so it may be meant for another one.
 
 
@@ -53,7 +54,7 @@ def named_hosts(application: Application, workload: Workload, containers: list[O
     own = application.services_of(workload)
     shared = {each.source for each, hosts in found if any(service in own for _, service in hosts.values())} - {""}
     return [
-        NamedHost(setting.label, host, port, service, len(hosts) > 1, setting.source in shared)
+        NamedHost(setting.label, host, port, service, setting.source, len(hosts) > 1, setting.source in shared)
         for setting, hosts in found
         for host, (port, service) in hosts.items()
         if service not in own
@@ -70,6 +71,10 @@ def _hosts_in(setting: Setting, application: Application, namespace: str) -> dic
     for host, port in addresses:
         if re.fullmatch(HOST, host) and (service := application.service_at(host, namespace)) is not None:
             found.setdefault(host, (int(port) if port else None, service))
+    services = [service for _, service in found.values()]
+    if len(services) > 1 and all(each is services[0] for each in services):  # The members of one set.
+        name = f"{services[0]['metadata']['name']}.{namespace_of(services[0])}".removesuffix(f".{namespace}")
+        return {name: next(iter(found.values()))}
     return found
 
 

@@ -15,7 +15,7 @@ from kubesim.drafts.tiers import STEP_SECONDS, Tiers
 from kubesim.drafts.trial import REQUESTS_PER_SECOND
 from kubesim.history.scenario_writer import READY
 from kubesim.history.user_objects import label
-from kubesim.phrases import join_names, pluralize
+from kubesim.phrases import NAMES_MAX, join_names, pluralize
 from kubesim.presentation.stops.sentences import escape_markdown
 from kubesim.testing.applications.model.workloads import Workload
 
@@ -62,7 +62,7 @@ BEGINNING = """\
 $choices
         - after: 20s
           figure: request-path
-          show: [$services]
+          show: [$failing_services]
           mark: failure
           title: Requests fail
           say: >-
@@ -193,7 +193,7 @@ def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
         [*tiers.workloads[: CARDS_MAX - 1], target] if target not in tiers.workloads[:CARDS_MAX] else tiers.workloads
     )
     return {
-        "sender": "Users send" if tiers.published in (None, tiers.workloads[0]) else "A client sends",
+        "sender": "Users send" if tiers.front == tiers.workloads[0] else "A client sends",
         "owner": label(*subject),
         **_data_sentences(outage),
         "entry": tiers.workloads[0].name,
@@ -203,6 +203,7 @@ def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
         "cards": ", ".join(map(_card, shown[:CARDS_MAX])),
         "subject_card": _card(subject),
         "services": _shown_services(tiers, subject),
+        "failing_services": _shown_services(tiers, next(iter(outage.lost), subject)),  # No call gets beyond it.
         "url": tiers.url,
         "rate": REQUESTS_PER_SECOND,
         "manifest": MANIFEST,
@@ -212,7 +213,7 @@ def _values(tiers: Tiers, outage: Outage) -> dict[str, object]:
         "settled": format_time(max(20, math.ceil((end_seconds - DETECTION_SECONDS) / 10) * 10)),
         "restart": format_time(outage.at_seconds + RESTART_SECONDS),
         "until": format_time(math.ceil((outage.at_seconds + end_seconds + STEP_SECONDS) / 60) * 60),
-        "path": _path(tiers),
+        "path": _path(tiers, target),
         "remarks": _note(" ".join(filter(None, (explain_gaps(tiers.gaps), _problems(tiers))))),
         "cause": _cause(outage),
         "choices": "\n".join(f"              - {{{choice}}}" for choice in _choices(outage)),
@@ -232,13 +233,19 @@ def _shown_services(tiers: Tiers, subject: Workload) -> str:
     return ", ".join(f"service/{tiers.services[each]}" for each in dict.fromkeys((tiers.workloads[0], subject)))
 
 
-def _path(tiers: Tiers) -> str:
+def _path(tiers: Tiers, target: Workload) -> str:
     entry, *behind = tiers.workloads
-    sentences = [f"Users send requests to **{(tiers.published or entry).name}**."]
-    if tiers.published not in (None, entry):
-        sentences.append(f"kubesim does not know its calls, so a client sends requests directly to **{entry.name}**.")
-    if needed := [each.name for each in behind if len(tiers.alternatives[each]) == 1]:
-        sentences.append(f"In this simulation, each request needs {join_names(needed)}.")
+    front = tiers.front
+    sentences = [
+        f"Users send requests to **{front.name}**." if front else f"A client sends requests to **{entry.name}**."
+    ]
+    if front not in (None, entry):
+        sentences.append(f"In this lesson, a client sends requests directly to **{entry.name}**.")
+    needed = [each for each in behind if len(tiers.alternatives[each]) == 1]
+    if len(needed) > NAMES_MAX + 1 and target in needed:
+        sentences.append(f"In this simulation, each request needs {target.name} and {len(needed) - 1} other tiers.")
+    elif needed:
+        sentences.append(f"In this simulation, each request needs {join_names([each.name for each in needed])}.")
     groups = ([each.name for each in tiers.alternatives[tier]] for tier in behind)
     sentences += [f"A request needs only one of {join_names(names)}." for names in groups if len(names) > 1]
     return " ".join(sentences)

@@ -19,7 +19,7 @@ CONSOLES = (
     "portainer", "portainer-ce", "redis-commander", "redisinsight",
 )  # fmt: skip
 AUXILIARY_NAME = re.compile(
-    r"admin|exporter|monitor|swagger|(^|-)(cypress|docs|e2e|flower|locust|metrics|playwright|tests?|worker)($|-)"
+    r"(^|-)(admin|cypress|docs|e2e|exporter|flower|locust|metrics|monitor|playwright|swagger|tests?|worker)($|-)"
 )
 
 

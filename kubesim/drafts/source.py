@@ -10,13 +10,15 @@ from typing import NamedTuple
 from kubesim.api.go_yaml import Loader
 from kubesim.api.stored import Object
 from kubesim.containers.profile import BehaviourError
+from kubesim.drafts.application import Application
 from kubesim.drafts.errors import DraftError
 from kubesim.drafts.own_images import with_own_images
-from kubesim.drafts.wiring import Wiring, wire_compose, wire_manifests
+from kubesim.drafts.wiring import Wiring, explain_call, wire_compose, wire_manifests
 from kubesim.importing.compose import ComposeError, convert, default_files, load_project
 from kubesim.importing.compose.origins import Origins, find_origins, find_unset_places
 from kubesim.importing.compose.project import DEFAULT_FILES
 from kubesim.kubectl.manifests import ManifestError, compose, read_text
+from kubesim.phrases import join_names
 from kubesim.testing.applications.installing.manifests import API_VERSION, manifest_files, read_application
 from kubesim.testing.applications.model.demands import MALFORMED
 
@@ -54,7 +56,14 @@ def _converted(files: list[Path], environment: Mapping[str, str]) -> Source:
     conversion = convert(project, find_unset_places(project))
     objects, assumed = with_own_images(conversion.objects)
     objects, wiring = wire_compose(objects, project)
-    return Source(objects, [*conversion.notes.get("", []), *assumed], wiring, find_origins(project))
+    notes = [each for each in conversion.notes.get("", ()) if each != conversion.note_on_calls]
+    return Source(objects, [*notes, *assumed, *_calls_in(objects, wiring)], wiring, find_origins(project))
+
+
+def _calls_in(objects: list[Object], wiring: Wiring) -> list[str]:
+    application = Application(objects)
+    made = (each for each in wiring.links if not each.obstacles and each.address in application.calls(each.caller))
+    return list(dict.fromkeys(map(explain_call, made)))
 
 
 def _from_manifests(path: Path) -> Source:
@@ -70,11 +79,9 @@ def _from_manifests(path: Path) -> Source:
     if removed := [obj for obj in objects if obj["kind"] == "Ingress" and obj.get("apiVersion") in REMOVED_VERSIONS]:
         notes.append(f"An Ingress of {removed[0]['apiVersion']} is left out, because Kubernetes has removed that API.")
         objects = [obj for obj in objects if obj not in removed]
-    calls = (each for each in wiring.links if not each.obstacles)
-    reasons = dict.fromkeys(
-        f"{each.caller.name} calls {each.address}, because {each.origin} names it." for each in calls
-    )
-    return Source(objects, [*notes, *assumed, *reasons], wiring)
+    if pods := [str(obj["metadata"].get("name")) for obj in objects if obj["kind"] == "Pod"]:
+        notes.append(f"A draft calls no Pod without a controller. To include {join_names(pods)}, use a Deployment.")
+    return Source(objects, [*notes, *assumed, *_calls_in(objects, wiring)], wiring)
 
 
 def _is_manifest(file: Path) -> bool:
@@ -86,6 +93,7 @@ def _is_manifest(file: Path) -> bool:
         documents = [each for each in compose(text, str(file), Loader)[1] if isinstance(each, dict)]
     except ManifestError:
         return API_VERSION.search(text) is not None
+    objects = (each for each in documents if each.get("kind") != "Config")  # A tool's own file, such as Skaffold's.
     return any(
-        "items" in each if "metadata" not in each else "kind" in each or "apiVersion" in each for each in documents
+        "items" in each if "metadata" not in each else "kind" in each or "apiVersion" in each for each in objects
     )

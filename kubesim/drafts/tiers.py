@@ -16,12 +16,13 @@ from kubesim.api.resources import SERVICES
 from kubesim.api.services import selector_of, selects
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
+from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
 from kubesim.drafts.errors import DraftError
-from kubesim.drafts.gaps import Gaps, find_gaps
+from kubesim.drafts.gaps import Bypass, Gaps, find_gaps
 from kubesim.drafts.roles import Role, is_auxiliary, role_of
 from kubesim.drafts.setup import Setup
 from kubesim.drafts.trial import installed, send_requests
-from kubesim.drafts.wiring import Wiring
+from kubesim.drafts.wiring import Wiring, explain_call
 from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import READY
 from kubesim.phrases import join_names
@@ -51,7 +52,7 @@ class Entry(NamedTuple):
     service: str  # NAMESPACE/NAME.
     workload: Workload
     exposure: int  # As in `Wiring`.
-    is_for_users: bool  # It is neither a tool, nor named like one.
+    is_for_users: bool  # Its name does not suggest otherwise.
     is_only_port: bool  # Of several ports, most are not meant for users.
 
 
@@ -63,14 +64,14 @@ class Tiers(NamedTuple):
     roles: dict[Workload, Role]
     alternatives: dict[Workload, list[Workload]]  # For each tier, itself and the workloads that can serve in its place.
     services: dict[Workload, str]  # The name of the Service through which each is reached.
-    published: Workload | None  # Where users enter, if the application has a published port or an Ingress.
+    front: Workload | None  # Where users enter, or None if another server could be that place.
     ready_seconds: float  # By this time, the application has started.
     problems: dict[Workload, str]  # Why a workload of the application never has all its Pods ready.
     gaps: Gaps
 
 
 async def find_tiers(setup: Setup, wiring: Wiring) -> Tiers:
-    """Raises DraftError if no address answers, or none that is published for users."""
+    """Raises DraftError if no suitable address answers."""
     async with installed(setup) as scenario_run:
         cluster = scenario_run.cluster
         await cluster.run_for(STEP_SECONDS - scenario_run.now)
@@ -81,45 +82,78 @@ async def find_tiers(setup: Setup, wiring: Wiring) -> Tiers:
         problems = {each: _problem_of(cluster, each) for each in workloads if not is_complete(current(cluster, each))}
         workloads = [each for each in workloads if field(current(cluster, each), "spec.replicas") != 0]
         roles = {each: role_of(_template(cluster, each)) for each in workloads}
-        servers = [each for each in workloads if not roles[each].stores_data]
-        candidates = [entry for each in servers for entry in _entries_of(cluster, each, setup.objects, wiring)]
+        candidates = _candidates_of(cluster, roles, setup.objects, wiring)
         entries = await _answering(scenario_run, candidates)
-        public = [each for each in candidates if each.exposure and each.is_for_users]
-        if set(public or candidates).isdisjoint(entries):
-            raise DraftError("\n".join([await _why_no_entry(scenario_run, public or candidates), *problems.values()]))
         services = {each: found[0].name for each in workloads if (found := _services_of(cluster, each))}
         groups = {each: _alternatives_of(each, services, wiring) for each in services}
         needs = await _needs_of(scenario_run, entries, [groups[each] for each in groups if groups[each][0] == each])
-    front, chosen = _choose_entry(needs, roles, wiring)
+        front = _front_of(candidates, needs, roles)
+        failure = "" if front is None or front in entries else await _failure_of(scenario_run, front.url)
+        chosen = front and _receiver_of(front, needs, roles, wiring)
+        if front is None or chosen is None:
+            raise DraftError("\n".join(_why_no_entry(cluster, failure, problems, wiring)))
     groups[chosen.workload] = _alternatives_of(chosen.workload, services, wiring._replace(copies={}))
     services[chosen.workload] = chosen.service.partition("/")[2]
     depth = {each: max((len(needs[one]) for one in entries if one.workload == each), default=0) for each in workloads}
     path = [chosen.workload, *sorted(needs[chosen], key=lambda each: (-depth[each], roles[each].stores_data))]
     reached = [one for each in path for one in groups[each]]
     other_paths = {each: one.url for one in entries if one.workload == chosen.workload for each in needs[one]}
-    published = front.workload if front.exposure else None
-    others = [each for each in workloads if each not in reached and each != published]
-    gaps = find_gaps(wiring, reached, others, other_paths)
-    return Tiers(chosen.url, path, roles, groups, services, published, ready_seconds, problems, gaps)
+    bypass = Bypass(front.workload, failure) if front.workload not in reached else None
+    gaps = find_gaps(wiring, reached, {each: roles[each] for each in roles if each not in reached}, other_paths, bypass)
+    rivals = {each.workload for each in candidates if each.is_for_users and (each.exposure or not front.exposure)}
+    certain = front.workload if rivals <= {front.workload, *reached} else None
+    return Tiers(chosen.url, path, roles, groups, services, certain, ready_seconds, problems, gaps)
 
 
-def _choose_entry(
-    needs: Mapping[Entry, list[Workload]], roles: Mapping[Workload, Role], wiring: Wiring
-) -> tuple[Entry, Entry]:
-    """The address at which users enter, and the one that receives the draft's requests.
+def _candidates_of(
+    cluster: SimCluster, roles: Mapping[Workload, Role], objects: Sequence[Object], wiring: Wiring
+) -> list[Entry]:
+    """The addresses of the servers. Only an application that consists of tools is entered at one of these."""
+    found = [entry for each in roles for entry in _entries_of(cluster, each, objects, wiring)]
+    served = [each for each in found if roles[each.workload] is Role.SERVER]
+    if served or any(wiring.exposure.get(each) for each in roles if roles[each] is Role.SERVER):
+        return served
+    return [each for each in found if roles[each.workload] is Role.TOOL]
 
-    They differ only for manifests in which the first has no known call, while an inner Service reaches a store.
-    """
+
+def _front_of(
+    candidates: Sequence[Entry], needs: Mapping[Entry, list[Workload]], roles: Mapping[Workload, Role]
+) -> Entry | None:
+    """The address at which users enter. It is not in `needs` if it fails."""
 
     def rank(entry: Entry) -> tuple[int, ...]:
-        has_database = any(roles[each] is Role.DATABASE for each in needs[entry])
-        return len(needs[entry]), has_database, entry.exposure, entry.is_only_port
+        is_published = bool(entry.exposure)
+        is_likely = is_published and (entry.is_for_users or bool(needs.get(entry)))
+        return (
+            is_published and entry.is_for_users,
+            is_likely,
+            entry in needs,
+            entry.is_for_users,
+            *_depth_of(entry, needs, roles),
+        )
 
-    front = max(needs, key=lambda entry: (entry.is_for_users, bool(entry.exposure), *rank(entry)))
-    if needs[front] or wiring.is_compose:
-        return front, front
-    inner = [entry for entry in needs if entry.is_for_users and any(roles[each].stores_data for each in needs[entry])]
-    return front, max(inner, key=rank, default=front)
+    return max(candidates, key=rank, default=None)
+
+
+def _receiver_of(
+    front: Entry, needs: Mapping[Entry, list[Workload]], roles: Mapping[Workload, Role], wiring: Wiring
+) -> Entry | None:
+    """The front, or an inner address that reaches a store if the front fails or makes no call.
+
+    A Compose file shows what is behind its front, so its other services are not taken.
+    """
+    if needs.get(front):
+        return front
+    named = {each.callee for each in wiring.links if each.caller == front.workload}
+    inner = [each for each in needs if each.is_for_users and (each.workload in named or not wiring.is_compose)]
+    deep = [entry for entry in inner if any(roles[each].stores_data for each in needs[entry])]
+    return max(deep, key=lambda each: _depth_of(each, needs, roles), default=front if front in needs else None)
+
+
+def _depth_of(entry: Entry, needs: Mapping[Entry, list[Workload]], roles: Mapping[Workload, Role]) -> tuple[int, ...]:
+    """Of two addresses, the one with the greater result shows more of the application."""
+    needed = needs.get(entry, ())
+    return len(needed), any(roles[each] is Role.DATABASE for each in needed), entry.exposure, entry.is_only_port
 
 
 def _alternatives_of(workload: Workload, services: Mapping[Workload, str], wiring: Wiring) -> list[Workload]:
@@ -175,7 +209,7 @@ def _entries_of(cluster: SimCluster, workload: Workload, objects: Sequence[Objec
     texts = (str(text) for obj in objects if obj["kind"] == "ConfigMap" for text in (obj.get("data") or {}).values())
     paths = dict.fromkeys(["", *(path for text in texts for path in PROXIED_PATH.findall(text))])
     exposure = wiring.exposure.get(workload, 0)
-    is_for_users = role_of(_template(cluster, workload)) is Role.SERVER and not is_auxiliary(workload.name)
+    is_for_users = not is_auxiliary(workload.name)
     for service in _services_of(cluster, workload):
         spec = service.object["spec"]
         host = service.name if service.namespace == "default" else f"{service.name}.{service.namespace}"
@@ -191,24 +225,30 @@ async def _answering(scenario_run: ScenarioRun, entries: Sequence[Entry]) -> lis
     return [entry for entry, report in zip(entries, reports, strict=True) if not report.failed]
 
 
-async def _why_no_entry(scenario_run: ScenarioRun, candidates: Sequence[Entry]) -> str:
-    if not candidates:
-        return (
-            "the application has no web server that could receive requests; give one a Service with a TCP port "
-            "(in a Compose file, `ports` or `expose`)"
-        )
-    url = max(candidates, key=lambda entry: entry.exposure).url
+async def _failure_of(scenario_run: ScenarioRun, url: str) -> str:
     lines: list[Line] = []
     report = await send_requests(scenario_run, url, PROBE_SECONDS, lines.append)
     cause = next((f" ({line.because})" for line in lines if line.because), "")
-    text = f"no entry of the application answers HTTP requests; {url} gives: {join_names(report.failures)}{cause}"
-    services = (each for each in scenario_run.cluster.all(SERVICES) if selector_of(each.object))
+    return f"{url} gives: {join_names(report.failures)}{cause}"
+
+
+def _why_no_entry(cluster: SimCluster, failure: str, problems: Mapping[Workload, str], wiring: Wiring) -> Iterator[str]:
+    if failure:
+        yield f"no entry of the application answers HTTP requests; {failure}"
+    else:
+        yield (
+            "the application has no web server that could receive requests; give one a Service with a TCP port "
+            "(in a Compose file, `ports` or `expose`)"
+        )
+    services = (each for each in cluster.all(SERVICES) if selector_of(each.object))
     if portless := [each.name for each in services if not field(each.object, "spec.ports")]:
-        text += (
-            f"\nNo port is declared for {join_names(portless)}. A simulated program listens only on its declared "
+        yield (
+            f"No port is declared for {join_names(portless)}. A simulated program listens only on its declared "
             "ports (in a Compose file, `expose`)."
         )
-    return text
+    yield from problems.values()
+    if calls := [each for each in wiring.links if each.callee in problems and not each.obstacles]:
+        yield f"{explain_call(calls[0])} To choose other calls, set {BEHAVIOUR_ANNOTATION}."
 
 
 async def _needs_of(

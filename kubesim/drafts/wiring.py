@@ -39,6 +39,7 @@ ROUTED = 2
 class Obstacle(Enum):
     """Why a reference is not a call."""
 
+    NO_PODS = auto()
     NO_PORT = auto()
     OTHER_PORT = auto()
     KNOWN_CALLER = auto()
@@ -71,6 +72,11 @@ class Wiring(NamedTuple):
     copies: dict[Workload, list[Workload]]  # All workloads with the same program and settings, including itself.
 
 
+def explain_call(link: Link) -> str:
+    """The reason for a call."""
+    return f"{link.caller.name} calls {link.address}, because {link.origin} names it."
+
+
 def wire_manifests(objects: list[Object]) -> tuple[list[Object], Wiring]:
     """Adds a call for each Service that a setting names. Raises DraftError if the calls exceed a limit."""
     application = Application(objects)
@@ -81,7 +87,7 @@ def wire_manifests(objects: list[Object]) -> tuple[list[Object], Wiring]:
     waiting = sorted(application.templates, key=lambda each: -exposure[each])
     while waiting:  # From the entries inwards, so that of two opposite calls the one back to the entry is left out.
         caller = waiting.pop(0)
-        for link in _named_links(application, caller, is_entry=bool(exposure[caller])):
+        for link in _named_links(application, caller, exposure):
             if not link.obstacles and caller in _reached_from(link.callee, calls):
                 links.append(link._replace(obstacles=(Obstacle.CYCLE,)))
             elif link.obstacles or link.callee not in calls[caller]:
@@ -154,14 +160,24 @@ def _addresses_called(links: list[Link], caller: Workload) -> list[str]:
     return list(dict.fromkeys(each.address for each in links if each.caller == caller and not each.obstacles))
 
 
-def _named_links(application: Application, caller: Workload, *, is_entry: bool) -> Iterator[Link]:
-    containers = application.unknown_servers(caller) or application.containers(caller)
-    for named in named_hosts(application, caller, containers):
+def _named_links(application: Application, caller: Workload, exposure: Mapping[Workload, int]) -> Iterator[Link]:
+    """Of the hosts in a source that several programs share, the entry calls the servers, and these call the stores."""
+    hosts = named_hosts(application, caller, application.unknown_servers(caller) or application.containers(caller))
+    is_entry = bool(exposure[caller])
+    servers = [each for named in hosts for each in application.behind(named.service) if is_entry and not exposure[each]]
+    of_servers = {
+        one.source for each in servers for one in named_hosts(application, each, application.unknown_servers(each))
+    }
+    for named in hosts:
         ports = tcp_ports(named.service)
         port = named.port if named.port in ports else _main_port(application, named.service)
         for callee in application.behind(named.service):
             found = _obstacles_of(application, caller, callee, is_described=bool(application.behavior(caller)))
-            found += _obstacles_in(named, ports, may_be_shared=not (is_entry or application.role(callee).stores_data))
+            if application.role(callee).stores_data:
+                is_for_others = bool(named.source) and named.source in of_servers
+            else:
+                is_for_others = named.is_shared and not is_entry
+            found += _obstacles_in(named, ports, is_for_others=is_for_others)
             yield Link(caller, callee, named.label, f"{named.host}:{port or 'PORT'}", tuple(found))
 
 
@@ -170,17 +186,19 @@ def _obstacles_of(
 ) -> list[Obstacle]:
     if application.role(callee) is Role.TOOL:
         return [Obstacle.TOOL]
+    if field(application.get(callee.kind, callee.namespace, callee.name) or {}, "spec.replicas") == 0:
+        return [Obstacle.NO_PODS]
     if is_described:
         return [Obstacle.DESCRIBED_CALLER]
     return [] if application.unknown_servers(caller) else [Obstacle.KNOWN_CALLER]
 
 
-def _obstacles_in(named: NamedHost, ports: list[int], *, may_be_shared: bool) -> list[Obstacle]:
+def _obstacles_in(named: NamedHost, ports: list[int], *, is_for_others: bool) -> list[Obstacle]:
     applies = {
         Obstacle.NO_PORT: not ports,
         Obstacle.OTHER_PORT: bool(ports) and named.port not in (None, *ports),
         Obstacle.LISTED: named.is_listed,
-        Obstacle.SHARED: named.is_shared and may_be_shared,
+        Obstacle.SHARED: is_for_others,
     }
     return [each for each in applies if applies[each]]
 
@@ -219,6 +237,7 @@ def _copies_in(
 ) -> dict[Workload, list[Workload]]:
     """Copies run the same command in the same image, with the same variables or with numbered names.
 
+    They also refer to the same workloads.
     Two stores of one image hold different data, so they are no copies. Nor is a caller a copy of its callee.
     """
     linked = [{each.caller, each.callee} for each in links]
@@ -227,13 +246,17 @@ def _copies_in(
         containers = application.containers(workload)
         return [(builds.get(workload, each["image"]), each.get("command"), each.get("args")) for each in containers]
 
+    def callees(workload: Workload) -> set[Workload]:
+        return {each.callee for each in links if each.caller == workload}
+
     def settings(workload: Workload) -> list[object]:
         return [(each.get("env"), each.get("envFrom"), each.get("ports")) for each in application.containers(workload)]
 
     def are_copies(one: Workload, other: Workload) -> bool:
         if {one, other} in linked or application.role(one).stores_data or program(one) != program(other):
             return one == other
-        return re.sub(r"\d", "", one.name) == re.sub(r"\d", "", other.name) or settings(one) == settings(other)
+        is_alike = re.sub(r"\d", "", one.name) == re.sub(r"\d", "", other.name) or settings(one) == settings(other)
+        return is_alike and callees(one) == callees(other)
 
     return {one: [each for each in application.templates if are_copies(one, each)] for one in application.templates}
 

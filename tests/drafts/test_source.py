@@ -59,10 +59,36 @@ def test_programs_that_share_a_list_of_addresses_do_not_call_each_other(tmp_path
     shared = {"envFrom": [{"configMapRef": {"name": "all"}}]}
     tiers = [*tier("web", 80, exposed=True, **shared), *tier("cart", 80, **shared), *tier("user", 80, **shared)]
     assert calls_in(manifests_file(tmp_path, addresses, *tiers, *database())) == {
-        "web": ["cart:80", "user:80", "db:5432"],
+        "web": ["cart:80", "user:80"],
         "cart": ["db:5432"],
         "user": ["db:5432"],
     }
+
+
+def test_published_programs_that_share_their_settings_each_call_the_database(tmp_path):
+    addresses = manifest("ConfigMap", "all", data={"WEB_URL": "http://web", "API_URL": "http://api", "DB_HOST": "db"})
+    shared = {"envFrom": [{"configMapRef": {"name": "all"}}], "exposed": True}
+    path = manifests_file(tmp_path, addresses, *tier("web", 80, **shared), *tier("api", 80, **shared), *database())
+    assert calls_in(path) == {"web": ["api:80", "db:5432"], "api": ["db:5432"]}
+
+
+def test_the_members_of_one_set_are_one_call(tmp_path):
+    db = database()
+    db[1]["spec"]["clusterIP"] = "None"
+    web = tier("web", 80, variables={"DATABASE_URL": "postgres://db-0.db:5432,db-1.db:5432/shop"})
+    assert calls_in(manifests_file(tmp_path, *web, *db)) == {"web": ["db:5432"]}
+
+
+def test_a_workload_without_replicas_is_not_called(tmp_path):
+    mailer = tier("mailer", 80)
+    mailer[0]["spec"]["replicas"] = 0
+    assert calls_in(manifests_file(tmp_path, *tier("web", 80, variables={"MAIL_HOST": "mailer"}), *mailer)) == {}
+
+
+def test_a_note_says_that_a_bare_pod_is_not_called(tmp_path):
+    pod = manifest("Pod", "db", spec={"containers": [{"name": "db", "image": "postgres:17"}]})
+    (note,) = read_source(manifests_file(tmp_path, *tier("web", 80), pod), {}).notes
+    assert note == "A draft calls no Pod without a controller. To include db, use a Deployment."
 
 
 def test_an_annotation_replaces_the_assumed_calls(tmp_path):
@@ -87,6 +113,19 @@ def test_a_gateway_calls_one_copy_of_a_program_every_database_and_no_tool(tmp_pa
         "mail: {image: axllent/mailpit}",
     )
     assert calls_in(path) == {"gateway": ["app1:80", "db1:5432", "db2:5432"]}
+    assert [each for each in read_source(path, {}).notes if "gateway calls" in each] == [
+        f"gateway calls {each}, because depends_on names it." for each in ("app1:80", "db1:5432", "db2:5432")
+    ]
+
+
+def test_programs_with_different_databases_are_no_copies(tmp_path):
+    path = compose_file(
+        tmp_path,
+        "gateway: {image: shop/gateway, ports: ['80:80'], depends_on: [shard1, shard2]}",
+        *(f"shard{n}: {{image: shop/app, expose: [80], depends_on: [db{n}]}}" for n in (1, 2)),
+        *(f"db{n}: {POSTGRES}" for n in (1, 2)),
+    )
+    assert calls_in(path)["gateway"] == ["shard1:80", "shard2:80"]
 
 
 @pytest.mark.parametrize(("layers", "width", "limit"), [(19, 1, "16 tiers"), (7, 3, "500 calls")])
@@ -101,7 +140,15 @@ def test_calls_that_exceed_a_limit_are_refused_before_any_run(tmp_path, layers, 
         read_source(compose_file(tmp_path, *services), {})
 
 
-@pytest.mark.parametrize("text", ["grafana: {enabled: true}", "apiVersion: 1\ndatasources: []", "- {hosts: all}"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "grafana: {enabled: true}",
+        "apiVersion: 1\ndatasources: []",
+        "- {hosts: all}",
+        "{apiVersion: skaffold/v4beta1, kind: Config, metadata: {name: shop}}",
+    ],
+)
 def test_a_file_that_is_no_manifest_is_left_out(tmp_path, text):
     manifests_file(tmp_path, *tier("web", 80))
     (tmp_path / "values.yaml").write_text(text, "utf-8")

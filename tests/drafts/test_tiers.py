@@ -56,7 +56,64 @@ def test_workloads_behind_one_service_are_alternatives(tmp_path):
     assert not tiers.gaps.workloads
 
 
-def test_an_inner_tier_does_not_replace_an_entry_that_fails(tmp_path):
+@pytest.mark.parametrize("name", ["flower-shop", "badminton"])
+def test_a_name_does_not_demote_the_only_published_server(tmp_path, name):
+    web = f"{name}: {{image: shop/web, ports: ['80:80'], depends_on: [api]}}"
+    tiers = tiers_of(compose_file(tmp_path, web, "api: {image: shop/api, expose: [80], depends_on: [db]}", DB))
+    assert names(tiers.workloads) == [name, "api", "db"]
+
+
+def test_of_two_published_servers_neither_is_said_to_be_the_users_entry(tmp_path):
+    api = tier("api", 80, variables={"DB_HOST": "db"}, exposed=True)
+    tiers = tiers_of(manifests_file(tmp_path, *tier("web", 80, exposed=True), *api, *database()))
+    assert (tiers.front, names(tiers.workloads)) == (None, ["api", "db"])
+    assert explain_gaps(tiers.gaps).endswith("do not reach web. A separate port is published for web.")
+
+
+def test_a_tool_is_no_entry_and_is_explained_once(tmp_path):
+    route = "traefik.http.routers.app.rule: 'Host(`shop`)'"
+
+    def written(labels):
+        console = "console: {image: adminer, ports: ['8080:8080'], depends_on: [db]}"
+        app = f"app: {{image: shop/app, restart: always, labels: {{{labels}}}, depends_on: [db, console]}}"
+        return compose_file(tmp_path, console, app, DB)
+
+    with pytest.raises(DraftError, match="No port is declared for app"):
+        tiers_of(written(route))
+    tiers = tiers_of(written(f"{route}, traefik.http.services.app.loadbalancer.server.port: '8000'"))
+    assert (tiers.url, names(tiers.workloads)) == ("http://app:8000", ["app", "db"])
+    assert explain_gaps(tiers.gaps) == (
+        "In this simulation, the requests do not reach console. "
+        "A request rarely waits for a tool such as console, so the draft does not call it."
+    )
+
+
+def test_an_application_of_tools_is_entered_at_one(tmp_path):
+    path = compose_file(tmp_path, "grafana: {image: grafana/grafana, ports: ['3000:3000']}", DB)
+    assert names(tiers_of(path).workloads) == ["grafana"]
+
+
+def test_the_tier_behind_a_proxy_that_fails_receives_the_requests(tmp_path):
+    (tmp_path / "empty").mkdir()
+    proxy = "proxy: {image: nginx, ports: ['80:80'], volumes: ['./empty:/usr/share/nginx/html'], depends_on: [api]}"
+    tiers = tiers_of(compose_file(tmp_path, proxy, "api: {image: shop/api, expose: [80], depends_on: [db]}", DB))
+    assert (tiers.front.name, names(tiers.workloads)) == ("proxy", ["api", "db"])
+    assert "do not reach proxy. http://proxy gives: HTTP 403" in explain_gaps(tiers.gaps)
+
+
+def test_a_bypassed_entry_gets_the_real_reason(tmp_path):
+    web = tier("web", 80, variables={"API_URL": "http://api:8080"}, exposed=True)
+    tiers = tiers_of(manifests_file(tmp_path, *web, *tier("api", 80, variables={"DB_HOST": "db"}), *database()))
+    assert explain_gaps(tiers.gaps).endswith("reach web. web names a port that the Service of api does not have.")
+
+
+def test_an_error_names_the_assumed_call_that_fails(tmp_path):
+    web = tier("web", 80, variables={"DB_HOST": "db"}, exposed=True)
+    with pytest.raises(DraftError, match=r"web calls db:5432, because DB_HOST names it\. To choose other calls"):
+        tiers_of(manifests_file(tmp_path, *web, *tier("db", 5432, "postgres:17")))
+
+
+def test_an_unrelated_tier_does_not_replace_an_entry_that_fails(tmp_path):
     web = "web: {image: shop/web, ports: ['80:80'], depends_on: [db]}"
     with pytest.raises(DraftError, match="http://web gives: HTTP 502"):
         tiers_of(compose_file(tmp_path, web, "api: {image: shop/api, expose: [80]}", "db: {image: postgres}"))
@@ -68,28 +125,28 @@ def test_an_inner_tier_does_not_replace_an_entry_that_fails(tmp_path):
         (
             "image: shop/web, depends_on: [api]",
             "",
-            "No port is declared for api. kubesim finds references to db only in api.",
+            "api and db. No port is declared for api. kubesim finds references to db only in api.",
             "give api `expose: [PORT]`",
             ("", ", expose: [3000]"),
         ),
         (
             "image: nginx, depends_on: [api]",
             ", expose: [3000]",
-            "kubesim knows the program of web, and simulates it without calls to api.",
+            "web. kubesim knows the program of web, and simulates it without calls to api.",
             """give web the label kubesim.dev/behavior: '{"calls": ["api:3000"]}'""",
             (""", labels: {kubesim.dev/behavior: '{"calls": ["api:3000"]}'}""", ""),
         ),
         (
             "image: shop/web, environment: {API_URL: 'http://api:3000'}",
             ", expose: [3000]",
-            "web does not list api in `depends_on`.",
+            "web. web does not list api in `depends_on`.",
             "add api to the `depends_on` of web",
             (", depends_on: [api]", ""),
         ),
         (
             "image: shop/web, depends_on: [api], networks: [front]",
             ", expose: [3000]",
-            "web shares no network with api.",
+            "web. web shares no network with api.",
             "add web to a network of api",
             ("", ", networks: [default, front]"),
         ),
@@ -107,6 +164,6 @@ def test_a_tier_that_is_not_reached_gets_its_reason_and_advice_that_works(tmp_pa
         )
 
     gaps = tiers_of(written()).gaps
-    assert f"the requests do not reach api and db. {reason}" in explain_gaps(gaps)
+    assert f"the requests do not reach {reason}" in explain_gaps(gaps)
     assert advice in advise_on_gaps(gaps, Application(read_source(written(), {}).objects))
     assert names(tiers_of(written(*followed)).workloads) == ["web", "api", "db"]

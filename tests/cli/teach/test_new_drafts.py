@@ -154,9 +154,8 @@ def test_the_lesson_says_that_its_requests_bypass_an_entry_without_known_calls(t
     api = tier("api", 80, variables={"DB_HOST": "db"})
     path = manifests_file(tmp_path, *tier("web", 80, exposed=True), *api, *database())
     assert "api calls db:5432, because DB_HOST names it." in create("scenario", tmp_path / "shop", path).output
-    assert (
-        "Users send requests to web. kubesim does not know its calls, so a client sends requests directly to api."
-        in sentences_of(tmp_path / "shop")
+    assert "Users send requests to web. In this lesson, a client sends requests directly to api." in sentences_of(
+        tmp_path / "shop"
     )
 
 

@@ -17,8 +17,8 @@ from kubesim.phrases import join_names
 SERVERS = ("Deployment", "DaemonSet")
 
 
-def with_calls(context: Context, objects: Sequence[Object]) -> list[Object]:
-    """Adds the annotation to the workloads that call others, and a note that lists them."""
+def with_calls(context: Context, objects: Sequence[Object]) -> tuple[list[Object], str]:
+    """Adds the annotation to the workloads that call others. Also returns a note that lists them, or ""."""
     services = {own: name for name, own in context.names.items()}
     workloads = {services[obj["metadata"]["name"]]: obj for obj in objects if obj["kind"] in SERVERS}
     ports = {name: port for name, obj in workloads.items() if (port := _port_of(context, name, obj))}
@@ -33,11 +33,8 @@ def with_calls(context: Context, objects: Sequence[Object]) -> list[Object]:
             )
             connected[connected.index(workloads[name])] = annotated
             clauses.append(f"{name} calls {join_names(others, limit=None)}")
-    if clauses:
-        context.say(
-            "", f"in kubesim, {'; '.join(clauses)} (from depends_on; see the annotation {BEHAVIOUR_ANNOTATION})"
-        )
-    return connected
+    note = f"in kubesim, {'; '.join(clauses)} (from depends_on; see the annotation {BEHAVIOUR_ANNOTATION})"
+    return connected, note if clauses else ""
 
 
 def _port_of(context: Context, name: str, workload: Object) -> int:

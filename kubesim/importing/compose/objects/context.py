@@ -22,6 +22,7 @@ from kubesim.importing.compose.short_forms import ports
 NAME_LENGTH_MAX = 63
 PORT_MAX = 65535
 EXPOSED = re.compile(r"(\d{1,5})(/(tcp|udp|sctp))?")
+TRAEFIK_PORT = re.compile(r"traefik\.http\.services\.[^.]+\.loadbalancer\.server\.port")
 REFERENCE = re.compile(r"\$\$|\$\((\w+)\)")
 
 
@@ -114,7 +115,8 @@ class Context:
         found = {(port.target, port.protocol.upper()): dns_name(port.name) for port in service.ports}
         for port in service.expose or ([] if found else self.ports_of_image(name)):
             found.setdefault((port.target, port.protocol.upper()), "")
-        return found
+        routed = (value or "" for key, value in service.labels.items() if TRAEFIK_PORT.fullmatch(key))
+        return found or {(int(each), "TCP"): "" for each in routed if each.isdecimal() and 0 < int(each) <= PORT_MAX}
 
     def ports_of_image(self, name: str) -> list[Port]:
         """The ports that the image declares with EXPOSE."""

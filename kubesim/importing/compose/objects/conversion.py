@@ -37,6 +37,7 @@ class Conversion(msgspec.Struct, frozen=True):
     objects: list[Object]
     notes: dict[str, list[str]]
     port_forwards: tuple[tuple[str, str], ...] = ()  # A Service, and the command that opens a published port of it.
+    note_on_calls: str = ""  # It is also among the project's notes.
 
     def text(self) -> str:
         """The objects as a manifest for `kubectl apply -f`."""
@@ -94,9 +95,11 @@ def convert(project: ComposeProject, unset_places: Mapping[str, str] | None = No
         if service.healthcheck is not None and READS_AN_ANSWER.search(" ".join(service.healthcheck.test)):
             context.say(name, MADE_UP_ANSWER)
         objects += [workload(context, name, objects), *services_of(context, name)]
-    objects = with_calls(context, objects)
+    objects, note_on_calls = with_calls(context, objects)
+    if note_on_calls:
+        context.say("", note_on_calls)
     commands = tuple(port_forwards(context))
-    return Conversion([*objects, *network_policies(context)], context.notes, commands)
+    return Conversion([*objects, *network_policies(context)], context.notes, commands, note_on_calls)
 
 
 def _report_build(context: Context, name: str) -> None:
