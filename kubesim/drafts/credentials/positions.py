@@ -16,6 +16,7 @@ ARGUMENT = rf"""(?:{QUOTED}|(?P<listed>(?<=\0)[^\0-][^\0]*)|(?P<bare>\$+\([^)]*\
 WORDS = rf"(?:{SPACE}+[^\s\0;&|]+){{0,30}}?{SPACE}+"
 NAME = r"(?<![\w.-])(?P<name>[A-Za-z_][\w.-]{0,80})"
 DEFAULT = r":(?![?+])[-=]?(?P<bare>[^{}\n\0]+)\}"  # The end of `${NAME:-default}` or of Spring's `${NAME:default}`.
+SQL_TYPE = r"(?i:text|bytea|blob|n?(?:var)?char)\b"  # It follows the name of a column.
 # In these, the name decides.
 NAMED = tuple(
     map(
@@ -27,7 +28,8 @@ NAMED = tuple(
             rf"""(?:{QUOTED}|(?P<bare>[^\s\0"'`=<>{{\[|&*!%$][^\s\0"'`;]*))""",
             rf"\$\{{(?P<name>[\w.-]{{1,80}}){DEFAULT}",
             r"<(?P<name>[\w.-]{1,80})>(?P<bare>[^<\n]+)</",
-            rf"(?m)^[ \t#]*(?P<name>requirepass|masterauth|[\w.-]{{0,40}}password)[ \t]+(?![=:]){ARGUMENT};?[ \t]*$",
+            r"(?m)^[ \t#]*(?P<name>requirepass|masterauth|[\w.-]{0,40}password)[ \t]+"
+            rf"(?![=:]|{SQL_TYPE}){ARGUMENT};?[ \t]*$",
         ),
     )
 )

@@ -288,6 +288,11 @@ def test_a_value_of_an_insert_does_not_name_the_next_one():
     assert replaced(seed) == [seed]
 
 
+def test_the_type_of_a_password_column_stays():
+    schema = named("ConfigMap", data={"init.sql": "CREATE TABLE users (\n  password TEXT,\n  name TEXT\n);\n"})
+    assert replaced(schema) == [schema]
+
+
 def test_a_note_names_the_place_of_a_dollar_sign_in_a_password(tmp_path):
     (tmp_path / "a.env").write_text("PASSWORD=a$hush1\n", "utf-8")
     service = "{image: redis, env_file: a.env, command: a -p a$hush2, environment: [A=a$hush3, 'B=${b}$c', C=$HOST]}"
