@@ -15,6 +15,7 @@ from kubesim.sim.clock import VIRTUAL_EPOCH
 
 EXAMPLE = "example"
 REGISTRIES = {"registry.example.com": {"username": EXAMPLE, "password": EXAMPLE}}
+SHORT_NUMBER = re.compile(r"\d{1,5}")  # It may be a delay or a count.
 CERTIFICATE_DAYS = 36_500
 
 
@@ -25,9 +26,10 @@ class Examples:
         self._words: dict[str, str] = {}
 
     def of(self, value: str, *, is_whole: bool) -> str:
-        """A word that needs no quotes or escapes in a shell, a URL or SQL. A key or a URL keeps its form."""
+        """A word that needs no quotes or escapes in a shell, a URL or SQL. A key, a URL or a number keeps its form."""
         unescaped = re.sub(r"\$+", "$", value)
-        word = self._words.setdefault(unescaped, f"{EXAMPLE}{len(self._words) + 1}")
+        number = len(self._words) + 1
+        word = self._words.setdefault(unescaped, str(number) if SHORT_NUMBER.fullmatch(value) else f"{EXAMPLE}{number}")
         if is_whole and value.startswith("-----BEGIN"):
             pair = _pair(word, ())
             return (pair.key if "PRIVATE KEY" in value else pair.certificate).strip()

@@ -35,7 +35,6 @@ DELIMITED = tuple(
 NGINX_ASSIGNMENT = re.compile(
     rf"""\b(?:\w+_header|\w+_param|set)[ \t]+["'$]?(?P<name>[\w-]+)["']?[ \t]+(?:{QUOTED}|(?P<bare>[^\s;{{}}"']+))"""
 )
-NGINX_VARIABLE = re.compile(r"(?:\w+ )?\$\{?\w+\}?")
 FIELD_KEY = re.compile(rf"""(?<![\w.-])(?i:key)["']?:[ \t]*(?:{QUOTED}|(?<=[ \t])(?P<bare>[^\s"',{{}}\[]+))""")
 
 
@@ -58,7 +57,7 @@ def _directives(text: str, services: Services) -> Iterator[tuple[str, Found]]:
     """`set $auth auth;` chooses an upstream."""
     for match in NGINX_ASSIGNMENT.finditer(text):
         found = value_of(match)
-        if found and not NGINX_VARIABLE.fullmatch(found.value) and not services.is_address(found.value):
+        if found and "$" not in found.value and not services.is_address(found.value):
             yield match["name"], found
 
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from kubesim.drafts.credentials.connections import Connection, find_connections
 from kubesim.drafts.credentials.files import find_in_file
 from kubesim.drafts.credentials.places import Form, Text
-from kubesim.drafts.credentials.positions import CONTEXT_LENGTH, find_positions
+from kubesim.drafts.credentials.positions import find_positions
 from kubesim.drafts.credentials.values import (
     ACCOUNTS_OF_IMAGES,
     Found,
@@ -18,10 +18,12 @@ from kubesim.drafts.credentials.values import (
     is_setting,
     mentions_credential,
     names_account,
+    names_credential,
     names_port,
 )
 from kubesim.importing.compose.origins import Substitution
 
+CONTEXT_LENGTH = 100
 LAST_WORD = re.compile(r"[A-Za-z0-9]*[^A-Za-z0-9]*\Z")
 QUOTING = re.compile(r"""[\s\0"'\\$]""")
 STARTS_COMMAND = re.compile(r"""(\A|-c|[;&|]|\bexec)[\s"']*\Z""")
@@ -79,7 +81,7 @@ class Finder:
         ):
             yield whole._replace(role=Role.CREDENTIAL)
         elif (is_named or text.is_private) and not self._is_kept(text.name, text.value, connections):
-            is_credential = is_named or (text.is_in_secret and not names_account(text.name))
+            is_credential = names_credential(text.name) or (text.is_in_secret and not names_account(text.name))
             yield whole._replace(role=Role.CREDENTIAL) if is_credential else whole
 
     def _is_kept(self, name: str, value: str, connections: list[Connection]) -> bool:

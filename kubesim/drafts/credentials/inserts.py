@@ -11,7 +11,7 @@ INSERT = re.compile(
     r"\b(?:insert|replace)\s[^();\0]{1,200}\((?P<columns>[^();\0]+)\)[\w\s]{0,40}?\bvalues?\s*(?=\()", re.IGNORECASE
 )
 COLUMN = re.compile(r"\w[^,\\\"'`\]]*")
-VALUE_COLUMN = re.compile(r"(value|(^|_)v(al)?)$", re.IGNORECASE)
+VALUE_COLUMN = re.compile(r"(value|setting|data|content|(^|_)v(al)?)$", re.IGNORECASE)
 TOKEN = re.compile(
     r"""\s*+(?:--[^\n\0]*|/\*[^\0]*?\*/|(?P<string>'(?:[^'\\\0]|\\.|'')*+'|"(?:[^"\\\0]|\\.|"")*+")|(?P<sign>[^'"\0]))""",
     re.DOTALL,

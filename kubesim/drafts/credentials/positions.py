@@ -16,7 +16,7 @@ ARGUMENT = rf"""(?:{QUOTED}|(?P<listed>(?<=\0)[^\0-][^\0]*)|(?P<bare>\$+\([^)]*\
 WORDS = rf"(?:{SPACE}+[^\s\0;&|]+){{0,30}}?{SPACE}+"
 NAME = r"(?<![\w.-])(?P<name>[A-Za-z_][\w.-]{0,80})"
 DEFAULT = r":(?![?+])[-=]?(?P<bare>[^{}\n\0]+)\}"  # The end of `${NAME:-default}` or of Spring's `${NAME:default}`.
-SQL_TYPE = r"(?i:text|bytea|blob|n?(?:var)?char)\b"  # It follows the name of a column.
+SQL_TYPE = r"(?i:text|bytea|blob|n?(?:var)?char)(?![^\s,;(])"  # It follows the name of a column.
 # In these, the name decides.
 NAMED = tuple(
     map(
@@ -58,10 +58,6 @@ ACCOUNT_IN_TEXT = re.compile(
     r"(?i)(?:\b(?:database|exists|use|to|owner|user|role|on)[ \t]|\\c(?:onnect)?[ \t]"
     r"""|(?:user(?:_?name)?|db(?:_?name)?|database)["']?[ \t]*[=:])[ \t]*["'`]?(?=(\w[\w-]*))"""
 )
-BEFORE_PROGRAM = re.compile(
-    r"""(\A|-c|[\s\0]--|[;&|({!`\n]|\b(exec|if|then|else|do|until|while)|(?<![\w-])[A-Z_]+=[^\s\0]*)[\s\0"']*\Z"""
-)
-CONTEXT_LENGTH = 100
 PASSWORD_OPTION = rf"""(?:(?<![\w-])-[apPwW]{SPACE}*|\b(?i:auth|password){SPACE}+)["']?"""
 
 
@@ -98,13 +94,6 @@ def value_of(match: re.Match[str]) -> Found | None:
     if holds_no_value(value) or (group == "bare" and CODE.fullmatch(value)):
         return None
     return Found(match.start(group), match.start(group) + len(value), value, Role.CREDENTIAL)
-
-
-def find_argument(command: str, password: str) -> Iterator[Found]:
-    """A known password as a whole argument, as in `mc alias set NAME URL USER PASSWORD`."""
-    for match in re.finditer(rf"""(?<=[\s\0])["']?({re.escape(password)})["']?(?![^\s\0;&|)])""", command):
-        if not BEFORE_PROGRAM.search(command, max(0, match.start() - CONTEXT_LENGTH), match.start()):
-            yield Found(*match.span(1), password, Role.CREDENTIAL)
 
 
 def find_password_option(text: str, password: str) -> Iterator[Found]:

@@ -12,8 +12,8 @@ from urllib.parse import quote, quote_plus
 from kubesim.api.stored import Object
 from kubesim.drafts.credentials.examples import Examples, with_required_form
 from kubesim.drafts.credentials.finder import Finder, pattern_of
-from kubesim.drafts.credentials.places import Form, Places, Text, mappings_in
-from kubesim.drafts.credentials.positions import find_argument, find_password_option
+from kubesim.drafts.credentials.places import Places, Text, mappings_in
+from kubesim.drafts.credentials.positions import find_password_option
 from kubesim.drafts.credentials.values import ACCOUNTS_OF_IMAGES, Found, Role, Services, is_distinctive, names_password
 from kubesim.importing.compose.origins import Origins
 from kubesim.phrases import join_names
@@ -39,10 +39,11 @@ class Replaced(NamedTuple):
     def advice(self) -> list[str]:
         """For an application that did not work with the example values."""
         advice = (
-            "If the application needs one of your values, move it out of the Secret or the env file: put a "
+            f"kubesim ran the application with example values in {join_names(self.names, limit=LISTED_NAMES_MAX)}. "
+            "If it needs one of your values, move that out of the Secret or the env file: put a "
             "configuration file into a ConfigMap, and write a setting into the manifest or the Compose file."
         )
-        return [*self.notes, advice] if self.names else []
+        return [advice] if self.names else []
 
 
 class Known(NamedTuple):
@@ -50,7 +51,6 @@ class Known(NamedTuple):
 
     distinctive: dict[str, str]  # By each spelling. Any occurrence is replaced.
     passwords: list[str]  # Common words. They are replaced only where a password is expected.
-    arguments: list[str]  # The passwords that are also replaced as a whole argument of a command.
     accounts: set[str]  # They are replaced only where a user or a database is expected.
 
 
@@ -90,7 +90,7 @@ def _values_of(fields: Sequence[str], objects: Sequence[Object]) -> list[str]:
 def _known_values(texts: Mapping[Text, list[Found]], objects: Sequence[Object], services: Services) -> Known:
     names = " ".join(_values_of(NAME_FIELDS, objects))
     spelled_out = {each.value for parts in texts.values() for each in parts if each.role is Role.ACCOUNT}
-    known = Known({}, [], [], set())
+    known = Known({}, [], set())
     for parts in texts.values():
         accounts = {each[:2] for each in parts if each.role in (Role.ACCOUNT, Role.LOGIN)}
         for start, end, value, role in parts:
@@ -106,8 +106,7 @@ def _known_values(texts: Mapping[Text, list[Found]], objects: Sequence[Object], 
     # An image has the name of its program.
     public = {image.rpartition("/")[2].partition(":")[0] for image in _values_of(("image",), objects)}
     public |= {*ACCOUNTS_OF_IMAGES, *(str(obj["metadata"].get("name")) for obj in objects)}
-    known.arguments.extend(each for each in known.passwords if each in named and each not in public)
-    known.accounts.update(known.arguments)
+    known.accounts.update(each for each in known.passwords if each in named and each not in public)
     return known
 
 
@@ -125,8 +124,6 @@ def _to_replace(text: Text, parts: Sequence[Found], known: Known) -> Iterator[Fo
     for password in known.passwords:
         if password in text.value:
             yield from find_password_option(text.value, password)
-            if text.form is Form.COMMAND and password in known.arguments:
-                yield from find_argument(text.value, password)
     yield from (each for each in parts if each.role not in (Role.ACCOUNT, Role.LOGIN) or each.value in known.accounts)
 
 

@@ -17,7 +17,7 @@ CREDENTIAL_INSIDE = re.compile(
     r"|((?<!by)(?<!com)pass|[a-z\d_](?<!val)key|(^|_)(pat|pwd))(_|$)"
 )
 REFERS_TO_CREDENTIAL = re.compile(r"(^|_)no_|_(file|path|dir|name|namespace)$")
-NGINX_DIRECTIVE = re.compile(r"(proxy|fastcgi|uwsgi|scgi|grpc|memcached)_pass")  # `PROXY_PASS` may be a password.
+NGINX_DIRECTIVE = re.compile(r"(proxy|fastcgi|uwsgi|scgi|grpc|memcached)_pass(_|$)")  # `PROXY_PASS` may be a password.
 PASSWORD_NAME = re.compile(r"pass|secret|(^|_)pwd?(_|$)")
 PORT_NAME = re.compile(r"(^|_|pg|db)ports?(_|$)")
 ACCOUNT_NAME = re.compile(r"(user(_?name|_?id)?|uid|(db|database)(_?name)?|catalog)(_txt)?$")
@@ -28,7 +28,7 @@ REFERENCE = re.compile(r"\$+\(.*\)|\$+\{.*\}|\$+[A-Z_][A-Z\d_]*|\{\{.*\}\}", re.
 # Base64 can begin with `/`, but it has no dot, and it does not consist of words.
 SEGMENT = r"(?:[a-z\d_.-]{1,24}|(?:[A-Z]?[a-z]{2,16}|[A-Z]{2,16}|[_.-])++)"
 PATH = re.compile(rf"/|\.{{0,2}}(/{SEGMENT}(?![^/]))++/?")
-CERTAIN_PATH = re.compile(r"\.{0,2}(/[a-z\d_.-]{1,24}){2,}/?|(\.{0,2}|[a-z_-]+)(/[\w.-]{1,40})+\.[a-z][a-z\d]{1,5}")
+CERTAIN_PATH = re.compile(r"\.{0,2}(/[a-z\d_.-]{1,24}){2,}/?|\.{0,2}(/[\w.-]{1,40})+\.[a-z][a-z\d]{1,5}")
 QUANTITY = re.compile(r"(-X[a-z]{2}|-)?\d+(\.\d+)?([kmgt]i?b?|b|ms|[shd%])?", re.IGNORECASE)
 PLAIN_WORD = re.compile(r"[A-Za-z][a-z]{,11}|[A-Z]{,12}|\d+")
 LOCAL_HOSTS = ("", "localhost", "127.0.0.1", "0.0.0.0", "*", "+", "[::]", "[::1]")

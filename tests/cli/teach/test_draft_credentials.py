@@ -75,7 +75,7 @@ secrets:
     (tmp_path / "site.conf").write_text("server {\n  listen 80;\n}\n", "utf-8")
     result = CliRunner().invoke(new, ["scenario", str(tmp_path / "shop"), "--from", str(tmp_path)])
     assert result.exit_code != 0
-    assert "example values in place of yours in site" in result.output
+    assert "ran the application with example values in site" in result.output
     assert "put a configuration file into a ConfigMap" in result.output
 
 

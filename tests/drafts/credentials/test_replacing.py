@@ -107,7 +107,7 @@ def test_an_external_connection_string_is_replaced_whole(form, password):
         ("AUTH", "http://auth:8080/login"),
         ("SERVICE_AUTH", "auth:8080"),
         ("TLS_KEY", "/certs/serverKey.pem"),
-        ("JWT_PRIVATE_KEY", "keys/private.pem"),
+        ("JWT_PRIVATE_KEY", "./keys/private.pem"),
         ("OPTIONS", "--tls-key=/tls.key"),
         ("CACHE_BYPASS", "always"),
         ("proxy_pass", "http://example.com"),
@@ -124,7 +124,9 @@ def test_a_variable_without_a_credential_stays(name, value):
 def test_a_secret_keeps_only_the_settings_among_its_variables():
     settings = {"PORT": "5432", "PGDATA": "/var/lib/data", "HOST": "db", "HEAP": "512m", "DB_USER": "postgres"}
     others = {"PASSWORD": "postgres", "PIN": "1234", "CODE": "48291", "PARTNER": "api.hush.com"}
-    assert from_secret(**others, **settings) == settings | {name: f"example{n}" for n, name in enumerate(others, 1)}
+    assert from_secret(**others, **settings) == settings | dict(
+        zip(others, ("example1", "2", "3", "example4"), strict=True)
+    )
 
 
 @pytest.mark.parametrize(
@@ -180,6 +182,7 @@ def test_mounted_files_lose_their_credentials():
     "name",
     [
         "DBPASS",
+        "proxy_password",
         "PGPASS",
         "DB_PASS_PROD",
         "STRIPE_KEY_LIVE",
@@ -207,7 +210,7 @@ def test_a_private_path_or_port_stays(value):
     assert from_secret(VALUE=value) == {"VALUE": value}
 
 
-@pytest.mark.parametrize("value", ["/hush9Xk2/aB3dE/f7Gh", "/hushQxZpLm", "http://api/hush-4f9a1c77e2b04d", "48213"])
+@pytest.mark.parametrize("value", ["/hush9Xk2/aB3dE/f7Gh", "/hushQxZpLm", "http://api/hush-4f9a1c77e2b04d", "4821377"])
 def test_a_private_value_that_resembles_a_path_or_a_port_is_replaced(value):
     assert "example1" in from_secret(VALUE=value)["VALUE"]
 
@@ -229,10 +232,15 @@ def test_the_calls_of_a_behavior_stay():
 
 def test_a_password_that_is_also_the_user_changes_in_both():
     def application(word):
-        command = ["sh", "-c", f"admin wait && admin alias http://api {word} '{word}'; until admin /admin; do :; done"]
+        command = ["sh", "-c", f"npm run admin && psql -U {word}"]
         return pod({"ROOT_USER": word, "ROOT_PASSWORD": word, "TITLE": "admin"}, command=command)
 
     assert replaced(application("admin")) == [application("example1")]
+
+
+def test_a_name_that_only_mentions_a_key_does_not_change_other_places():
+    nginx = named("ConfigMap", data={"a.conf": "set $cache_key $uri$args;\nproxy_pass http://backend:80$uri$args;\n"})
+    assert replaced(nginx, pod({"REDIS_KEY_PREFIX": "backend:"}))[0] == nginx
 
 
 def test_another_word_of_a_secret_stays_in_a_command():
@@ -253,6 +261,9 @@ def test_another_word_of_a_secret_stays_in_a_command():
         ("users:\n- password: %s\n  name: a\n", "a hush # hush"),
         ("credentials:\n  port: 81\n  alice: %s\nmode: a\n", "hush"),
         ("tokens:\n  - %s\n", "hush"),
+        ("password %s\n", "text-hush"),
+        ("# Mail\nSMTP_PASS=%s\n", "abc/Hush.pw1"),
+        ("INSERT INTO a (name, data) VALUES ('smtp_password', '%s');", "hush"),
         ('{"Jwt": {"Key": "%s", "Issuer": "a"}}', "hush"),
         ('{\n  "password": "%s", "port": 81\n}', "a hush"),
         ("db.password=%s\r\nport=81\r\n", "!a;hush hush"),
