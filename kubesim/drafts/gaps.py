@@ -83,7 +83,8 @@ def find_gaps(
     elsewhere = {each: other_paths[each] for each in take(other_paths.get)}
     tools = take(lambda each: others[each] is Role.TOOL)
     routed = take(lambda each: wiring.exposure.get(each) == ROUTED)
-    blocked = [each for each in links if each.caller in fronts and each.callee == reached[0]][:1]
+    passed_by = [each for each in links if each.caller in fronts and each.callee == reached[0]]
+    blocked = [] if bypass and bypass.failure else passed_by[:1]
     blocked += [obstructed[each] for each in take(obstructed.get)]
     published = take(lambda each: wiring.exposure.get(each) and others[each] is Role.SERVER)
     indirect = [each for each in wiring.links if each.callee in left and each.caller not in reached]
@@ -139,7 +140,7 @@ def advise_on_gaps(gaps: Gaps, application: Application) -> str:
     if fixes:
         count = len({each.callee for each in links})
         return f"To connect {pluralize(count, 'more tier')}, {', and '.join(fixes)}. {AGAIN}"
-    if not (gaps.unnamed or gaps.published or gaps.bypass):
+    if not (gaps.unnamed or gaps.published or (gaps.bypass and not gaps.bypass.failure)):
         return ""
     fix = _describing("the caller", ["SERVICE:PORT"], is_compose=gaps.is_compose)
     port = "`ports` or `expose`" if gaps.is_compose else "a Service with that port"

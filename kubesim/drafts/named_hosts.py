@@ -42,7 +42,6 @@ class NamedHost(NamedTuple):
     host: str
     port: int | None
     service: Object
-    source: str  # As in `Setting`.
     is_listed: bool  # The value has several Services, which may be alternatives.
     is_shared: bool  # It comes from a source that also names the workload itself, so it may be meant for another one.
 
@@ -54,7 +53,7 @@ def named_hosts(application: Application, workload: Workload, containers: list[O
     own = application.services_of(workload)
     shared = {each.source for each, hosts in found if any(service in own for _, service in hosts.values())} - {""}
     return [
-        NamedHost(setting.label, host, port, service, setting.source, len(hosts) > 1, setting.source in shared)
+        NamedHost(setting.label, host, port, service, len(hosts) > 1, setting.source in shared)
         for setting, hosts in found
         for host, (port, service) in hosts.items()
         if service not in own

@@ -19,7 +19,8 @@ CONSOLES = (
     "portainer", "portainer-ce", "redis-commander", "redisinsight",
 )  # fmt: skip
 AUXILIARY_NAME = re.compile(
-    r"(^|-)(admin|cypress|docs|e2e|exporter|flower|locust|metrics|monitor|playwright|swagger|tests?|worker)($|-)"
+    r"(^|-|pg|my)admin|exporter|monitor|swagger|flower$"
+    r"|(^|-)(cypress|docs|e2e|locust|metrics|playwright|tests?|worker)($|-)"
 )
 
 

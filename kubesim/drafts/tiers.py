@@ -52,7 +52,7 @@ class Entry(NamedTuple):
     service: str  # NAMESPACE/NAME.
     workload: Workload
     exposure: int  # As in `Wiring`.
-    is_for_users: bool  # Its name does not suggest otherwise.
+    is_for_users: bool  # It is neither a tool, nor named like one.
     is_only_port: bool  # Of several ports, most are not meant for users.
 
 
@@ -100,20 +100,18 @@ async def find_tiers(setup: Setup, wiring: Wiring) -> Tiers:
     other_paths = {each: one.url for one in entries if one.workload == chosen.workload for each in needs[one]}
     bypass = Bypass(front.workload, failure) if front.workload not in reached else None
     gaps = find_gaps(wiring, reached, {each: roles[each] for each in roles if each not in reached}, other_paths, bypass)
-    rivals = {each.workload for each in candidates if each.is_for_users and (each.exposure or not front.exposure)}
-    certain = front.workload if rivals <= {front.workload, *reached} else None
+    rivals = {each.workload for each in candidates if not front.exposure or (each.exposure and each.is_for_users)}
+    certain = front.workload if front.is_for_users and rivals <= {front.workload, *reached} else None
     return Tiers(chosen.url, path, roles, groups, services, certain, ready_seconds, problems, gaps)
 
 
 def _candidates_of(
     cluster: SimCluster, roles: Mapping[Workload, Role], objects: Sequence[Object], wiring: Wiring
 ) -> list[Entry]:
-    """The addresses of the servers. Only an application that consists of tools is entered at one of these."""
-    found = [entry for each in roles for entry in _entries_of(cluster, each, objects, wiring)]
-    served = [each for each in found if roles[each.workload] is Role.SERVER]
-    if served or any(wiring.exposure.get(each) for each in roles if roles[each] is Role.SERVER):
-        return served
-    return [each for each in found if roles[each.workload] is Role.TOOL]
+    """The addresses of the servers, and those of the tools unless a server is published."""
+    is_published = any(wiring.exposure.get(each) for each in roles if roles[each] is Role.SERVER)
+    kinds = (Role.SERVER,) if is_published else (Role.SERVER, Role.TOOL)
+    return [entry for each in roles if roles[each] in kinds for entry in _entries_of(cluster, each, objects, wiring)]
 
 
 def _front_of(
@@ -123,14 +121,8 @@ def _front_of(
 
     def rank(entry: Entry) -> tuple[int, ...]:
         is_published = bool(entry.exposure)
-        is_likely = is_published and (entry.is_for_users or bool(needs.get(entry)))
-        return (
-            is_published and entry.is_for_users,
-            is_likely,
-            entry in needs,
-            entry.is_for_users,
-            *_depth_of(entry, needs, roles),
-        )
+        is_public = is_published and entry.is_for_users
+        return is_public, entry in needs, entry.is_for_users, is_published, *_depth_of(entry, needs, roles)
 
     return max(candidates, key=rank, default=None)
 
@@ -209,7 +201,7 @@ def _entries_of(cluster: SimCluster, workload: Workload, objects: Sequence[Objec
     texts = (str(text) for obj in objects if obj["kind"] == "ConfigMap" for text in (obj.get("data") or {}).values())
     paths = dict.fromkeys(["", *(path for text in texts for path in PROXIED_PATH.findall(text))])
     exposure = wiring.exposure.get(workload, 0)
-    is_for_users = not is_auxiliary(workload.name)
+    is_for_users = role_of(_template(cluster, workload)) is Role.SERVER and not is_auxiliary(workload.name)
     for service in _services_of(cluster, workload):
         spec = service.object["spec"]
         host = service.name if service.namespace == "default" else f"{service.name}.{service.namespace}"

@@ -87,7 +87,7 @@ def wire_manifests(objects: list[Object]) -> tuple[list[Object], Wiring]:
     waiting = sorted(application.templates, key=lambda each: -exposure[each])
     while waiting:  # From the entries inwards, so that of two opposite calls the one back to the entry is left out.
         caller = waiting.pop(0)
-        for link in _named_links(application, caller, exposure):
+        for link in _named_links(application, caller, is_entry=bool(exposure[caller])):
             if not link.obstacles and caller in _reached_from(link.callee, calls):
                 links.append(link._replace(obstacles=(Obstacle.CYCLE,)))
             elif link.obstacles or link.callee not in calls[caller]:
@@ -160,24 +160,14 @@ def _addresses_called(links: list[Link], caller: Workload) -> list[str]:
     return list(dict.fromkeys(each.address for each in links if each.caller == caller and not each.obstacles))
 
 
-def _named_links(application: Application, caller: Workload, exposure: Mapping[Workload, int]) -> Iterator[Link]:
-    """Of the hosts in a source that several programs share, the entry calls the servers, and these call the stores."""
-    hosts = named_hosts(application, caller, application.unknown_servers(caller) or application.containers(caller))
-    is_entry = bool(exposure[caller])
-    servers = [each for named in hosts for each in application.behind(named.service) if is_entry and not exposure[each]]
-    of_servers = {
-        one.source for each in servers for one in named_hosts(application, each, application.unknown_servers(each))
-    }
-    for named in hosts:
+def _named_links(application: Application, caller: Workload, *, is_entry: bool) -> Iterator[Link]:
+    containers = application.unknown_servers(caller) or application.containers(caller)
+    for named in named_hosts(application, caller, containers):
         ports = tcp_ports(named.service)
         port = named.port if named.port in ports else _main_port(application, named.service)
         for callee in application.behind(named.service):
             found = _obstacles_of(application, caller, callee, is_described=bool(application.behavior(caller)))
-            if application.role(callee).stores_data:
-                is_for_others = bool(named.source) and named.source in of_servers
-            else:
-                is_for_others = named.is_shared and not is_entry
-            found += _obstacles_in(named, ports, is_for_others=is_for_others)
+            found += _obstacles_in(named, ports, may_be_shared=not (is_entry or application.role(callee).stores_data))
             yield Link(caller, callee, named.label, f"{named.host}:{port or 'PORT'}", tuple(found))
 
 
@@ -193,12 +183,12 @@ def _obstacles_of(
     return [] if application.unknown_servers(caller) else [Obstacle.KNOWN_CALLER]
 
 
-def _obstacles_in(named: NamedHost, ports: list[int], *, is_for_others: bool) -> list[Obstacle]:
+def _obstacles_in(named: NamedHost, ports: list[int], *, may_be_shared: bool) -> list[Obstacle]:
     applies = {
         Obstacle.NO_PORT: not ports,
         Obstacle.OTHER_PORT: bool(ports) and named.port not in (None, *ports),
         Obstacle.LISTED: named.is_listed,
-        Obstacle.SHARED: is_for_others,
+        Obstacle.SHARED: named.is_shared and may_be_shared,
     }
     return [each for each in applies if applies[each]]
 

@@ -59,17 +59,10 @@ def test_programs_that_share_a_list_of_addresses_do_not_call_each_other(tmp_path
     shared = {"envFrom": [{"configMapRef": {"name": "all"}}]}
     tiers = [*tier("web", 80, exposed=True, **shared), *tier("cart", 80, **shared), *tier("user", 80, **shared)]
     assert calls_in(manifests_file(tmp_path, addresses, *tiers, *database())) == {
-        "web": ["cart:80", "user:80"],
+        "web": ["cart:80", "user:80", "db:5432"],
         "cart": ["db:5432"],
         "user": ["db:5432"],
     }
-
-
-def test_published_programs_that_share_their_settings_each_call_the_database(tmp_path):
-    addresses = manifest("ConfigMap", "all", data={"WEB_URL": "http://web", "API_URL": "http://api", "DB_HOST": "db"})
-    shared = {"envFrom": [{"configMapRef": {"name": "all"}}], "exposed": True}
-    path = manifests_file(tmp_path, addresses, *tier("web", 80, **shared), *tier("api", 80, **shared), *database())
-    assert calls_in(path) == {"web": ["api:80", "db:5432"], "api": ["db:5432"]}
 
 
 def test_the_members_of_one_set_are_one_call(tmp_path):

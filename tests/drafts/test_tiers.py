@@ -88,8 +88,16 @@ def test_a_tool_is_no_entry_and_is_explained_once(tmp_path):
     )
 
 
+@pytest.mark.parametrize("name", ["flower", "adminer", "pgadmin"])
+def test_a_published_console_with_an_unknown_image_is_no_entry(tmp_path, name):
+    console = f"{name}: {{image: shop/console, ports: ['81:81'], depends_on: [db]}}"
+    tiers = tiers_of(compose_file(tmp_path, console, "web: {image: shop/web, expose: [80], depends_on: [db]}", DB))
+    assert names(tiers.workloads) == ["web", "db"]
+
+
 def test_an_application_of_tools_is_entered_at_one(tmp_path):
-    path = compose_file(tmp_path, "grafana: {image: grafana/grafana, ports: ['3000:3000']}", DB)
+    grafana = "grafana: {image: grafana/grafana, ports: ['3000:3000']}"
+    path = compose_file(tmp_path, "speed-exporter: {image: shop/speed, expose: [9798]}", grafana)
     assert names(tiers_of(path).workloads) == ["grafana"]
 
 
@@ -99,6 +107,7 @@ def test_the_tier_behind_a_proxy_that_fails_receives_the_requests(tmp_path):
     tiers = tiers_of(compose_file(tmp_path, proxy, "api: {image: shop/api, expose: [80], depends_on: [db]}", DB))
     assert (tiers.front.name, names(tiers.workloads)) == ("proxy", ["api", "db"])
     assert "do not reach proxy. http://proxy gives: HTTP 403" in explain_gaps(tiers.gaps)
+    assert "without calls" not in explain_gaps(tiers.gaps)
 
 
 def test_a_bypassed_entry_gets_the_real_reason(tmp_path):
