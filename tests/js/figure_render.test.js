@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { FigureCanvas } from "../../kubesim/web/page/figures/render.js";
-import { box, text } from "../../kubesim/web/page/figures/shapes.js";
+import { box, ROUTE, text } from "../../kubesim/web/page/figures/shapes.js";
 
 /** A canvas for one shape, whose element is a mock. */
 function mockCanvas() {
@@ -60,4 +60,14 @@ test("the shortened names of a Helm release keep the part in which they differ",
     return element.textContent;
   });
   assert.deepEqual(shortened, ["my-…-frontend", "my-…-postgres", "landing…-mine"]);
+});
+
+test("a shortened route keeps its arrows, its port and its short names", () => {
+  const { element, draw } = mockCanvas();
+  const routes = ["library-backend → library-postgres:5432", "basket-service → db:6379", "node-1 → storefront → db"];
+  const shortened = routes.map((route) => {
+    draw(text(0, 0, route, { fit: 200, ...ROUTE }));
+    return element.textContent;
+  });
+  assert.deepEqual(shortened, ["libra… → libra…:5432", "basket-se… → db:6379", "node-1 → store… → db"]);
 });

@@ -132,25 +132,46 @@ function widened(element, words, brief, width) {
 
 /**
  * Sets a text, and shortens it to a width. Returns false if it cannot be measured, because the figure is hidden.
- * @param {SVGTextElement} element @param {string} words @param {Pick<Shape, "fit" | "brief">} shape
+ * @param {SVGTextElement} element @param {string} words @param {Pick<Shape, "fit" | "brief" | "separator">} shape
  */
-function setText(element, words, { fit: width, brief }) {
+function setText(element, words, { fit: width, brief, separator }) {
   element.textContent = words;
   if (width === undefined || !words) return true;
   if (!element.getComputedTextLength()) return false;
   if (brief && element.getComputedTextLength() > width) {
     return setText(element, widened(element, words, brief, width), { fit: width });
   }
-  const characters = [...words];
+  if (separator && element.getComputedTextLength() > width) {
+    return setText(element, withShorterNames(element, words.split(separator), separator, width), { fit: width });
+  }
+  let length = [...words].length;
+  while (length > 1 && element.getComputedTextLength() > width) {
+    length = Math.min(length - 1, Math.floor((length * width) / element.getComputedTextLength()));
+    element.textContent = shortened(words, length);
+  }
+  return true;
+}
+
+/** Shortens the longest names until all fit. Each keeps its ordinal or port. @param {SVGTextElement} element @param {string[]} names @param {string} separator @param {number} width */
+function withShorterNames(element, names, separator, width) {
+  let length = Math.max(...names.map((name) => name.length));
+  while (--length > 0 && element.getComputedTextLength() > width) {
+    const shorter = names.map((name) => {
+      const ending = ORDINAL_OR_TAG.exec(name)?.[1] ?? "";
+      const start = name.slice(0, name.length - ending.length);
+      return start.length > length + 1 ? shortened(start, length) + ending : name;
+    });
+    element.textContent = shorter.join(separator);
+  }
+  return element.textContent;
+}
+
+/** `length` characters of a text, and an ellipsis. @param {string} words @param {number} length */
+function shortened(words, length) {
   const ordinal = ORDINAL_OR_TAG.exec(words)?.[1];
   const ending = ordinal ?? LAST_OF_THREE_PARTS.exec(words)?.[1] ?? "";
   const startMin = ordinal ? ordinal.length : SHARED_START_MIN;
-  let length = characters.length;
-  while (length > 1 && element.getComputedTextLength() > width) {
-    length = Math.min(length - 1, Math.floor((length * width) / element.getComputedTextLength()));
-    const kept = length >= startMin + ending.length ? ending : "";
-    const start = characters.slice(0, length - kept.length).join("");
-    element.textContent = `${start.trimEnd()}…${kept}`;
-  }
-  return true;
+  const kept = length >= startMin + ending.length ? ending : "";
+  const start = [...words].slice(0, length - kept.length).join("");
+  return `${start.trimEnd()}…${kept}`;
 }

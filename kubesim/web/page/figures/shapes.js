@@ -10,6 +10,8 @@ export const WIDE = { width: 960, height: 620 };
 export const NARROW_WIDTH = 374;
 export const MIDDLE = { anchor: "middle" };
 export const END = { anchor: "end" };
+/** The options of a text such as `web → db:5432`, which keeps its arrows if it is shortened. */
+export const ROUTE = { separator: " → " };
 /** The options of a box for something that is switched off or missing. */
 export const OFF = { fill: "ground", stroke: "wire", dash: "7 6" };
 
@@ -17,7 +19,7 @@ export const OFF = { fill: "ground", stroke: "wire", dash: "7 6" };
 export const paint = (colour) => (colour === "none" ? colour : `var(--${colour})`);
 
 /** @typedef {Pick<Shape, "part" | "choice" | "object" | "name" | "legend" | "pod" | "podColour" | "app">} Meaning */
-/** @typedef {{size?: number, colour?: string, bold?: boolean, anchor?: string, mono?: boolean, fit?: number, brief?: string, key?: string}} TextOptions */
+/** @typedef {{size?: number, colour?: string, bold?: boolean, anchor?: string, mono?: boolean, fit?: number, brief?: string, separator?: string, key?: string}} TextOptions */
 /** @typedef {{fill?: string, stroke?: string, weight?: number, dash?: string, alpha?: number, radius?: number} & Meaning} ShapeOptions */
 
 /**
@@ -47,6 +49,7 @@ export function text(x, y, words, options = {}) {
     children: String(words),
     fit,
     brief,
+    separator: options.separator,
   };
 }
 

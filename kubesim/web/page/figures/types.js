@@ -36,6 +36,7 @@
  * @property {string} [app] For the legend: the name of the workload that has that colour.
  * @property {number} [fit] The maximum width of a text, beyond which it ends in an ellipsis.
  * @property {string} [brief] It replaces a text that does not fit.
+ * @property {string} [separator] It joins the names in a text. They are shortened separately, so that it stays.
  */
 /** @typedef {Shape | false | "" | 0 | null | undefined | ShapeList} Shapes Nested lists, in which falsy items are skipped. */
 /** @typedef {{[index: number]: Shapes, length: number}} ShapeList */

@@ -8,7 +8,7 @@
 import { note } from "./cards.js";
 import { area } from "./layout.js";
 import { dnsDeadEnd, lookupRoute, routeOf, startOf } from "./routes.js";
-import { arrow, box, circle, END, group, MIDDLE, pointAlong, region, text, widthOf } from "../shapes.js";
+import { arrow, box, circle, END, group, MIDDLE, pointAlong, region, ROUTE, text, widthOf } from "../shapes.js";
 import { badge, NARROW_TOKEN_SCALE, token } from "../symbols.js";
 
 const RESULTS_MAX = 20;
@@ -160,7 +160,7 @@ export function resultRows({ flows }, layout) {
     const left = width - 7 - step * (RESULTS_MAX - 0.5);
     const titleRoom = isNarrow ? Math.min(204, width - 3 * padding - widthOf(verdict || "", font)) : 250;
     return group(`results ${index}`, 0, resultsTop + index * resultRow, [
-      text(padding, font, title, { size: font, bold: true, fit: titleRoom }),
+      text(padding, font, title, { size: font, bold: true, fit: titleRoom, ...ROUTE }),
       verdict &&
         (isNarrow
           ? text(width - padding, font, verdict, { ...look, ...END })

@@ -4,7 +4,7 @@
 /** @import { Client, Layout, State } from "./types.js" */
 
 import { bottomOf, middleOf } from "./layout.js";
-import { arrow, box, card, END, group, label, MIDDLE, text } from "../shapes.js";
+import { arrow, box, card, END, group, label, MIDDLE, ROUTE, text } from "../shapes.js";
 import { badge } from "../symbols.js";
 
 const RESULTS_MAX = 10;
@@ -66,7 +66,7 @@ function clientRow({ route, results, failure }, index, { clients: area, client: 
     );
   });
   return [
-    text(padding, wordsY, name, { size: font, bold: true, fit }),
+    text(padding, wordsY, name, { size: font, bold: true, fit, ...ROUTE }),
     squares,
     text(area.width - padding, wordsY, verdict, { size: font, colour: failure ? "failed" : "quiet", fit, ...END }),
   ];

@@ -6,7 +6,7 @@
 /** @import { Point } from "../types.js" */
 
 import { area, bottomOf, middleOf } from "./layout.js";
-import { card, circle, path, pointAlong, text, widthOf } from "../shapes.js";
+import { card, circle, path, pointAlong, ROUTE, text, widthOf } from "../shapes.js";
 import { badge } from "../symbols.js";
 
 const BROKEN = { stroke: "failed", weight: 2, dash: "4 6" };
@@ -112,7 +112,7 @@ export function requestShapes(state, packet, layout, now) {
 /** The hops and the outcome, on a phone in two lines. @param {Request} request @param {string} colour @param {boolean} isTravelling @param {Layout} layout @param {number} now */
 function summary({ hops, outcome, sent, hasFailed }, colour, isTravelling, layout, now) {
   const { font: size, isNarrow, line } = layout;
-  const route = hops.join(" → ");
+  const route = hops.join(ROUTE.separator);
   const result = `${outcome}${ageOf(now - sent)}`;
   const room = layout.width - 2 * INSET;
   const resultWidth = Math.min(room, widthOf(result, size) * 1.04 + BADGE_WIDTH + 4);
@@ -128,7 +128,7 @@ function summary({ hops, outcome, sent, hasFailed }, colour, isTravelling, layou
   };
   const shapes = [
     card("request", plate.x, plate.y, width, plate.height, { stroke: colour, radius: 6, ...meaning }),
-    text(left, top, route, { size, fit: routeWidth, key: "request hops" }),
+    text(left, top, route, { size, fit: routeWidth, key: "request hops", ...ROUTE }),
     !isTravelling && [
       badge("request sign", x + 9, y, hasFailed ? "cross" : "tick", 0.75),
       text(x + BADGE_WIDTH, y, result, { size, colour, bold: true, fit: resultWidth - BADGE_WIDTH, key: "outcome" }),
