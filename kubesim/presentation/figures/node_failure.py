@@ -13,7 +13,15 @@ from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
 from kubesim.presentation.figures.clock import elapsed_on_clock
-from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, kind_of, node_of
+from kubesim.presentation.figures.cluster_state import (
+    WORKLOAD_KINDS,
+    ClusterState,
+    PodView,
+    View,
+    key_of,
+    kind_of,
+    node_of,
+)
 from kubesim.presentation.figures.figure import Figure, Focus, Message, Places
 from kubesim.presentation.figures.node_views import (
     FAILURE_TAINTS,
@@ -267,7 +275,20 @@ class NodeFailureFigure(Figure):
         if self._outage is None or not isinstance(moment.source, Write):
             return ()
         request = self._request_of(moment.source, focus.mark)
-        return (request,) if request else ()
+        return (request,) if request and self._is_about_subject(moment.source, focus) else ()
+
+    def _is_about_subject(self, write: Write, focus: Focus) -> bool:
+        """If `show` names a workload, a request about the Pods of another one would be taken for one about its Pods."""
+        cluster = self.cluster
+        shown = map(cluster.workload_of, self.subjects(replace(focus, objects=()), ""))
+        if write.change.kind == "Node" or not any(kind_of(key) in WORKLOAD_KINDS for key in shown):
+            return True
+        subjects = [cluster.workload_of(key) for key in self.subjects(focus, "")]
+        obj = write.change.object
+        if write.change.kind == "Pod":  # A deleted Pod is no longer in the cluster, unlike its owner.
+            return key_of(write) in subjects or cluster.workload_of(owner_of(obj)) in subjects
+        pods = (pod for key in subjects for pod in cluster.pods_of(key))
+        return any(is_selected(cluster, slice_of(obj).service, key) for key in (*subjects, *pods))
 
     @override
     def is_routine(self, moment: Moment) -> bool:

@@ -1,3 +1,4 @@
+import json
 import shutil
 
 import pytest
@@ -232,3 +233,23 @@ def test_only_its_own_pending_pods_wait_in_the_card_of_a_workload(script):
     assert not any(script.state().unscheduled)
     script.write("Pod default/db-1", owner="StatefulSet/db", status={"phase": "Pending"})
     assert [pod.key for pod in script.state().unscheduled if pod] == ["Pod default/db-1"]
+
+
+@pytest.mark.parametrize(("shown", "letters_drawn"), [("a", "AC"), ("b", "BD"), ("ab", "ABCD"), ("", "ABCD")])
+def test_only_the_requests_about_nodes_and_the_shown_workloads_are_drawn(tmp_path, shown, letters_drawn):
+    setup = [f"create deployment {name} --image=nginx --port=80" for name in "ab"]
+    setup += [f"expose deployment {name}" for name in "ab"]
+    stop = {"figure": "node-failure", "show": [f"deployment/{name}" for name in shown], "title": "Later", "say": "."}
+    steps = [
+        {"kubectl": ["cordon node-2", *setup], "stops": []},
+        {"at": 20, "kubectl": ["uncordon node-2"], "stops": []},
+        {"at": 30, "fault": {"crash": "node-1"}, "stops": [stop | {"after": after} for after in ("1m", "6m")]},
+    ]
+    spec = {"title": "Two workloads", "cluster": {"nodes": 2}, "until": "8m", "steps": steps}
+    document = {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": "two"}, "spec": spec}
+    (tmp_path / "scenario.yaml").write_text(json.dumps(document))
+    labels = [label for each in stops_of(rows_of(tmp_path / "scenario.yaml"))[0] for label in labels_of(each)]
+    assert "set Ready=Unknown" in labels
+    assert {word for label in labels for word in label.split() if len(word) == 1} == set(letters_drawn)
+    # Each failed Pod is marked by the node lifecycle controller, and then in its EndpointSlice.
+    assert sum(label.endswith("is not ready") for label in labels) == 2 * len(shown or "ab")

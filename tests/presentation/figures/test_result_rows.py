@@ -125,6 +125,13 @@ def test_a_cause_beyond_the_drawn_tiers_is_named_at_the_last_of_them(tmp_path):
     assert trails == [("call to back fails", True), ("call to db fails", False)]
 
 
+def test_a_success_before_the_period_of_the_rows_has_no_trail(tmp_path):
+    stops = stops_after(tmp_path, ["delete service back"])
+    calls = [flow for stop in stops for frame in stop.frames for flow in frame.state.flows[1:]]
+    assert {(each.is_earlier, each.trail is None) for each in calls} == {(False, False), (True, True)}
+    assert failures_of(calls[-1]) == [False]
+
+
 def test_a_row_leaves_out_the_results_that_are_older_than_those_of_a_full_row():
     frequent, rare, finished = ResultLog(), ResultLog(), ResultLog()
     finished.add(Place(1, 0.5), Result())

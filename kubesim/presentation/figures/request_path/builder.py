@@ -130,6 +130,8 @@ class RequestPathFigure(Figure):
             called = self._log.flow_of(drawn.path.call)
             others = (each for each in subject.flows if each is not history)
             trail = replace(trail, is_consequence=any(each is history.cause or each is called for each in others))
+        if trail and row.is_before_period and not trail.reason:
+            trail = None  # A success before the period of the rows says nothing about the present.
         is_outdated = bool(history.latest.path.node) and not (history.current_count or history.has_newer_result)
         return Flow(
             history.client,
@@ -202,5 +204,8 @@ def _with_results(held: View, new: View) -> View:
     assert isinstance(new, PathState)
     if [each.title for each in held.flows] != [each.title for each in new.flows]:
         return new
-    pairs = zip(held.flows, new.flows, strict=True)
-    return replace(held, flows=[replace(flow, client=earlier.client, trail=earlier.trail) for earlier, flow in pairs])
+    flows = [
+        replace(flow, client=drawn.client, trail=None if flow.is_earlier and not flow.trail else drawn.trail)
+        for drawn, flow in zip(held.flows, new.flows, strict=True)
+    ]
+    return replace(held, flows=flows)
