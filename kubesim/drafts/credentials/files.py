@@ -33,7 +33,8 @@ DELIMITED = tuple(
     )
 )
 NGINX_ASSIGNMENT = re.compile(
-    rf"""\b(?:\w+_header|\w+_param|set)[ \t]+["'$]?(?P<name>[\w-]+)["']?[ \t]+(?:{QUOTED}|(?P<bare>[^\s;{{}}"']+))"""
+    r"""\b(?:\w+_(?:header|param)[ \t]+["']?|set[ \t]+\$)(?P<name>[\w-]+)["']?[ \t]+"""
+    rf"""(?:{QUOTED}|(?P<bare>[^\s;{{}}"']+))"""
 )
 FIELD_KEY = re.compile(rf"""(?<![\w.-])(?i:key)["']?:[ \t]*(?:{QUOTED}|(?<=[ \t])(?P<bare>[^\s"',{{}}\[]+))""")
 

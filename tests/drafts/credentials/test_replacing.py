@@ -299,8 +299,11 @@ def test_a_value_of_an_insert_does_not_name_the_next_one():
     assert replaced(seed) == [seed]
 
 
-def test_the_type_of_a_password_column_stays():
-    schema = named("ConfigMap", data={"init.sql": "CREATE TABLE users (\n  password TEXT,\n  name TEXT\n);\n"})
+@pytest.mark.parametrize(
+    "text", ["CREATE TABLE a (\n  password TEXT,\n  b TEXT\n);\n", "set FOREIGN_KEY_CHECKS = 0;\n"]
+)
+def test_sql_without_a_credential_stays(text):
+    schema = named("ConfigMap", data={"init.sql": text})
     assert replaced(schema) == [schema]
 
 
