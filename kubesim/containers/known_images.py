@@ -237,13 +237,8 @@ def stores_data(container: Mapping[str, Any]) -> bool:
     """Whether a container has the image or the port of a database or a message broker."""
     if (known := known_image(container["image"])) is not None:
         return known.stores_data
-    return any(is_port_of_store(each["containerPort"]) for each in container.get("ports") or ())
-
-
-@lru_cache(maxsize=1024)
-def is_port_of_store(port: int) -> bool:
-    """Whether a port identifies a database or a message broker."""
-    return any(row(key).ports[0] == port for key in IDENTIFIED_BY_PORT)
+    ports = {each["containerPort"] for each in container.get("ports") or ()}
+    return any(row(key).ports[0] in ports for key in IDENTIFIED_BY_PORT)
 
 
 def _variant(found: KnownImage, tag: str) -> KnownImage:

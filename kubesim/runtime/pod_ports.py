@@ -31,7 +31,6 @@ from kubesim.api.traffic import (
 )
 from kubesim.containers.diagnosis import describe_ports, is_about_to_listen
 from kubesim.containers.http_message import HttpRequest
-from kubesim.containers.known_images import is_port_of_store
 from kubesim.containers.listening import listener_of
 from kubesim.containers.server_notices import protocol_notice, undeclared_port_notice
 from kubesim.containers.sockets import Sockets
@@ -208,7 +207,7 @@ class PodPorts:
             return self._without(connection, LOST, "the program accepted the request but never responds")
         if answer is None:
             return self._without(connection, RESET, EXITED_FIRST)
-        if asked.needs_only_server and _is_only_connection(container, connection.port, answer.code):
+        if asked.needs_only_server and (400 <= answer.code < 500 or answer.code == NOT_IMPLEMENTED):
             return self._reply(connection, uid, container, CONNECTED)
         return self._reply(
             connection, uid, container, ANSWERED, code=answer.code, headers=answer.headers, body=answer.body,
@@ -248,10 +247,3 @@ class PodPorts:
 
 def _told(more: dict[str, Any]) -> dict[str, Any]:
     return {"code": more["code"], "bytes": len(more["body"])} if "code" in more else {}
-
-
-def _is_only_connection(container: Container, port: int, code: int) -> bool:
-    """Whether the response to a call shows only that the port is open. A custom database does not speak HTTP."""
-    if code < 400:
-        return is_port_of_store(port) and not container.behaviour.http
-    return code < 500 or code == NOT_IMPLEMENTED

@@ -7,7 +7,6 @@ import pytest
 
 from kubesim.addons import Addons
 from kubesim.api.conditions import is_ready
-from kubesim.api.traffic import ANSWERED, CONNECTED, Connection, HttpCall
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, BehaviourError, annotated_behaviours
 from kubesim.scenario.schema import Traffic
 from kubesim.scenario.traffic import Load
@@ -68,16 +67,6 @@ async def test_each_request_reaches_each_tier_and_a_trace_leaves_no_mark(cluster
     assert (await trace_packet(cluster, "node-1", "front")).code == 200
     assert report.answered == report.sent == container_of(cluster, "back").requests
     assert container_of(cluster, "back").explains_empty_log
-
-
-@pytest.mark.parametrize(
-    ("port", "behaviour", "code"), [(5432, None, 0), (5432, {"http": [{"code": 200}]}, 200), (8080, None, 200)]
-)
-async def test_a_custom_database_only_accepts_the_connection(cluster, port, behaviour, code):
-    await tier(cluster, "db", behaviour, port=port)
-    call = Connection("", pod_of(cluster, "db").object["status"]["podIP"], port, data=HttpCall(needs_only_server=True))
-    reply = await cluster.sim.network.handler("podnet/node-1")(call)
-    assert (reply.outcome, reply.code) == (ANSWERED if code else CONNECTED, code)
 
 
 async def test_latencies_add_up_and_a_waiting_caller_uses_no_capacity(cluster):
