@@ -28,9 +28,6 @@ PROXY_RULES = "proxy_rules"
 SERVICE_TRAFFIC = "service_traffic"
 PACKET = "packet"  # One connection to a Service, with the endpoint that the rules chose.
 CLIENT_REQUEST = "client_request"  # The result of a request that a scenario has sent.
-# Its `sampling` late in a long run: it is one of a few at a fixed interval, or is recorded because its outcome is new.
-SPARSE_SAMPLE = "sparse"
-CHANGE_SAMPLE = "change"
 PROGRAM_REQUEST = "program_request"  # The `RequestPath` of any other request or lookup.
 # In one window, at most this many of those are recorded: equal ones, those of one source, and all.
 SAMPLE_WINDOW_SECONDS = 10

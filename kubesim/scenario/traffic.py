@@ -21,10 +21,8 @@ from kubesim.api.selectors import parse_label_selector
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.traffic import (
     ANSWERED,
-    CHANGE_SAMPLE,
     CLIENT_REQUEST,
     LOST,
-    SPARSE_SAMPLE,
     Addresses,
     Connection,
     LazyPaths,
@@ -56,7 +54,6 @@ QUIET_SECONDS = 2.0  # An outage is over after this long without a failure.
 SAMPLE_SECONDS = 0.09  # Between two recorded results of heavy traffic, until there are SAMPLES_MAX of them.
 SAMPLES_MAX = 3000
 LATE_SAMPLE_SECONDS = 10.0
-LATE_CHANGES_MAX = 2  # Between two late samples, this many changes of the outcome are also recorded.
 OK_CODES = range(200, 400)
 Tell = Callable[[Line], None]
 
@@ -202,8 +199,6 @@ class Load:
         self._samples = 0
         self._default_node = ""
         self._next_sample = 0.0
-        self._recorded_failure = ""  # Of the last recorded result.
-        self._late_changes = 0  # Since the last sample.
         self._failing_since: float | None = None
         self._failed_before = 0  # The failures of earlier outages.
         self._causes: dict[str, str] = {}  # By reason: of the failures that may begin the next outage.
@@ -282,9 +277,10 @@ class Load:
     def _record(self, failure: str, reply: Reply | None, paths: LazyPaths, calls: LazyCalls) -> None:
         """Adds a sample of the results to the recording, with the counts of all."""
         trace = self._cluster.sim.trace
-        if CLIENT_REQUEST not in trace.details or (sampling := self._take_sample(failure)) is None:
+        if CLIENT_REQUEST not in trace.details or (self._now() < self._next_sample and not self._is_light()):
             return
-        self._recorded_failure = failure
+        self._samples += 1
+        self._next_sample = self._now() + (SAMPLE_SECONDS if self._samples < SAMPLES_MAX else LATE_SAMPLE_SECONDS)
         client = (self.traffic.source or "client").removeprefix("pod/").removeprefix("default/")
         pod = f"Pod {reply.namespace}/{reply.pod}" if reply and reply.outcome == ANSWERED and reply.pod else ""
         more = {
@@ -293,24 +289,9 @@ class Load:
             "failures": self.report.failed + (1 if failure else 0),
             **hops_field(paths, self.traffic.timeout if failure == TIMED_OUT else 0.0),
         }
-        if sampling:
-            more["sampling"] = sampling
         if calls:
             more["calls"] = [list(each()) for each in calls]
         trace.emit(CLIENT_REQUEST, client=client, to=short_url(self.traffic.to), pod=pod, failure=failure, **more)
-
-    def _take_sample(self, failure: str) -> str | None:
-        """Returns the `sampling` of a result, or None if it is not recorded."""
-        is_late = self._samples >= SAMPLES_MAX
-        if self._now() >= self._next_sample or self._is_light():
-            self._samples += 1
-            self._late_changes = 0
-            self._next_sample = self._now() + (SAMPLE_SECONDS if self._samples < SAMPLES_MAX else LATE_SAMPLE_SECONDS)
-            return SPARSE_SAMPLE if is_late else ""
-        if is_late and failure != self._recorded_failure and self._late_changes < LATE_CHANGES_MAX:
-            self._late_changes += 1
-            return CHANGE_SAMPLE
-        return None
 
     def _is_light(self) -> bool:
         """Whether all results are recorded, also a timeout and a response that arrive at the same time."""

@@ -12,7 +12,6 @@ from kubesim.api.stored import Object
 from kubesim.api.wire import DELETED
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording.moments import Write
-from kubesim.presentation.figures.clock import elapsed_on_clock
 from kubesim.presentation.figures.cluster_state import (
     WORKLOAD_KINDS,
     ClusterState,
@@ -440,7 +439,7 @@ class NodeFailureFigure(Figure):
             "failed_node": short(outage.node),
             "failed_pods": lost,
             "failed_endpoints": len(self._served().intersection(lost, own)) if is_down else 0,
-            "since_failure": elapsed_on_clock(outage.began, self.cluster.now),
+            "since_failure": self.cluster.now - outage.began,
         }
 
     @override

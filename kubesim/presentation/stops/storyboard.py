@@ -22,7 +22,6 @@ from kubesim.history.recording.moments import Write
 from kubesim.history.where import CheckError
 from kubesim.phrases import format_duration
 from kubesim.presentation.figures.catalog import DEFAULT_FIGURE, FIGURES
-from kubesim.presentation.figures.clock import elapsed_on_clock
 from kubesim.presentation.figures.cluster_state import ClusterState, key_of
 from kubesim.presentation.figures.figure import Figure, Focus, Frame
 from kubesim.presentation.figures.targets import find_target, is_target
@@ -32,6 +31,7 @@ from kubesim.presentation.picture.actors import component_of
 from kubesim.presentation.picture.entries import short
 from kubesim.presentation.stops.agreement import Disagreements
 from kubesim.presentation.stops.automatic import INSTANT_SECONDS, AutomaticStops
+from kubesim.presentation.stops.clock import elapsed_on_clock
 from kubesim.presentation.stops.counterexample.race_moments import race_moments
 from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE, READING_COMMANDS, Reads
 from kubesim.presentation.stops.experiment import ExperimentOutline, ExperimentStops

@@ -60,7 +60,7 @@ def test_sentences_and_figures_follow_the_replicas_the_toleration_and_the_nodes(
     assert stops["A healthy cluster"].words.say.startswith("2 Pods of a web server run on 2 nodes.")
     assert "the taint for 2 min." in stops["The toleration"].words.say
     assert " is **evicted**" in stops["Eviction"].words.say
-    assert "**2 min 45 s** after the failure" in stops["Recovery"].words.say
+    assert "**2 min 46 s** after the failure" in stops["Recovery"].words.say
     state = final_state(stops["The toleration"])
     assert (len(state.nodes), state.desired, state.endpoint_count) == (2, 2, 1)
     assert state.nodes[1].toleration.seconds == 120

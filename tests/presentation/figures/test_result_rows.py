@@ -7,7 +7,6 @@ import pytest
 from kubesim.presentation.figures.client_requests import Result
 from kubesim.presentation.figures.request_path.result_rows import Place, ResultLog, rows_of
 from kubesim.presentation.stops.storyboard import stops_of
-from kubesim.scenario import traffic as load
 from tests.presentation.stops import lessons
 from tests.presentation.stops.lessons import final_state
 
@@ -103,14 +102,6 @@ def test_the_drawn_call_is_like_the_last_result_of_its_row(tmp_path):
         assert calls.trail.response == (last.failure or "HTTP 200")
         assert last.failure or letters[calls.trail.pod] == last.letter
     assert len(outcomes) == 3
-
-
-def test_sparse_results_have_their_own_period_and_end_with_the_current_outcome(tmp_path, monkeypatch):
-    monkeypatch.setattr(load, "SAMPLES_MAX", 30)  # The last of them is in second 24.7.
-    rows = [final_state(stop).flows for stop in stops_after(tmp_path, ["scale deployment db --replicas=0"])]
-    assert [failures_of(each) for each in rows[2]] == [[True], [True]]
-    assert [failures_of(each) for each in rows[-1]] == [[True] * 3, [True] * 3]
-    assert all(each.is_sample for each in rows[-1])
 
 
 def test_a_sentence_does_not_count_the_failed_lookups_of_a_tier(tmp_path):

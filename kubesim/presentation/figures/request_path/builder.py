@@ -130,8 +130,8 @@ class RequestPathFigure(Figure):
             called = self._log.flow_of(drawn.path.call)
             others = (each for each in subject.flows if each is not history)
             trail = replace(trail, is_consequence=any(each is history.cause or each is called for each in others))
-        if trail and row.is_before_period and not trail.reason:
-            trail = None  # A success before the period of the rows says nothing about the present.
+        if trail and row.is_before_period and history.latest.path.is_call and not trail.reason:
+            trail = None  # A call's success before the period of the rows says nothing about the present.
         is_outdated = bool(history.latest.path.node) and not (history.current_count or history.has_newer_result)
         return Flow(
             history.client,

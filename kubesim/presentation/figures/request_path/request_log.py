@@ -17,7 +17,6 @@ from kubesim.api.services import TERMINAL_PHASES, balancer_addresses, service_of
 from kubesim.api.stored import Object
 from kubesim.api.traffic import (
     AT_API_SERVER,
-    CHANGE_SAMPLE,
     CLIENT_REQUEST,
     LOST,
     PROGRAM_REQUEST,
@@ -103,8 +102,6 @@ class RequestLog:
         self._count = 0
         self._limits = RecordLimits()
         self._totals: dict[str, int] = {}  # By the name of a traffic: the number of its results so far.
-        self._sparse: set[str] = set()  # The traffic of which only few results are still recorded.
-        self._changes: dict[str, tuple[Place, list[ResultLog]]] = {}  # By traffic: its last result, if a change.
         self._rules: dict[str, list[Any]] = {}  # The spec and annotations of each Ingress and NetworkPolicy.
         self._rules_changed_seconds = 0.0
 
@@ -153,27 +150,13 @@ class RequestLog:
         request = self._request(path, client, fields["failure"], fields["pod"])
         history = self._add(key, client, fields["to"], request, has_results_of_calls="calls" in fields)
         history.actor = f"traffic/{fields.get('traffic', '')}"
-        if "sampling" in fields:
-            self._prepare_for_sparse_result(history)
         place = self._add_result(history)
         logs = [history.results, *self._add_calls(fields.get("calls", ()), place)]
-        if fields.get("sampling") == CHANGE_SAMPLE:
-            self._changes[history.actor] = place, logs
         if "results" in fields:
             if fields["results"] > self._totals.get(history.actor, 0) + 1:
                 for each in logs:
                     each.sampled_until_seconds = max(each.sampled_until_seconds, place.seconds)
             self._totals[history.actor] = fields["results"]
-
-    def _prepare_for_sparse_result(self, history: FlowHistory) -> None:
-        """A row has evenly spaced results, and then the latest one. Earlier changes would distort its counts."""
-        if history.actor not in self._sparse:
-            self._sparse.add(history.actor)
-            history.results.restart()
-        if history.actor in self._changes:
-            place, logs = self._changes.pop(history.actor)
-            for each in logs:
-                each.remove(place)
 
     def _add_result(self, history: FlowHistory) -> Place:
         place = Place(history.latest.number, history.seconds)

@@ -36,23 +36,14 @@ class ResultLog:
 
     def __init__(self) -> None:
         self.entries: deque[tuple[Place, Result]] = deque()
-        self.dropped = BEGINNING  # Of the newest result that it has no room for, or that precedes a restart.
+        self.dropped = BEGINNING  # Of the newest result that it has no room for.
         self.sampled_until_seconds = -math.inf  # From then on, every request has been recorded.
 
     def add(self, place: Place, result: Result) -> None:
         """Adds the newest result."""
         self.entries.append((place, result))
         if len(self.entries) > RESULTS_MAX:
-            self.dropped = max(self.dropped, self.entries.popleft()[0])
-
-    def remove(self, place: Place) -> None:
-        """Removes the results of a request."""
-        self.entries = deque(each for each in self.entries if each[0] != place)
-
-    def restart(self) -> None:
-        """Begins a new period after the results so far."""
-        if self.entries:
-            self.dropped = self.entries[-1][0]
+            self.dropped = self.entries.popleft()[0]
 
     def row(self, begin: Place, travelling: int) -> Row:
         """Returns the results after `begin`, apart from those of the request with the number `travelling`."""
