@@ -57,7 +57,7 @@ class Gaps(NamedTuple):
     tools: list[Workload]
     routed: list[Workload]  # Users have a separate route to it.
     blocked: list[Link]  # A reached or bypassed workload refers to it, but there is an obstacle.
-    published: list[Workload]  # It is a server with a port of its own.
+    published: list[Workload]  # It is a server with a separate published port.
     indirect: list[Link]  # Only workloads that are not reached refer to it.
     unnamed: list[Workload]
 

@@ -1,4 +1,4 @@
-"""Replaces an application's credentials with example values, because a draft is made to be published.
+"""Replaces an application's credentials with example values, because teachers publish their drafts.
 
 `places` visits the texts that can hold a value. `finder` locates the values in one text, with `connections`,
 `positions`, `inserts` and `files`. `replacing` visits all texts twice: to collect the values, and to replace them.

@@ -126,17 +126,17 @@ class Places:
         if not isinstance(value, str):
             return value
         if key == BEHAVIOUR_ANNOTATION and (behavior := _behavior(value)):
-            new = self._without_calls(behavior, key)
+            new = self._in_behavior(behavior, key)
             return value if new == behavior else json.dumps(new)
         return self._rewrite(Text(key, value, Form.OPAQUE if CHECKSUM.fullmatch(f"{key}={value}") else Form.OPTION))
 
-    def _without_calls(self, value: Any, name: str) -> Any:
+    def _in_behavior(self, value: Any, name: str) -> Any:
         """Rewrites the texts of a behavior, except for its calls."""
         if isinstance(value, list):
-            return [self._without_calls(each, name) for each in value]
+            return [self._in_behavior(each, name) for each in value]
         if isinstance(value, dict):
             return value | {
-                field: self._without_calls(each, field if names_credential(field) else BEHAVIOUR_ANNOTATION)
+                field: self._in_behavior(each, field if names_credential(field) else BEHAVIOUR_ANNOTATION)
                 for field, each in without(value, ("calls",)).items()
             }
         return self._rewrite(Text(name, value, Form.OPTION)) if isinstance(value, str) else value
