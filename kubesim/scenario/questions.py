@@ -89,7 +89,7 @@ class Question(Model):
         if chosen is not None and best is not None:
             right = chosen.right
         elif self.accept and given.strip():
-            right = judge_answer(given, self.accept) == "right"
+            right = judge_answer(given, self.accept, self.question) == "right"
         parts = [chosen.say] if chosen is not None else []
         if best is not None and not right:
             parts += [f"The answer: {best.text.rstrip('.')}.", best.say]

@@ -26,7 +26,7 @@ TOKEN = re.compile(r"(?:(?<![\w.-])[-.](?=[0-9]))?\w+(?:-\w+|\.[0-9]\w*)*")
 DIGITS = re.compile(r"(-?(?:[0-9]+(?:\.[0-9]+)?|\.[0-9]+))(?:-([0-9]+(?:\.[0-9]+)?))?(?!(?:st|nd|rd|th|k|xx)$)([a-z]*)")
 UNIT = re.compile(r" ?(%|[a-z]+)")
 NEGATIONS = "not|cannot|never|neither|nor|except|anything but|instead of|rather than|dont|isnt"
-FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|with|by|on|in|to|for|kubectl"
+FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|run|try|even|really|with|by|on|in|to|for|kubectl"
 NEGATED = re.compile(rf"(?:(?:\b(?:{NEGATIONS})|n't) (?:(?:{FILLERS}) )*|\bnon-|(?:!=|≠) ?)[\"'`-]*$")
 BOUND_BEFORE = re.compile(r"(?:\b(?:than|least|most|up to|over|under|above|below|minus) |(?<![-=])[<>≤≥]=? ?)$")
 BOUND_AFTER = re.compile(r"\+| at (?:least|most)\b")
@@ -35,6 +35,17 @@ OR_BEFORE = re.compile(r"\bor (?:[\w-]+ ){0,2}$")
 OR_AFTER = re.compile(r"(?: [\w-]+){0,2}[,?]? or \S")
 BARE_LIST = re.compile(r"[\w-]+(?:(?:,? or |, ?)[\w-]+){2,}[.?]?")
 CONTEXT = 60  # So many characters beside a word can change its meaning.
+
+# A number is stated in a clause that has only these words, and the words of the question.
+PLAIN_WORDS = re.compile(
+    "a|an|the|all|only|just|exactly|about|around|maybe|probably|still|new|single|after|every|in|of|or|them|total"
+    "|i|think|guess|say|answer|it|it's|that|that's|there|is|are|will|would|be|has|have|need|needs|left|remain|~|≈"
+)
+CLAUSE_END = re.compile(r"[,.;:!?()=]|->| [-\u2013\u2014] |\b(?:because|since|so)\b")
+WORD = re.compile(r"\w+(?:['-]\w+)*|[^\s\"'`*]")
+NEGATION = re.compile(rf"no|{NEGATIONS}|.*n't")
+ASKED_UNIT = re.compile(r"\b(?:how many|in|what|which) (percent|[a-z]+)")
+SHARE = re.compile(r"(?<![\w.-])([\w-]+) (?:out )?of (?:the )?([\w-]+)(?![\w%]|\.[0-9])")
 
 
 class Mention(NamedTuple):
@@ -45,16 +56,21 @@ class Mention(NamedTuple):
     after: str
 
 
-def judge_answer(given: str, accepted: Sequence[str]) -> Verdict:
+def judge_answer(given: str, accepted: Sequence[str], question: str = "") -> Verdict:
     """Whether an answer states one of the accepted words or numbers. An unclear answer is asked again."""
     text = _normalized(given)
     entries = [_normalized(each) for each in accepted]
     if text in entries:
         return "right"
+    is_numeric = any(map(_expected_number, entries))
+    if is_numeric and not any(" of " in entry for entry in entries):
+        text = SHARE.sub(_without_total, text)
     if _has_unclear_number(text, entries) or _has_other_name(text, entries) or _has_alternative(text, entries):
         return "unclear"
-    if any(_statements(text, entry) for entry in entries):
-        return "right"
+    for entry in entries:
+        for statement in _statements(text, entry):
+            if not is_numeric or _is_plain(statement, entry, _normalized(question)):
+                return "right"
     # A negated word can be wrong ("not logs") or correct ("it does not fit").
     return "unclear" if any(_mentions(text, entry) for entry in entries) else "wrong"
 
@@ -131,6 +147,34 @@ def _equals(number: Mention, expected: Mention) -> bool:
 def _unit(number: Mention) -> str:
     word = found[1] if (found := UNIT.match(number.after)) else ""
     return next((unit for unit, spellings in UNITS.items() if re.fullmatch(spellings, word)), word)
+
+
+def _without_total(share: re.Match[str]) -> str:
+    """The answer "4 of 5" states the number 4."""
+    part, total = (SPELLED.get(each, each) for each in share.groups())
+    is_share = re.fullmatch("[0-9]+ [0-9]+", f"{part} {total}") and float(part) <= float(total)
+    return share[1] if is_share else share[0]
+
+
+def _is_plain(statement: Mention, entry: str, question: str) -> bool:
+    """Whether its clause has no word that could negate it, and no unit that was not asked for."""
+    before = WORD.findall(CLAUSE_END.split(statement.before)[-1])
+    after = WORD.findall(CLAUSE_END.split(statement.after)[0])
+    expected = _expected_number(entry)
+    asked_units = {_unit(Mention("", "", word)) for word in ASKED_UNIT.findall(question)}
+    if expected and (expected.after or _unit(statement) in UNITS):
+        if not expected.after and _unit(statement) not in asked_units:
+            return False
+        after = after[1:]
+    asked = {_singular(word) for word in WORD.findall(question[max(0, question.rfind("how many")) :])}
+    words = [word for word in (*before, *after) if not _expected_number(word)]  # Other numbers are checked earlier.
+    is_known = all(PLAIN_WORDS.fullmatch(word) or _singular(word) in asked for word in words)
+    return is_known and not any(map(NEGATION.fullmatch, before))
+
+
+def _singular(word: str) -> str:
+    """A replica is a Pod."""
+    return "pod" if word in ("replica", "replicas") else word.removesuffix("s")
 
 
 # -- unclear answers ----------------------------------------------------------------------------------

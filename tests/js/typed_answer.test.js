@@ -8,9 +8,9 @@ import { judgeAnswer } from "../../kubesim/web/page/shared/typed_answer.js";
 
 test("a page judges a typed answer as a terminal does", () => {
   const cases = JSON.parse(readFileSync(new URL("typed_answer.json", import.meta.url), "utf8"));
-  for (const { accept, ...answers } of cases) {
+  for (const { accept, question, ...answers } of cases) {
     for (const [verdict, texts] of Object.entries(answers)) {
-      for (const text of texts) assert.equal(judgeAnswer(text, accept), verdict, `"${text}" for ${accept}`);
+      for (const text of texts) assert.equal(judgeAnswer(text, accept, question), verdict, `"${text}" for ${accept}`);
     }
   }
 });

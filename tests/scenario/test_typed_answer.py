@@ -20,7 +20,7 @@ def test_each_typed_answer_has_its_verdict() -> None:
         for case in CASES
         for verdict in ("right", "wrong", "unclear")
         for text in case[verdict]
-        if (found := judge_answer(text, case["accept"])) != verdict
+        if (found := judge_answer(text, case["accept"], case.get("question", ""))) != verdict
     ]
     assert misjudged == []
 

@@ -89,7 +89,7 @@ class Quiz:
     def _clear_answer(self, question: Question) -> str:
         from kubesim.scenario.typed_answer import ASK_AGAIN, judge_answer
 
-        while judge_answer(given := self._typed(), question.accept) == "unclear":
+        while judge_answer(given := self._typed(), question.accept, question.question) == "unclear":
             self._print(ASK_AGAIN, mark=" ")
         return given
 

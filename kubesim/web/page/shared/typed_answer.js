@@ -27,7 +27,7 @@ const TOKEN = unicodePattern(/(?:(?<![\w.-])[-.](?=\d))?\w+(?:-\w+|\.\d\w*)*/g);
 const DIGITS = /^(-?(?:\d+(?:\.\d+)?|\.\d+))(?:-(\d+(?:\.\d+)?))?(?!(?:st|nd|rd|th|k|xx)$)([a-z]*)$/;
 const UNIT = /^ ?(%|[a-z]+)/;
 const NEGATIONS = "not|cannot|never|neither|nor|except|anything but|instead of|rather than|dont|isnt";
-const FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|with|by|on|in|to|for|kubectl";
+const FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|run|try|even|really|with|by|on|in|to|for|kubectl";
 const NEGATED = new RegExp(`(?:(?:\\b(?:${NEGATIONS})|n't) (?:(?:${FILLERS}) )*|\\bnon-|(?:!=|≠) ?)["'\`-]*$`);
 const BOUND_BEFORE = /(?:\b(?:than|least|most|up to|over|under|above|below|minus) |(?<![-=])[<>≤≥]=? ?)$/;
 const BOUND_AFTER = /^(?:\+| at (?:least|most)\b)/;
@@ -37,16 +37,33 @@ const OR_AFTER = unicodePattern(/^(?: [\w-]+){0,2}[,?]? or \S/);
 const BARE_LIST = unicodePattern(/^[\w-]+(?:(?:,? or |, ?)[\w-]+){2,}[.?]?$/);
 const CONTEXT = 60; // So many characters beside a word can change its meaning.
 
+// A number is stated in a clause that has only these words, and the words of the question.
+const PLAIN_WORDS = new Set(
+  [
+    "a|an|the|all|only|just|exactly|about|around|maybe|probably|still|new|single|after|every|in|of|or|them|total",
+    "i|think|guess|say|answer|it|it's|that|that's|there|is|are|will|would|be|has|have|need|needs|left|remain|~|≈",
+  ].flatMap((words) => words.split("|")),
+);
+const CLAUSE_END = /[,.;:!?()=]|->| [-\u2013\u2014] |\b(?:because|since|so)\b/;
+const WORD = unicodePattern(/\w+(?:['-]\w+)*|[^\s"'`*]/g);
+const NEGATION = new RegExp(`^(?:no|${NEGATIONS}|.*n't)$`);
+const ASKED_UNIT = /\b(?:how many|in|what|which) (percent|[a-z]+)/g;
+const SHARE = unicodePattern(/(?<![\w.-])([\w-]+) (?:out )?of (?:the )?([\w-]+)(?![\w%]|\.\d)/g);
+
 /**
  * Whether an answer states one of the accepted words or numbers. An unclear answer is asked again.
  * @param {string} given @param {string[]} accepted @returns {"right" | "wrong" | "unclear"}
  */
-export function judgeAnswer(given, accepted) {
-  const text = normalizedAnswer(given);
+export function judgeAnswer(given, accepted, question = "") {
+  let text = normalizedAnswer(given);
   const entries = accepted.map(normalizedAnswer);
   if (entries.includes(text)) return "right";
+  const isNumeric = entries.some(expectedNumber);
+  if (isNumeric && !entries.some((entry) => entry.includes(" of "))) text = text.replace(SHARE, withoutTotal);
   if (hasUnclearNumber(text, entries) || hasOtherName(text, entries) || hasAlternative(text, entries)) return "unclear";
-  if (statesAny(text, entries)) return "right";
+  const isStated = (/** @type {string} */ entry) =>
+    statementsOf(text, entry).some((each) => !isNumeric || isPlain(each, entry, normalizedAnswer(question)));
+  if (entries.some(isStated)) return "right";
   // A negated word can be wrong ("not logs") or correct ("it does not fit").
   return entries.some((entry) => mentionsOf(text, entry).length > 0) ? "unclear" : "wrong";
 }
@@ -120,11 +137,40 @@ function isSameNumber(number, expected) {
   return [number.text, shortest].includes(expected.text) && (!expected.after || unitOf(number) === unitOf(expected));
 }
 
-/** @param {Mention} number */
+/** @param {{after: string}} number */
 function unitOf({ after }) {
   const word = UNIT.exec(after)?.[1] ?? "";
   return Object.entries(UNITS).find(([, spellings]) => spellings.test(word))?.[0] ?? word;
 }
+
+/** The answer "4 of 5" states the number 4. @param {string} share @param {string} first @param {string} second */
+function withoutTotal(share, first, second) {
+  const [part, total] = [first, second].map((each) => SPELLED.get(each) ?? each);
+  return /^\d+ \d+$/.test(`${part} ${total}`) && Number(part) <= Number(total) ? first : share;
+}
+
+/**
+ * Whether its clause has no word that could negate it, and no unit that was not asked for.
+ * @param {Mention} statement @param {string} entry @param {string} question
+ */
+function isPlain(statement, entry, question) {
+  const wordsOf = (text = "") => [...(text.match(WORD) ?? [])];
+  const before = wordsOf(statement.before.split(CLAUSE_END).at(-1));
+  const after = wordsOf(statement.after.split(CLAUSE_END)[0]);
+  const expected = expectedNumber(entry);
+  const askedUnits = [...question.matchAll(ASKED_UNIT)].map(([, word]) => unitOf({ after: word }));
+  if (expected && (expected.after || Object.hasOwn(UNITS, unitOf(statement)))) {
+    if (!expected.after && !askedUnits.includes(unitOf(statement))) return false;
+    after.shift();
+  }
+  const asked = wordsOf(question.slice(Math.max(0, question.lastIndexOf("how many")))).map(singularOf);
+  const words = [...before, ...after].filter((word) => !expectedNumber(word)); // Other numbers are checked earlier.
+  const isKnown = words.every((word) => PLAIN_WORDS.has(word) || asked.includes(singularOf(word)));
+  return isKnown && !before.some((word) => NEGATION.test(word));
+}
+
+/** A replica is a Pod. @param {string} word */
+const singularOf = (word) => (/^replicas?$/.test(word) ? "pod" : word.replace(/s$/, ""));
 
 /** @param {string} text @param {string[]} entries */
 function hasUnclearNumber(text, entries) {
