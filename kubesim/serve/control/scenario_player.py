@@ -15,6 +15,7 @@ from typing import Any
 from kubesim.api.errors import ConflictError
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.history.narration.events import Line
+from kubesim.history.recording.moments import FAULT
 from kubesim.presentation.picture.layout import announce_figure
 from kubesim.scenario import Loaded, ScenarioError
 from kubesim.scenario.boot_addons import ADDONS_SECONDS
@@ -143,9 +144,17 @@ class Player:
     def _log_line(self, line: Line) -> None:
         is_unannounced_fault = line.style == "fault" and self._kind == "experiment"  # A lesson's text describes it.
         if (line.style in OF_THE_AUTHOR and not line.due) or is_unannounced_fault or line.actor.startswith("traffic/"):
-            shown = render_line({"style": line.style, "text": line.text, "seconds": line.seconds})
+            text = describe_fault(line) if is_unannounced_fault else line.text
+            shown = render_line({"style": line.style, "text": text, "seconds": line.seconds})
             self._sheet["lines"] = [*self._sheet["lines"][-LINES_MAX:], shown]
         self._log("scenario", seconds=round(line.seconds, 3), who=line.actor or "-", text=line.text)
+
+
+def describe_fault(line: Line) -> str:
+    """A fault or a recovery as a sentence. Its cause can be a step of the experiment, or the user."""
+    if line.headline:
+        return line.headline
+    return f"Fault injection: {line.text}." if line.actor == FAULT else f"{line.actor}: {line.text}."
 
 
 def seconds_to_reach(loaded: Loaded, seconds: float) -> float:

@@ -61,6 +61,15 @@ def test_a_live_experiment_has_its_settings_continues_and_is_replayed(visit: Cal
     assert replay(decode_journal(page.ask("journal").encode(), "journal")).is_same
 
 
+def test_the_faults_and_the_recovery_of_an_experiment_are_sentences(visit: Callable[..., Page]) -> None:
+    page = visit("experiment/failure-timers", settings=("case=network",), seconds=200, ends_lesson=True)
+    assert [line["text"] for line in page.ask("do/lesson")["lines"] if line["style"] == "fault"] == [
+        "node-2 is partitioned from control-plane.",
+        "node-2 is reconnected to control-plane.",
+        "node-2 sends heartbeats again.",
+    ]
+
+
 def test_the_settings_survive_a_restart_from_a_snapshot(
     visit: Callable[..., Page], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -331,7 +331,6 @@ function currentLines(lines) {
 
 /** @param {Line} line */
 function lessonLine({ style, text, prose }) {
-  if (style === "fault") return make("p", {}, `The experiment's step: ${text}`); // Alone, it reads as an instruction.
   return make(["step", "output"].includes(style) ? "code" : "p", {}, ...proseElements(prose ?? text));
 }
 
