@@ -2,7 +2,7 @@
 // Shows the command of an action, and its result once it has run. A preview never changes the height.
 
 import { make, mark } from "../shared/dom.js";
-import { unbrokenWords } from "../shared/prose.js";
+import { messageElements, unbrokenWords } from "../shared/prose.js";
 
 /** @typedef {{at: string, text: string, details: string[]}} Hop */
 /** @typedef {{command: string, text: string, isFailed?: boolean, hops?: Hop[]}} Result */
@@ -82,7 +82,8 @@ export class CommandView {
     return (result) => {
       if (run !== this.#lastRun) return;
       run.command = result.command;
-      this.#result.replaceChildren(make("p", {}, result.isFailed ? mark("failed") : "", result.text));
+      const text = make("span", {}, ...messageElements(result.text));
+      this.#result.replaceChildren(make("p", {}, result.isFailed ? mark("failed") : "", text));
       if (result.hops?.length) this.#result.append(hopList(result.hops));
       this.showLastRun();
     };
@@ -107,7 +108,13 @@ export class CommandView {
 /** @param {Hop[]} hops */
 function hopList(hops) {
   const items = hops.map(({ at, text, details }) =>
-    make("li", {}, make("b", {}, at), ` ${text}`, ...details.map((rule) => make("code", {}, rule))),
+    make(
+      "li",
+      {},
+      make("b", {}, at),
+      make("span", {}, ...messageElements(` ${text}`)),
+      ...details.map((rule) => make("code", {}, rule)),
+    ),
   );
   return make("details", {}, make("summary", {}, "Path of the request"), make("ol", {}, ...items));
 }

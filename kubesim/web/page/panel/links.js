@@ -5,7 +5,7 @@
 /** @import { Context } from "./panel_types.js" */
 
 import { make, whole } from "../shared/dom.js";
-import { unbrokenWords } from "../shared/prose.js";
+import { messageElements } from "../shared/prose.js";
 
 const GENERATED_POD_NAME = /(?<=\bPod )([a-z0-9-]+-[a-z0-9]{5})(?![\w-])/;
 const DURATION = /(\b\d+(?:\.\d+)? (?:d|h|min|s|ms)\b(?: \d+ (?:h|min|s)\b)*)/;
@@ -53,9 +53,7 @@ export function sentence(text, context) {
     words
       .split(GENERATED_POD_NAME)
       .flatMap((part, number) => (number % 2 ? symbolForName(part, context) : unbroken(part)));
-  return text
-    .split(/`([^`]+)`/)
-    .flatMap((part, number) => (number % 2 ? make("code", {}, ...unbrokenWords(part)) : prose(part)));
+  return messageElements(text, prose);
 }
 
 /** @param {string} label @param {() => void} onclick */

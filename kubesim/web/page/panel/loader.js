@@ -7,6 +7,7 @@
 
 import { note, redraw, updateTimes } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
+import { messageElements } from "../shared/prose.js";
 
 const PAUSE_MILLISECONDS = 150;
 const REFRESH_PAUSE_MILLISECONDS = 500;
@@ -70,7 +71,7 @@ export class Loader {
   /** A TypeError is a failed connection, so the request is sent again. @param {Request} request @param {Error} error */
   #fail(request, error) {
     if (error instanceof TypeError && this.#wanted === request) this.#wanted = { ...request };
-    return [note(error.message.charAt(0).toUpperCase() + error.message.slice(1))];
+    return [note(...messageElements(error.message.charAt(0).toUpperCase() + error.message.slice(1)))];
   }
 
   async #load() {

@@ -1,5 +1,5 @@
 // @ts-check
-// Creates the elements of Markdown that Python has rendered (web/markdown.py). No markup is parsed here.
+// Creates the elements of Markdown that Python has rendered (web/markdown.py), and of a plain message.
 
 import { make, whole } from "./dom.js";
 
@@ -22,6 +22,15 @@ export function proseWithoutRunButtons(prose) {
   for (const button of holder.querySelectorAll("[data-command]")) button.replaceWith(...button.childNodes);
   return [...holder.childNodes];
 }
+
+/**
+ * A message of the cluster, in which backticks enclose a command. Nothing else is markup.
+ * @param {string} text @param {(words: string) => (string | Element)[]} plain Renders the text between the commands.
+ */
+export const messageElements = (text, plain = (words) => [words]) =>
+  text
+    .split(/`([^`]+)`/)
+    .flatMap((part, index) => (index % 2 ? make("code", {}, ...unbrokenWords(part)) : plain(part)));
 
 /** @param {ProseNode} node */
 function proseElement(node) {
