@@ -5,15 +5,18 @@
 
 import { $, setText } from "../shared/dom.js";
 import { showError } from "../shared/message.js";
+import { span } from "../shared/words.js";
 import { ask } from "./server.js";
 
 const SPEEDS = [1, 10, 60, 600];
 const FAST_FORWARD_SECONDS = 3600;
+const SAME_TIME_SECONDS = 0.01;
 const PLAY = "M4 2.5v11l9.5-5.5z";
 const PAUSE = "M3.5 2.5h3v11h-3zM9.5 2.5h3v11h-3z";
 
 export class ClockControls {
   #feed;
+  #lastStep = { sentence: "", seconds: 0 };
 
   /** @param {LiveFeed} feed */
   constructor(feed) {
@@ -22,6 +25,12 @@ export class ClockControls {
     $("play").onclick = () => this.toggle();
     $("speed").onclick = () => this.#send($("speed"), "speed", { speed: nextSpeed() });
     $("skip").onclick = () => this.#send($("skip"), "skip", { seconds: FAST_FORWARD_SECONDS });
+  }
+
+  /** What the last step has written; "" once the clock has moved on. */
+  get sentence() {
+    const { isPaused, seconds } = this.#feed.clock;
+    return isPaused && Math.abs(seconds - this.#lastStep.seconds) < SAME_TIME_SECONDS ? this.#lastStep.sentence : "";
   }
 
   toggle() {
@@ -46,13 +55,25 @@ export class ClockControls {
   async #send(button, path, body = {}) {
     if (button.ariaBusy) return;
     button.ariaBusy = "true";
+    const began = this.#feed.seconds;
     try {
-      const { mode, speed, seconds } = await ask(`do/${path}`, body);
+      const { mode, speed, seconds, written } = await ask(`do/${path}`, body);
       if (mode) this.#feed.setClock({ isPaused: mode === "paused", speed, seconds });
+      if (written) {
+        this.#lastStep = { sentence: describeStep(written, seconds - began), seconds };
+        setText($("heard"), this.#lastStep.sentence);
+      }
     } catch (error) {
       showError(/** @type {Error} */ (error).message);
     }
     button.ariaBusy = null;
     this.show();
   }
+}
+
+/** @param {string} written See `describe_write` in serve/control/time.py. @param {number} seconds That have passed. */
+function describeStep(written, seconds) {
+  const passed = seconds >= 1 ? span(seconds) : "";
+  if (written === "nothing") return passed && `In ${passed}, nothing was written except heartbeats and Events.`;
+  return passed ? `${written} (after ${passed}).` : `${written}.`;
 }

@@ -87,10 +87,14 @@ export class LiveFigure {
     }
   }
 
-  /** Plays new frames, or lets the timers run. @param {number} now @param {number} speed */
-  showPresent(now, speed) {
+  /**
+   * Plays new frames, or lets the timers run.
+   * @param {number} now @param {number} speed @param {string} sentence What a step of the paused cluster has written.
+   */
+  showPresent(now, speed, sentence = "") {
     const stage = this.#stage;
     if (!this.#update) return;
+    showTitle(sentence || (CAPTIONS[this.#update.figure]?.title ?? ""), Boolean(sentence));
     if (stage.isMoving) this.#movedAt = performance.now();
     if (!this.#isDrawn || (this.#frames.length > 1 && !stage.isMoving)) this.#play(this.#update, speed);
     if (!stage.isMoving) stage.showTime(now);
@@ -105,9 +109,7 @@ export class LiveFigure {
     const mark = this.marks.findLast(({ seconds, revision }) => seconds === past.seconds && revision === past.revision);
     $("live").dataset.figure = past.figure;
     this.#stage.showPast({ ...past, frame: withLiveNotice(past.frame) }, true);
-    const caption = note || sentence || mark?.text || "An earlier state. Rewinding does not undo anything.";
-    // A taint is wider than the caption, so the line may break before its effect.
-    setText($("figure-title"), caption.replace(/:(?=NoSchedule|NoExecute|PreferNoSchedule)/g, ":\u200b"));
+    showTitle(note || sentence || mark?.text || "An earlier state. Rewinding does not undo anything.", true);
     $("figure-advice").hidden = true;
   }
 
@@ -126,7 +128,7 @@ export class LiveFigure {
     const frames = [{ ...shown, now, messages: isSequel ? shown.messages : [] }, ...added].map(withLiveNotice);
     const last = frames[frames.length - 1];
     const { figure, description } = update;
-    showCaption(update, last.state);
+    showAdvice(update, last.state);
     this.#stage.show({ figure, description, frames, highlighted: [], namesPods: true }, isAnimated, 1 / speed);
     const byRoute = new Map(added.flatMap(({ messages = [] }) => messages.map((each) => [each.route, each])));
     this.#frames = [{ ...last, messages: [...byRoute.values()] }];
@@ -136,11 +138,17 @@ export class LiveFigure {
   }
 }
 
+/** @param {string} text @param {boolean} isOfMoment Whether it describes the moment rather than the figure. */
+function showTitle(text, isOfMoment) {
+  // A taint is wider than the caption, so the line may break before its effect.
+  setText($("figure-title"), text.replace(/:(?=NoSchedule|NoExecute|PreferNoSchedule)/g, ":\u200b"));
+  $("figure-title").classList.toggle("is-of-moment", isOfMoment);
+}
+
 /** @param {Update} update @param {any} state */
-function showCaption(update, state) {
-  const { title = "", isEmpty, advice = ["", ""] } = CAPTIONS[update.figure] ?? {};
+function showAdvice(update, state) {
+  const { isEmpty, advice = ["", ""] } = CAPTIONS[update.figure] ?? {};
   $("live").dataset.figure = update.figure;
-  setText($("figure-title"), title);
   // The text of a lesson or a practice says what to do with its own figure.
   $("figure-advice").hidden = update.figure === update.default || !isEmpty?.(state);
   if ($("figure-advice").textContent !== advice.join(""))
