@@ -43,7 +43,7 @@ test("leaving skips the question at the last stop", () => {
   assert.deepEqual(forReview(lesson), ["4 skipped"]);
 });
 
-test("an answer replaces an earlier result, and a skip does not", () => {
+test("a correct answer replaces an earlier result and stays, and a skip replaces none", () => {
   const lesson = open();
   lesson.record(2, "missed");
   lesson.record(3, "correct");
@@ -52,7 +52,15 @@ test("an answer replaces an earlier result, and a skip does not", () => {
   lesson.record(2, "correct");
   assert.equal(LessonProgress.needsReview(STEP), false);
   lesson.record(2, "missed");
-  assert.deepEqual(forReview(), ["2 missed"]);
+  assert.deepEqual(forReview(), []);
+});
+
+test("correct answers are restored until the lesson is done", () => {
+  open().record(2, "correct");
+  open().record(3, "missed");
+  assert.deepEqual(open().answeredStops, [2]);
+  saveFinished(STEP);
+  assert.deepEqual(open().answeredStops, []);
 });
 
 test("a moved question keeps its result, and an edited or removed one is not asked", () => {

@@ -38,12 +38,21 @@ def load_progress(home: Path, catalog: Catalog = LIBRARY) -> CourseProgress:
     return CourseProgress(steps_done(folder, catalog), course, at, catalog)
 
 
-def save_position(home: Path, learned: CourseProgress) -> None:
+def load_stop(home: Path, catalog: Catalog) -> int:
+    """The number of the stop at which the student has left the current lesson, or 0."""
+    stop = "".join(words_in(progress_folder(home, catalog.name) / POSITION_FILE)[2:3])
+    return int(stop) if stop.isdecimal() else 0
+
+
+def save_position(home: Path, learned: CourseProgress, stop: int = 0) -> None:
     """Stores the student's position, and makes its course the current one."""
     folder = progress_folder(home, learned.catalog.name)
+    position = f"{learned.at}\n{learned.course}\n"
+    if stop and learned.at and learned.course:  # The file is read as a list of words.
+        position += f"{stop}\n"
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        write_atomically(folder / POSITION_FILE, f"{learned.at}\n{learned.course}\n".encode())
+        write_atomically(folder / POSITION_FILE, position.encode())
         if directory := learned.catalog.directory:
             write_atomically(home / CURRENT_COURSE_FILE, os.fsencode(directory))
         else:

@@ -4,7 +4,7 @@ GET  /?token=…         the URL that the command opens: sets a cookie and redir
 GET  /, /files/…       the page, and the files of a site
 GET  /problems?step=…  applies the edits of a teacher's course; returns its errors, and those of the step
 POST /results          stores the student's results
-POST /position         stores the current step
+POST /position         stores the current step, and the stop of a lesson
 POST /cluster          starts the cluster of a step, or the sandbox
 GET  /cluster          redirects to the page of the running cluster
 *    /cluster/ID/…     the dashboard of that cluster, whose buttons for other steps lead to their pages
@@ -26,7 +26,7 @@ import msgspec
 
 from kubesim.scenario import ScenarioError
 from kubesim.serve.courses.course import overview_in
-from kubesim.serve.courses.progress import load_progress, loaded_step, save_position
+from kubesim.serve.courses.progress import load_progress, load_stop, loaded_step, save_position
 from kubesim.serve.dashboard.guard import Guard
 from kubesim.serve.dashboard.server import FRAMED_HEADERS, TYPED_BYTES_MAX
 from kubesim.serve.errors import ServiceError
@@ -51,6 +51,7 @@ class Target(msgspec.Struct, frozen=True):
     step: str = ""
     course: str = ""
     page: str = ""
+    stop: int = 0
     leaves: bool = False  # The student has pressed Next, and has confirmed it if the step is not solved.
 
 
@@ -168,7 +169,8 @@ class Handler(BaseHTTPRequestHandler):
             self.server.files.reload()
         catalog = self.server.files.catalog
         progress = load_progress(self.server.cluster.profile.home, catalog)
-        position = {"course": progress.course, "step": progress.at}
+        stop = load_stop(self.server.cluster.profile.home, catalog)
+        position = {"course": progress.course, "step": progress.at} | ({"stop": stop} if stop else {})
         local = {"done": progress.done, "position": position, "isEditable": catalog.directory is not None}
         results = results_in(progress_folder(self.server.cluster.profile.home, catalog.name))
         return index_page("files", local | {"results": results}, catalog)
@@ -183,8 +185,9 @@ class Handler(BaseHTTPRequestHandler):
         elif self.path == "/results":
             self._save_results(msgspec.json.decode(body, type=Results))
         elif self.path == "/position":
-            target = msgspec.json.decode(body, type=Target)
-            save_position(home, load_progress(home, catalog).going(target.course, target.step))
+            target = msgspec.json.decode(body, type=Target, strict=False)  # A page may send the stop as a string.
+            with self.server.results_lock:  # A held key sends several stops at once.
+                save_position(home, load_progress(home, catalog).going(target.course, target.step), target.stop)
             self._send_json({})
         else:
             self._send(HTTPStatus.NOT_FOUND, b"There is no such command.")

@@ -256,3 +256,29 @@ def test_a_stop_is_saved_as_pictures_and_embedded_alone(browser: Browser, report
     assert browser.text().startswith("Ready=Unknown After 50 s")
     assert browser.run("[...document.querySelectorAll('button')].some((each) => each.checkVisibility())") is False
     assert browser.complaints == []
+
+
+def test_the_main_button_submits_a_typed_answer(browser: Browser, report: Report) -> None:
+    open_lesson(browser, report("node-failure-new-case"), "stop=1")
+    for typed, reply in (("", "Type an answer, or skip"), ("4 minutes", "Give exactly one"), ("4 of 5", "Correct.")):
+        browser.run(f"void (document.querySelector('.asked input').value = '{typed}')")
+        browser.push("Answer")
+        browser.reads(".asked", reply)
+    assert browser.run("document.querySelector('#stop-next').textContent") == "Next"
+
+
+def test_on_a_phone_the_buttons_do_not_cover_the_feedback(browser: Browser, report: Report) -> None:
+    browser.resize(390, 700)
+    for name, stop in (("desired-and-actual-state", 5), ("node-failure-new-case", 1)):
+        open_lesson(browser, report(name), f"stop={stop}")
+        browser.push("Show answer")
+        assert browser.out_of_view(".reply") == [], name
+
+
+def test_the_chosen_theme_survives_a_reload_and_replaces_that_of_the_url(browser: Browser, report: Report) -> None:
+    open_lesson(browser, report("node-failure"), "theme=light")
+    for theme in ("dark", None):  # The second click returns to the system's theme.
+        browser.run("document.querySelector('#lesson-theme').click(); location.reload()")
+        browser.wait_for_page()
+        browser.reads("#stops h2", "A healthy cluster")
+        assert browser.run("document.documentElement.dataset.theme") == theme

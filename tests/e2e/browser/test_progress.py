@@ -13,7 +13,7 @@ import pytest
 
 from kubesim.lessons.course import Catalog
 from kubesim.scenario import load_scenario
-from kubesim.serve.courses.progress import load_progress
+from kubesim.serve.courses.progress import load_progress, load_stop
 from kubesim.site.builder.drills import drill_data
 from tests.e2e.conftest import Served
 from tests.e2e.support.browser import Browser
@@ -139,6 +139,20 @@ def test_a_lesson_that_was_seen_without_a_server_is_saved_by_a_later_page(course
     browser.open("about:blank")
     browser.open(course.start())
     assert patiently(lambda: course.done == {LESSON})
+
+
+def test_the_course_continues_at_the_last_stop_with_its_correct_answers(course: Course, browser: Browser) -> None:
+    student = Student(browser)
+    course.open(f"{course.root}?lesson=rollout-steps&course=class-9")
+    student.click("Authorization", FRAME)
+    student.click("Next", FRAME)
+    assert patiently(lambda: load_stop(course.served.home / "profiles", Catalog(course.directory)) == 2)
+    browser.open(course.root)
+    student.click("Continue the course")
+    student.sees("2 of", FRAME)
+    student.click("Back", FRAME)
+    student.sees("Already answered.", FRAME)
+    assert "Show answer" not in browser.run(f"{FRAME}.body.innerText")
 
 
 def test_stored_unsent_results_complete_a_drill_whose_level_was_renamed_since(course: Course, browser: Browser) -> None:

@@ -1,6 +1,7 @@
 // All clusters of a classroom: a sentence for who needs help, and a card for each, the neediest first.
 
-import { $, enlarge, make, mark, theme } from "../shared/dom.js";
+import { $, enlarge, make, mark } from "../shared/dom.js";
+import { applyTheme, toggleTheme } from "../shared/theme.js";
 
 const NODES_DRAWN_MAX = 20, NAMED_MAX = 3;
 const cards = new Map(); // By the cluster's name.
@@ -73,7 +74,8 @@ function show({ failure, url, clusters }) {
 
 $("tidy").onclick = async () => { $("trouble").textContent = await fetch("gone", { method: "DELETE" }).then((answer) => answer.text(), String); };
 $("wall").onclick = () => enlarge($("wall"));
-$("theme").onclick = theme;
+applyTheme();
+$("theme").onclick = toggleTheme;
 const events = new EventSource("events");
 events.onmessage = ({ data }) => show(JSON.parse(data));
 events.onerror = () => { $("trouble").textContent = "kubesim classroom is not responding. This page reconnects automatically."; };

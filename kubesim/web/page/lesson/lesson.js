@@ -10,7 +10,7 @@ import { $, make, whole } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
 import { clock } from "../shared/words.js";
 import { resultTables } from "./result_tables.js";
-import { stopQuestion } from "./stop_question.js";
+import { answeredQuestion, stopQuestion } from "./stop_question.js";
 
 const SAME_TIME_SECONDS = 0.0005;
 
@@ -57,6 +57,12 @@ export class Lesson {
   /** Answers the open question with a part of the figure. @param {string} key */
   choose(key) {
     this.#questions.get(this.index)?.choose(key);
+  }
+
+  /** Closes the questions that were answered correctly in an earlier visit. @param {number[]} numbers Of their stops. */
+  restoreAnswers(numbers) {
+    for (const number of numbers) this.#questions.set(number - 1, answeredQuestion(this.stops[number - 1]));
+    if (numbers.includes(this.index + 1)) this.go(this.index);
   }
 
   /** The index of the last stop up to a time. @param {number} seconds */
@@ -111,7 +117,9 @@ export class Lesson {
     $("stop-back").ariaDisabled = String(this.index === 0);
     const label = this.isAtEnd ? this.onward.label : "Next";
     $("stop-next").textContent = this.#mustAnswer ? "Answer" : label;
-    $("stop-next").title = this.#mustAnswer ? "Go to the question" : "The next stop (→ or space)";
+    $("stop-next").title = this.#mustAnswer
+      ? "Submit your answer, or go to the question"
+      : "The next stop (→ or space)";
   }
 
   #offerDetails() {

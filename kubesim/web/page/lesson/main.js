@@ -4,7 +4,7 @@
 /** @import { Inspector } from "../details/inspector.js" */
 /** @import { Stop } from "../figures/types.js" */
 
-import { $, enlarge, make, theme, unpacked } from "../shared/dom.js";
+import { $, enlarge, make, unpacked } from "../shared/dom.js";
 import { FIGURES } from "../figures/catalog.js";
 import { TURN_FIGURES } from "../turns/drawings.js";
 import { moveWithArrows } from "../turns/turn_question.js";
@@ -14,6 +14,7 @@ import { Stage } from "./lesson_stage.js";
 import { listenToKeys } from "../shared/keys.js";
 import { showError } from "../shared/message.js";
 import { ignoreSecondClicks } from "../shared/second_click.js";
+import { applyTheme, toggleTheme } from "../shared/theme.js";
 import { TimeSlider } from "../time/time_slider.js";
 import { sharedLesson } from "./shared_lesson.js";
 
@@ -21,6 +22,7 @@ const KEPT_PARAMETERS = ["embed", "ask", "theme", "wall", "review"];
 const INSPECTOR_PARAMETERS = ["details", "at", "open", "hide", "show", "step"];
 
 ignoreSecondClicks();
+applyTheme();
 const root = document.documentElement;
 /** @type {{recording: string, labels: string[]} | undefined} The run of an experiment, with its settings in words. */
 const run = /** @type {any} */ (frameElement)?.run;
@@ -98,8 +100,7 @@ function enterStop() {
 // Applies the parameters of the URL (docs/reference/dashboard.md).
 async function recall() {
   const wanted = parameters();
-  const wantedTheme = wanted.get("theme");
-  if (wantedTheme === "light" || wantedTheme === "dark") root.dataset.theme = wantedTheme;
+  applyTheme(wanted.get("theme"));
   const isEmbedded = root.classList.toggle("embed", wanted.has("embed"));
   root.classList.toggle("one-stop", wanted.get("embed") === "stop");
   root.classList.toggle("review", wanted.has("review"));
@@ -129,7 +130,7 @@ listenToKeys(() => {
 });
 moveWithArrows($("figure"));
 addEventListener("hashchange", recall);
-// The browser version sends these two events.
+// The browser version sends these three events.
 addEventListener("onward", (event) => {
   lesson.onward = /** @type {CustomEvent} */ (event).detail;
   lesson.labelButtons();
@@ -138,6 +139,7 @@ addEventListener("unseen", (event) => {
   lesson.unseenStop = /** @type {CustomEvent} */ (event).detail;
   if (lesson.isAtEnd && $("panel").hidden) lesson.go(lesson.index);
 });
+addEventListener("answered", (event) => lesson.restoreAnswers(/** @type {CustomEvent} */ (event).detail));
 addEventListener("beforeprint", () => {
   if (!isOneStop()) inspector?.prepareForPrint();
 });
@@ -145,7 +147,7 @@ offerExport(lesson, data.name);
 $("details-button").hidden = Boolean(data.isShared);
 $("details-button").onclick = () => inspect((each) => each.toggleDetails());
 $("time").hidden = Boolean(data.isShared);
-$("lesson-theme").onclick = theme;
+$("lesson-theme").onclick = toggleTheme;
 $("lesson").classList.toggle("has-no-stops", !stops.length);
 $("lesson").hidden = false;
 slider.showRange(0, data.end ?? 0, data.marks ?? [], stops);

@@ -7,7 +7,7 @@
 
 import { make } from "../shared/dom.js";
 import { proseElements } from "../shared/prose.js";
-import { questionCard } from "../shared/question.js";
+import { answeredCard, questionCard, scrollToFeedback } from "../shared/question.js";
 import { TurnQuestion } from "../turns/turn_question.js";
 
 /**
@@ -16,7 +16,7 @@ import { TurnQuestion } from "../turns/turn_question.js";
  * @property {boolean} isOpen
  * @property {Sequence} sequence What the figure shows now.
  * @property {(key: string) => void} choose Answers with a part of the figure.
- * @property {() => void} prompt Moves the focus to the question, and says how to continue.
+ * @property {() => void} prompt Submits a typed answer. Without one, it focuses the question and says how to continue.
  */
 
 /**
@@ -30,6 +30,15 @@ import { TurnQuestion } from "../turns/turn_question.js";
 export const stopQuestion = (stop, handlers) =>
   stop.turns?.length ? decision(stop, handlers) : written(stop, handlers);
 
+/** A question that was answered correctly in an earlier visit. @param {Stop} stop @returns {StopQuestion} */
+export function answeredQuestion(stop) {
+  const closed = { card: answeredCard({ choices: [], ...stop.ask }), isOpen: false, choose() {}, prompt() {} };
+  if (!stop.turns?.length) return { ...closed, sequence: stop };
+  const question = new TurnQuestion(stop.turns, () => {}, stop.seconds);
+  for (const _ of stop.turns) question.showAnswer();
+  return { ...closed, sequence: question.sequence };
+}
+
 /** @param {Stop} stop @param {Handlers} handlers @returns {StopQuestion} */
 function written(stop, { onChange, onResult, onSkip }) {
   /** @type {Question} */
@@ -40,6 +49,8 @@ function written(stop, { onChange, onResult, onSkip }) {
     onResult(result);
     onChange();
   });
+  const remind = offerSkip(card, choices.length ? "Select an answer" : "Type an answer", onSkip);
+  card.addEventListener("input", () => card.querySelector(".prompt")?.replaceChildren());
   const marked = Object.fromEntries(choices.flatMap(({ mark, text }) => (mark ? [[mark, text]] : [])));
   return {
     card,
@@ -53,7 +64,11 @@ function written(stop, { onChange, onResult, onSkip }) {
       const buttons = /** @type {NodeListOf<HTMLElement>} */ (card.querySelectorAll(".choice"));
       buttons[choices.findIndex(({ mark }) => mark === key)]?.click();
     },
-    prompt: offerSkip(card, choices.length ? "Select an answer" : "Type an answer", onSkip),
+    prompt() {
+      const submit = /** @type {HTMLElement | null} */ (card.querySelector(".submit"));
+      if (card.querySelector("input")?.value.trim()) submit?.click();
+      else remind();
+    },
   };
 }
 
@@ -62,15 +77,16 @@ function decision({ ask, seconds, turns = [] }, { onChange, onResult, onSkip }) 
   let isMissed = false;
   const onTry = (/** @type {Try} */ { isRight }) => {
     card.querySelector(".prompt")?.replaceChildren();
-    if (question.isSolved) actions.replaceWith(make("p", {}, ...proseElements(ask.prose.answer)));
+    if (question.isSolved) actions.replaceWith(explanation);
     if (!isMissed && (question.isSolved || !isRight)) onResult(isRight ? "correct" : "missed");
     isMissed ||= !isRight;
-    question.reply.scrollIntoView({ block: "nearest" });
     onChange();
+    scrollToFeedback(question.reply, question.isSolved ? explanation : question.reply);
   };
   const question = new TurnQuestion(turns, onTry, seconds);
   const show = make("button", { type: "button", class: "act-on", onclick: () => question.showAnswer() }, "Show answer");
   const actions = make("p", { class: "acts" }, show);
+  const explanation = make("p", {}, ...proseElements(ask.prose.answer));
   const heading = make("h4", {}, ...proseElements(ask.prose.question));
   const attributes = { class: "asked", role: "group", "aria-label": ask.question, tabindex: -1 };
   const card = make("div", attributes, heading, question.reply, actions);

@@ -10,9 +10,10 @@ import { textOfLine } from "../details/run.js";
 import { FIGURES } from "../figures/catalog.js";
 import { Stage } from "../lesson/lesson_stage.js";
 import { Panel } from "../panel/panel.js";
-import { $, enlarge, make, setText, theme } from "../shared/dom.js";
+import { $, enlarge, make, setText } from "../shared/dom.js";
 import { listenToKeys } from "../shared/keys.js";
 import { showError, showMessage } from "../shared/message.js";
+import { applyTheme, toggleTheme } from "../shared/theme.js";
 import { TimeSlider } from "../time/time_slider.js";
 import { ClockControls } from "./live_clock.js";
 import { LiveFeed } from "./live_feed.js";
@@ -34,7 +35,7 @@ let openKey = ""; // It gets the focus back when the panel closes.
 function show() {
   const now = feed.seconds;
   slider.showRange(figure.began, now, figure.marks, feed.lines);
-  if (!rewind.past) figure.showPresent(now, feed.clock.speed);
+  if (!rewind.past) figure.showPresent(now, feed.clock.speed, clockControls.sentence);
   clockControls.show();
   showTimeButtons();
   if (!panel.key) return;
@@ -162,6 +163,7 @@ async function saveScenario() {
   showMessage(`Saved. Unzip it, then run: kubesim run ${feed.title}`);
 }
 
+applyTheme();
 // These parts are shared with the page of a recording.
 $("live-figure").prepend($("figure"));
 $("live-figure").after($("panel"));
@@ -176,7 +178,7 @@ $("details-button").onclick = openDetails;
 $("now").onclick = () => rewind.returnToPresent();
 $("save").onclick = () => saveScenario().catch((error) => showError(error.message));
 $("wall").onclick = () => enlarge($("wall"));
-$("theme").onclick = theme;
+$("theme").onclick = toggleTheme;
 await connected;
 $("title").textContent = `Cluster ${feed.title}`;
 const TIME_KEYS = { ...slider.keys, " ": () => clockControls.toggle() };

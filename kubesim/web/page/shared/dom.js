@@ -51,13 +51,7 @@ export const whole = (text) => text.split(/(\S+-\S+|\S{24,})/).flatMap((part, od
   return part.split(/(?<=[/:])/).flatMap((piece, number) => (number ? [make("wbr"), piece] : piece));
 });
 
-// What the buttons for the light and for the size of the text do.
-export function theme() {
-  const root = document.documentElement;
-  const isDark = root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
-  root.dataset.theme = isDark ? "light" : "dark";
-}
-
+// What the button for the size of the text does.
 export function enlarge(button, isLarge = !document.documentElement.classList.contains("wall")) {
   document.documentElement.classList.toggle("wall", isLarge);
   button.setAttribute("aria-pressed", isLarge);

@@ -55,18 +55,18 @@ export function questionCard(question, onContinue, onResult) {
     for (const control of [...options, field]) control.disabled = true;
     actions.replaceChildren(onContinue ? button("Continue", onContinue, "act-on is-main") : "");
     actions.querySelector("button")?.focus({ preventScroll: true });
-    actions.scrollIntoView({ block: "nearest" });
     onResult?.((isRight ?? hasAnswered(chosen)) ? "correct" : "missed");
+    scrollToFeedback(reply, actions);
   };
   const hasAnswered = (/** @type {Choice | undefined} */ chosen) =>
     Boolean(chosen) || (!accept.length && field.value.trim() !== "");
   const askAgain = (/** @type {string} */ reason) => {
     reply.replaceChildren(reason);
     field.focus();
-    actions.scrollIntoView({ block: "nearest" });
+    scrollToFeedback(reply, actions);
   };
   const submit = () => {
-    const verdict = judgeAnswer(field.value, accept);
+    const verdict = judgeAnswer(field.value, accept, question.question);
     if (field.value.trim() === "") askAgain("Type an answer first.");
     else if (verdict === "unclear") askAgain(ASK_AGAIN);
     else reveal(accept.length ? verdict === "right" : undefined);
@@ -87,7 +87,7 @@ export function questionCard(question, onContinue, onResult) {
   const actions = make(
     "p",
     { class: "acts" },
-    options.length ? "" : button("Submit", submit),
+    options.length ? "" : button("Submit", submit, "act-on submit"),
     button("Show answer", () => reveal()),
   );
   const card = make("div", {
@@ -103,6 +103,26 @@ export function questionCard(question, onContinue, onResult) {
     actions,
   );
   return card;
+}
+
+/**
+ * Call it after the layout has changed. If both do not fit, the reply is shown.
+ * @param {Element} reply @param {Element} below
+ */
+export function scrollToFeedback(reply, below) {
+  for (const each of [below, reply]) each.scrollIntoView({ block: "nearest" });
+}
+
+/** A question that was answered correctly in an earlier visit. @param {Question} question */
+export function answeredCard({ question, choices, prose }) {
+  const options = choices.map(({ right, prose: { text } }) =>
+    make("button", { class: "choice", disabled: true }, right ? mark("met") : "", ...proseElements(text)),
+  );
+  const reason = choices.find((choice) => choice.right)?.prose.say ?? [];
+  const reply = [make("b", {}, "Already answered. "), ...proseElements([...reason, " ", ...prose.answer])];
+  const heading = make("h4", {}, ...proseElements(prose.question));
+  const attributes = { class: "asked", role: "group", "aria-label": question };
+  return make("div", attributes, heading, ...options, make("p", { class: "reply" }, ...reply));
 }
 
 /**

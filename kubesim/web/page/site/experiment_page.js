@@ -9,7 +9,8 @@ import { SettingsView } from "../experiment/settings_view.js";
 import { sharedTrials } from "../experiment/shared_experiment.js";
 import { StatusView } from "../experiment/status_view.js";
 import { TriedView } from "../experiment/tried_view.js";
-import { $, make, theme } from "../shared/dom.js";
+import { $, make } from "../shared/dom.js";
+import { toggleTheme } from "../shared/theme.js";
 import { proseWithoutRunButtons } from "../shared/prose.js";
 import { loadStyles, loadTrials, prepareNeighbours } from "./experiment_files.js";
 import { restoreProgress, saveProgress } from "./experiment_progress.js";
@@ -49,7 +50,7 @@ function createPage(trials) {
   const introduction = [make("h1", {}, title), make("div", { class: "prose" }, ...proseWithoutRunButtons(about), task)];
   const label = "Switch light or dark theme";
   const switcher = { type: "button", class: "plain-button theme-button", title: label, "aria-label": label };
-  const footer = make("footer", {}, make("button", { ...switcher, onclick: theme }));
+  const footer = make("footer", {}, make("button", { ...switcher, onclick: toggleTheme }));
   const controls = make("div", { class: "experiment-controls" }, ...introduction, settings.element, tried.element);
   const parts = [controls, settings.summary, status.element, cases.element, footer];
   document.title = `${title} · kubesim`;

@@ -34,6 +34,14 @@ export class LessonProgress {
     return all.filter(({ result }) => isForReview(result));
   }
 
+  /** The stops whose questions have a correct answer. A lesson that is done asks all its questions again. */
+  get answeredStops() {
+    const results = resultsOf(this.#step);
+    return this.#wasDone
+      ? []
+      : this.#questions.filter(({ part }) => results[part] === "correct").map(({ stop }) => stop);
+  }
+
   /** The stops that the student must still see. */
   get unseenStops() {
     if (doneSteps().includes(this.#step)) return [];
@@ -61,10 +69,12 @@ export class LessonProgress {
     for (const question of this.#questions.filter((each) => each.stop < stop)) this.record(question.stop, "skipped");
   }
 
-  /** An answer replaces an earlier result, but a skip does not. @param {number} stop @param {string} result */
+  /** A correct answer stays, and a skip replaces no result. @param {number} stop @param {string} result */
   record(stop, result) {
     const part = this.#questions.find((each) => each.stop === stop)?.part;
-    if (!part || (result === "skipped" && resultsOf(this.#step)[part])) return;
+    if (!part) return;
+    const earlier = resultsOf(this.#step)[part];
+    if (earlier === "correct" || (earlier && result === "skipped")) return;
     saveResult(this.#step, part, result);
   }
 

@@ -8,6 +8,7 @@ import { entitle, frame, offer, read, showOnePanel, tell } from "../workspace/pa
 import { LessonProgress } from "./lesson_progress.js";
 import { allResults, lastPosition, savePosition } from "./progress.js";
 import { ignoreSecondClicks } from "../shared/second_click.js";
+import { applyTheme } from "../shared/theme.js";
 import { watchSaving } from "./unsaved_notice.js";
 
 const isEmbedded = link.embed !== null;
@@ -163,6 +164,7 @@ async function trackProgress(lesson, shown) {
   if (lastPosition()?.step === link.step) progress.adoptPosition(Number(lastPosition().stop));
   const player = await shown;
   const root = player.document.documentElement;
+  player.dispatchEvent(new CustomEvent("answered", { detail: progress.answeredStops }));
   const see = () => progress.see(Number(root.dataset.stop));
   see();
   new MutationObserver(see).observe(root, { attributeFilter: ["data-stop"] });
@@ -303,7 +305,7 @@ async function begin() {
   return OWN_COURSE ? showOwnCourse() : (await import("./home.js")).showHome();
 }
 
-if (["light", "dark"].includes(link.theme)) document.documentElement.dataset.theme = link.theme;
+applyTheme(link.theme);
 $("home").href = addressOf("");
 $("library").href = addressOf("course");
 if (isEmbedded) {

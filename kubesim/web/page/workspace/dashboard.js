@@ -3,6 +3,7 @@
 
 import { $ } from "../shared/dom.js";
 import { ignoreSecondClicks } from "../shared/second_click.js";
+import { applyTheme } from "../shared/theme.js";
 import { httpConnection } from "./http_connection.js";
 import { tell } from "./panels.js";
 import { Workspace } from "./workspace.js";
@@ -10,6 +11,7 @@ import { Workspace } from "./workspace.js";
 const FRAGMENT_POLL_MILLISECONDS = 250;
 const connection = httpConnection("./");
 ignoreSecondClicks();
+applyTheme();
 
 /** The task pane reloads the page when the cluster of the next step runs. @type {typeof connection.ask} */
 async function ask(path, body) {
