@@ -10,6 +10,7 @@ from kubesim.api.quantity import format_quantity, milli
 from kubesim.api.views import HorizontalPodAutoscalerSpec, MetricSpec, MetricTarget, deref
 from kubesim.controllers.horizontal_pod_autoscaler import limits, rules
 from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import Basis, Proposal, Tolerances
+from kubesim.phrases import join_names
 from kubesim.sim import Decision
 
 MILLI_PER_MEBIBYTE = 1000 * 2**20
@@ -17,6 +18,7 @@ MISSING_REQUEST = re.compile(
     r"missing request for (?P<resource>\S+) in container (?P<container>\S+) of Pod (?P<pod>\S+)"
 )
 NO_METRICS_API = "could not find the requested resource (get pods.metrics.k8s.io)"
+EARLIER = "an earlier recommendation in the stabilization window"
 LIMIT_NAMES = {limits.TOO_MANY[0]: "maxReplicas", limits.TOO_FEW[0]: "minReplicas"}
 
 
@@ -37,9 +39,7 @@ def decide_replicas(
     if normalized.replicas != current:
         if normalized.replicas == proposal.replicas and proposal.basis is Basis.FORMULA:
             return rules.SCALE(**values)
-        if normalized.replicas > current >= proposal.replicas:
-            return rules.SCALE_LIMITED(limit="a higher recommendation within the stabilization window", **values)
-        return rules.SCALE_LIMITED(limit=_limit_name(normalized), **values)
+        return _decide_limited(proposal, normalized, values)
     if proposal.replicas == current:
         return _decide_no_change(tolerances, proposal, values)
     if proposal.replicas > current == spec.max_replicas:
@@ -60,10 +60,23 @@ def decide_metrics_failure(failed: int, metrics: int, error: str) -> Decision:
     return rules.METRICS_FAILED(failed=failed, metrics=metrics, error=error)
 
 
-def _limit_name(normalized: limits.NormalizedReplicas) -> str:
-    if normalized.scaling_limited.status == "True":
-        return LIMIT_NAMES.get(normalized.scaling_limited.reason, "the scaling rate limit")
-    return "the tolerance" if normalized.able_to_scale == limits.READY else "the stabilization window"
+def _decide_limited(proposal: Proposal, normalized: limits.NormalizedReplicas, values: dict[str, Any]) -> Decision:
+    """Names each limit that changed the number, in the order in which they apply."""
+    last = LIMIT_NAMES.get(normalized.scaling_limited.reason, "the scaling rate limit")
+    steps = [
+        ("the stabilization window", EARLIER, proposal.replicas, normalized.stabilized),
+        (last, last, normalized.stabilized, normalized.replicas),
+    ]
+    changes = {
+        name: f"{actor} {'raised' if after > before else 'lowered'} that to {after}"
+        for name, actor, before, after in steps
+        if after != before
+    }
+    if not changes:  # Within the tolerance, a metric for each Pod recommends the number of existing Pods.
+        changes = {"the tolerance": "only because that is the number of existing Pods"}
+    return rules.SCALE_LIMITED(
+        limit=join_names(list(changes)), limits=len(changes), changes=", and then ".join(changes.values()), **values
+    )
 
 
 def _decide_no_change(tolerances: Tolerances, proposal: Proposal, values: dict[str, Any]) -> Decision:
@@ -96,10 +109,31 @@ def _metric_values(spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, propos
         "target_value": target_value,
         "recommended": proposal.replicas,
         "is_adjusted": proposal.estimate is not None,
+        **_container_values(metric, proposal, target),
     }
     if proposal.basis is Basis.FORMULA:
         values |= {"pods": proposal.pods, "exact": round(exact, 2)}
     return values
+
+
+def _container_values(metric: MetricSpec, proposal: Proposal, target: MetricTarget) -> dict[str, Any]:
+    """Returns the containers that a resource metric covers, and the one whose high usage the others hide."""
+    if metric.container_resource is not None:
+        return {
+            "is_split": True,
+            "containers": [metric.container_resource.container],
+            "busiest": "",
+            "is_hidden": False,
+        }
+    total = proposal.usage.percent
+    percents = {name: each for name, each in proposal.containers.items() if each is not None and total is not None}
+    busiest = max(percents, key=percents.__getitem__, default="")
+    return {
+        "is_split": bool(proposal.containers),
+        "containers": [f"{name} ({percents[name]}%)" if name in percents else name for name in proposal.containers],
+        "busiest": busiest,
+        "is_hidden": percents.get(busiest, 0) > (target.average_utilization or 0) >= (total or 0),
+    }
 
 
 def _name_and_target(metric: MetricSpec) -> tuple[str, MetricTarget]:

@@ -39,6 +39,7 @@ class NormalizedReplicas(NamedTuple):
     replicas: int
     able_to_scale: ConditionValue
     scaling_limited: ConditionValue
+    stabilized: int  # The count after the stabilization window, and before the other limits.
 
 
 class Stabilization(NamedTuple):
@@ -106,9 +107,8 @@ class ScalingHistory:
             replicas, reason = self._convert_desired_replicas_with_behavior_rate(
                 spec.behavior, current, stable, minimum, maximum, now
             )
-        return NormalizedReplicas(
-            replicas, able_to_scale, ConditionValue("False" if replicas == stable else "True", *reason)
-        )
+        scaling_limited = ConditionValue("False" if replicas == stable else "True", *reason)
+        return NormalizedReplicas(replicas, able_to_scale, scaling_limited, stable)
 
     def stabilization(self, behavior: Behavior | None, current: int, desired: int) -> Stabilization | None:
         """Returns until when earlier recommendations hold the replicas at `current`, or None if none does."""

@@ -14,7 +14,7 @@ Upstream: pkg/controller/podautoscaler/metrics/client.go, and k8s.io/metrics.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping
 
 import msgspec
 
@@ -52,6 +52,7 @@ class PodMetric(msgspec.Struct, frozen=True):
     value: int
     time: float = 0.0
     window_seconds: float = 60.0
+    containers: Mapping[str, int] = {}  # The parts of `value`, if it is the sum of several containers.
 
 
 async def get_resource_metric(
@@ -71,22 +72,22 @@ async def get_resource_metric(
     for item in found.items:
         view = item.view(PodMetrics)
         usages = usages_of(view, resource, container)
-        if usages and None not in usages:
+        if usages:
             metrics[item.name] = PodMetric(
-                sum(usage for usage in usages if usage is not None),
+                sum(usages.values()),
                 parse_timestamp(view.timestamp),
                 _parse_window(view.window),
+                usages if len(usages) > 1 else {},
             )
     return metrics
 
 
-def usages_of(metrics: PodMetrics, resource: str, container: str) -> Sequence[int | None]:
-    """Returns the usage of each container, or only of `container`. A missing value is None."""
-    containers = metrics.containers
-    if container:
-        containers = tuple(each for each in containers if each.name == container)
-    usages = [each.usage.get(resource) for each in containers]
-    return [None if usage is None else milli(usage) for usage in usages]
+def usages_of(metrics: PodMetrics, resource: str, container: str) -> dict[str, int]:
+    """Returns the usage of each container, or only of `container`. It is empty if one of the values is missing."""
+    containers = [each for each in metrics.containers if container in ("", each.name)]
+    if any(resource not in each.usage for each in containers):
+        return {}
+    return {each.name: milli(each.usage[resource]) for each in containers}
 
 
 def _parse_window(window: str) -> float:

@@ -6,6 +6,7 @@ Upstream: computeReplicasForMetrics in pkg/controller/podautoscaler/horizontal.g
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
 import msgspec
@@ -16,14 +17,16 @@ from kubesim.api.views import HorizontalPodAutoscaler, HorizontalPodAutoscalerBe
 from kubesim.client.client import Client
 from kubesim.client.events import EventRecorder
 from kubesim.controllers.custom_kinds import CustomKinds
+from kubesim.controllers.horizontal_pod_autoscaler.container_usage import utilization_by_container
 from kubesim.controllers.horizontal_pod_autoscaler.custom_metrics import CustomMetricsReader, ScaleTarget
 from kubesim.controllers.horizontal_pod_autoscaler.limits import ConditionValue, rules_of
-from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, get_resource_metric
+from kubesim.controllers.horizontal_pod_autoscaler.metrics_client import MetricsError, PodMetric, get_resource_metric
 from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import (
     Proposal,
     Tolerances,
     calc_plain_metric_replicas,
     get_resource_replicas,
+    group_pods,
 )
 from kubesim.flags.configuration import HpaConfiguration
 
@@ -164,6 +167,7 @@ class MetricsReader:
             raise MetricsError(
                 f"failed to get {resource} {'usage' if average is not None else 'utilization'}: {error}"
             ) from error
+        proposal = self._with_containers(proposal, metrics, resource)
         units = BINARY_SI if resource == "memory" else DECIMAL_SI
         current: Object = {"averageValue": format_quantity(proposal.usage.average, units)}
         if proposal.usage.percent is not None:
@@ -172,6 +176,14 @@ class MetricsReader:
             return proposal, current, f"{resource} resource"
         source = "container resource" if container else "resource"
         return proposal, current, f"{resource} {source} utilization (percentage of request)"
+
+    def _with_containers(self, proposal: Proposal, metrics: Mapping[str, PodMetric], resource: str) -> Proposal:
+        if not any(each.containers for each in metrics.values()):
+            return proposal
+        groups = group_pods(self._target.pods, metrics, resource, self._now, self._config)
+        unmeasured = {*groups.unready, *groups.missing, *groups.ignored}
+        measured = [pod for pod in self._target.pods if pod.name not in unmeasured]
+        return msgspec.structs.replace(proposal, containers=utilization_by_container(measured, metrics, resource))
 
     def _report_failure(self, metric: MetricSpec, error: MetricsError) -> MetricFailure:
         reason = REASONS[metric.type]

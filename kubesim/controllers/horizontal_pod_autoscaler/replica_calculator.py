@@ -67,6 +67,7 @@ class Proposal(msgspec.Struct, frozen=True):
     pods: int = 0  # The number of Pods that the formula multiplied by the usage ratio.
     estimate: Usage | None = None  # The usage including the Pods whose usage was assumed.
     assumed: int = 0  # The number of those Pods.
+    containers: Mapping[str, int | None] = {}  # If `usage` is a sum: the utilization of each container, in percent.
 
 
 class PodClassification(NamedTuple):

@@ -14,25 +14,29 @@ MEASURED = "{metric} is at {usage} with a target of {target_value}"
 ARITHMETIC = "{pods} \N{MULTIPLICATION SIGN} {usage} / {target_value} = {exact:.2f}, rounded up to {recommended}"
 SEVERAL = "{metrics:?| This is the highest recommendation of the HPA's metrics.}"
 ADJUSTED = "{is_adjusted:? Pods that are unready or have no metrics are counted conservatively.|}"
-FORMULA = ". For {metric}, the formula is Pods times usage divided by target: " + ARITHMETIC + "." + ADJUSTED + SEVERAL
+CONTAINERS = "{is_split:? The usage is {containers:?that of container|the total of the containers} {containers:list}.|}"
+DETAILS = CONTAINERS + ADJUSTED + SEVERAL
+FORMULA = ". For {metric}, the formula is Pods times usage divided by target: " + ARITHMETIC + "." + DETAILS
 RECOMMENDS = ", although " + MEASURED + " and recommends {recommended}"
 OWNS_REPLICAS = "The HPA overwrites manual changes to the replicas; change its metrics or its replica range instead."
+ONE_CONTAINER = "{is_hidden:?To scale on the usage of container {busiest} alone, use a ContainerResource metric.|"
+CHANGE_METRICS = ONE_CONTAINER + OWNS_REPLICAS + "}"
 
 SCALE = Rule(
     "hpa.scale",
     Effect.ACTS,
     brief="the metric is at {usage} and its target is {target_value}, which needs {recommended:#replica}",
     text=SCALES + FORMULA,
-    remedy=OWNS_REPLICAS,
+    remedy=CHANGE_METRICS,
     controlled_by="spec.metrics",
 )
 SCALE_LIMITED = Rule(
     "hpa.scale-limited",
     Effect.ACTS,
-    brief="the metric needs {recommended:#replica}, but {limit} makes it {replicas}",
+    brief="the metric needs {recommended:#replica}, but {limit} {limits:?makes|make} it {replicas}",
     text=SCALES
     + ". The metric {metric} was at {usage} with a target of {target_value} and recommended {recommended}, but "
-    "{limit} applied.",
+    "{changes}." + CONTAINERS,
     remedy=OWNS_REPLICAS,
     controlled_by="spec.minReplicas, spec.maxReplicas, spec.behavior",
 )
@@ -51,7 +55,7 @@ STEADY = Rule(
     Effect.SETTLED,
     brief="the metric is at {usage} and its target is {target_value}, which still needs {recommended:#replica}",
     text=KEEPS + FORMULA,
-    remedy=OWNS_REPLICAS,
+    remedy=CHANGE_METRICS,
     controlled_by="spec.metrics",
 )
 TOLERANCE = Rule(
@@ -62,9 +66,8 @@ TOLERANCE = Rule(
     + ", because "
     + MEASURED
     + ". The ratio {ratio:.2f} is within the tolerance of {tolerance:percent}."
-    + ADJUSTED
-    + SEVERAL,
-    remedy=OWNS_REPLICAS,
+    + DETAILS,
+    remedy=CHANGE_METRICS,
     controlled_by="spec.behavior.scaleUp.tolerance, spec.behavior.scaleDown.tolerance",
 )
 UNCERTAIN = Rule(
@@ -103,7 +106,7 @@ AT_MAXIMUM = Rule(
     "hpa.max-replicas",
     Effect.REFUSES,
     brief="the metric needs {recommended:#replica}, but maxReplicas is {current}",
-    text=KEEPS + RECOMMENDS + ", because maxReplicas is {current}.",
+    text=KEEPS + RECOMMENDS + ", because maxReplicas is {current}." + CONTAINERS,
     remedy="Raise the HPA's spec.maxReplicas.",
     controlled_by="spec.maxReplicas",
 )
@@ -111,8 +114,8 @@ AT_MINIMUM = Rule(
     "hpa.min-replicas",
     Effect.SETTLED,
     brief="the metric needs {recommended:#replica}, but minReplicas is {current}",
-    text=KEEPS + RECOMMENDS + ", because minReplicas is {current}.",
-    remedy="Lower the HPA's spec.minReplicas; the minimum is 1.",
+    text=KEEPS + RECOMMENDS + ", because minReplicas is {current}." + CONTAINERS,
+    remedy=ONE_CONTAINER + "{current:?|Lower the HPA's spec.minReplicas; the minimum is 1.}}",
     controlled_by="spec.minReplicas",
 )
 DISABLED = Rule(

@@ -141,7 +141,7 @@ def test_behavior_can_disable_scale_down_and_stabilize_scale_up() -> None:
 def test_a_pod_without_the_container_of_a_metric_has_no_usage_and_no_request() -> None:
     """A Pod without the container only counts as missing for averageValue, but fails a utilization target."""
     measured = Stored(1, {"metadata": {"name": "old"}, "containers": [{"name": "c", "usage": {"cpu": "1"}}]})
-    assert usages_of(measured.view(PodMetrics), "cpu", "sidecar") == []
+    assert usages_of(measured.view(PodMetrics), "cpu", "sidecar") == {}
     with pytest.raises(MetricsError, match="container sidecar not found in Pod old"):
         get_resource_replicas(
             [pod("old")],
