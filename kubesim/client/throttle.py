@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextvars import ContextVar
 from typing import NamedTuple
 
 from kubesim.api.wire import Request, Response, Transport
@@ -32,6 +33,8 @@ class RateLimit(NamedTuple):
 
 CONTROLLER_RATE_LIMIT = RateLimit(qps=20, burst=30)
 SCHEDULER_RATE_LIMIT = RateLimit(qps=50, burst=100)
+# Called before a request of the current task waits for a rate limit, with that limit and the seconds to wait.
+ON_THROTTLED: ContextVar[Callable[[RateLimit, float], None] | None] = ContextVar("kubesim_throttled", default=None)
 
 
 class ThrottledTransport:
@@ -52,6 +55,7 @@ class ThrottledTransport:
         self._loop = sim.loop
         self._transport = transport
         self._detector = detector
+        self._limit = limit
         self._bucket = None if limit is None else TokenBucket(sim.clock, limit.qps, limit.burst)
         self._applies_limit = applies_limit
         self._is_operator = is_operator
@@ -69,6 +73,8 @@ class ThrottledTransport:
         seconds = 0.0
         if self._bucket is not None and request.resource.plural not in UNLIMITED_RESOURCES and self._applies_limit():
             seconds = self._bucket.take()
+            if seconds and self._limit and (on_throttled := ON_THROTTLED.get()):
+                on_throttled(self._limit, seconds)
         elif is_write and by_component:
             seconds = self._detector.delay_seconds(request)
         if seconds > 0:

@@ -27,6 +27,7 @@ from kubesim.client.rate_limit import (
     default_controller_rate_limiter,
 )
 from kubesim.client.workqueue import WorkQueue
+from kubesim.controllers.rate_limit_waits import RateLimitWaits
 from kubesim.controllers.reconcile_tracing import CURRENT_RECONCILE, RECONCILE, trace_next_decision
 from kubesim.flags.configuration import ControllerManagerConfiguration
 from kubesim.sim import Decision, DecisionScope, Effect, Rule, Simulation, Tasks
@@ -170,7 +171,8 @@ class Controller:
             self._reconciles += 1
             CURRENT_RECONCILE.set((self._reconciles, key))
             try:
-                await self.reconcile(key)
+                with RateLimitWaits(self.name, key, self._decide_about_key):
+                    await self.reconcile(key)
             except (ApiError, TransportError, RetryLaterError) as error:
                 self._handle_error(key, error)
             else:
@@ -204,6 +206,9 @@ class Controller:
     def _decide_retry(self, key: str, decision: Decision) -> None:
         if decision.rule is not SYNC_RECOVERED:
             self._failing.add(key)
+        self._decide_about_key(key, decision)
+
+    def _decide_about_key(self, key: str, decision: Decision) -> None:
         if subject := self.subject_of(key):
             self.decide(subject, decision)
 

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 
 from kubesim.api.conditions import condition, is_active, is_ready
+from kubesim.api.meta import field
+from kubesim.api.ownership import controllers_of
 from kubesim.api.selectors import equality_selector, label_selector
 from kubesim.api.services import SERVICE_NAME, balancer_addresses, is_endpoint_ready
 from kubesim.api.stored import Object
@@ -55,19 +57,33 @@ def _verb_for_report(past: History, node: str | None) -> str:
     return "still shows as" if node and outage(past, f"kubelet/{node}") else "is"
 
 
-def _pod_statuses(past: History, workload: Object, prefix: str = "") -> str:
+def _pod_statuses(pods: Sequence[Object], prefix: str = "") -> str:
     """` (1 CrashLoopBackOff)`: kubectl's words for the Pods of a workload that are neither Running nor Completed."""
-    words = Counter(map(status_column, _pods_of(past, workload)))
+    words = Counter(map(status_column, pods))
     counts = [f"{count} {word}" for word, count in words.most_common() if word not in ("", "Running", "Completed")]
     return f" ({prefix}{', '.join(counts)})" if counts else ""
 
 
-def _ready_count(past: History, workload: Object, ready: int, desired: int) -> str:
-    """The count is out of date if it includes a Pod whose kubelet is down or cut off."""
+def _describe_pods(past: History, workload: Object, reported: int, desired: int, updated: str = "") -> str:
+    """Counts the ready Pods themselves, because a status lags behind them. `reported` is the count in the status."""
+    pods = _pods_of(past, workload)
+    nodes = [pod["spec"].get("nodeName") for pod in pods if is_active(pod) and is_ready(pod)]
+    ready = len(nodes) if _has_all_pods(past, workload) else reported
     count = f"{ready} of {pluralize(desired, 'Pod')}"
-    nodes = [pod["spec"].get("nodeName") for pod in _pods_of(past, workload) if is_active(pod) and is_ready(pod)]
-    is_stale = ready > 0 and any(node and outage(past, f"kubelet/{node}") for node in nodes)
-    return f"still shows {count} as ready" if is_stale else f"has {count} ready"
+    if ready > desired:
+        state = f"has {pluralize(ready, 'Pod')} ready, with {desired} desired"
+    elif ready > 0 and any(node and outage(past, f"kubelet/{node}") for node in nodes):
+        state = f"still shows {count} as ready"
+    else:
+        state = f"has {count} ready"
+    state += updated if ready == reported else ""
+    if ready < max(desired, sum(map(is_active, pods))):
+        state += _pod_statuses(pods, "plus " * (ready >= desired))
+    return state if ready == reported else f"{state}, but its status shows {reported}"
+
+
+def _has_all_pods(past: History, workload: Object) -> bool:
+    return past.source is not Source.SNAPSHOT and past.knows("Pod", workload["metadata"]["namespace"])
 
 
 def _pods_of(past: History, workload: Object) -> list[Object]:
@@ -75,7 +91,14 @@ def _pods_of(past: History, workload: Object) -> list[Object]:
     key = f"{metadata['namespace']}/{metadata['name']}-"
     selector = workload["spec"].get("selector") or {}
     selector = equality_selector(selector) if workload["kind"] == "ReplicationController" else label_selector(selector)
-    return [pod.object for pod in matching(past, "Pod", metadata["namespace"], selector) if pod.key.startswith(key)]
+    pods = matching(past, "Pod", metadata["namespace"], selector)
+    if _has_all_pods(past, workload):
+        return [pod.object for pod in pods if _is_owned(past, pod.object, metadata["uid"])]
+    return [pod.object for pod in pods if pod.key.startswith(key)]  # The ReplicaSets may be missing too.
+
+
+def _is_owned(past: History, pod: Object, uid: str) -> bool:
+    return any(each.uid == uid for each in controllers_of(pod, past.get))
 
 
 def _policy_state(past: History, policy: Object) -> str:
@@ -107,26 +130,17 @@ def _workload_state(past: History, obj: Object) -> str:
     status = obj.get("status") or {}
     desired = (obj.get("spec") or {}).get("replicas", 1)
     updated = status.get("updatedReplicas", 0)
-    ready = status.get("readyReplicas", 0)
-    state = _ready_count(past, obj, ready, desired)
-    if ready > desired:
-        state = f"has {pluralize(ready, 'Pod')} ready, with {desired} desired"
-    if obj["kind"] == "Deployment" and status.get("replicas", 0) > updated < desired:
-        state += f"; {updated} of {desired} {'is' if updated == 1 else 'are'} up to date"
-    if ready < max(desired, status.get("replicas", 0)):
-        state += _pod_statuses(past, obj, "plus " * (ready >= desired))
-    return state
+    is_rolling = obj["kind"] == "Deployment" and status.get("replicas", 0) > updated < desired
+    rollout = f"; {updated} of {desired} {'is' if updated == 1 else 'are'} up to date" if is_rolling else ""
+    return _describe_pods(past, obj, status.get("readyReplicas", 0), desired, rollout)
 
 
 def _daemon_set_state(past: History, daemon_set: Object) -> str:
     status = daemon_set.get("status") or {}
-    ready = status.get("numberReady", 0)
-    desired = status.get("desiredNumberScheduled", 0)
-    statuses = _pod_statuses(past, daemon_set) if ready < desired else ""
-    return _ready_count(past, daemon_set, ready, desired) + statuses
+    return _describe_pods(past, daemon_set, status.get("numberReady", 0), status.get("desiredNumberScheduled", 0))
 
 
-def _job_state(_: History, job: Object) -> str:
+def _job_state(past: History, job: Object) -> str:
     status = job.get("status") or {}
     spec = job.get("spec") or {}
     for type_ in ("Complete", "Failed", "Suspended"):
@@ -134,9 +148,8 @@ def _job_state(_: History, job: Object) -> str:
             return f"is {type_}"
     completions = pluralize(spec.get("completions", 1), "completion")
     failed = f", {status['failed']} failed" if status.get("failed") else ""
-    return (
-        f"has {status.get('succeeded', 0)} of {completions}; {pluralize(status.get('active', 0), 'Pod')} active{failed}"
-    )
+    active = sum(map(is_active, _pods_of(past, job))) if _has_all_pods(past, job) else status.get("active", 0)
+    return f"has {status.get('succeeded', 0)} of {completions}; {pluralize(active, 'Pod')} active{failed}"
 
 
 def _cron_job_state(_: History, cron_job: Object) -> str:
@@ -146,7 +159,7 @@ def _cron_job_state(_: History, cron_job: Object) -> str:
     return f"has {active} and was last scheduled at {last}" if last else "has not been scheduled yet"
 
 
-def _autoscaler_state(_: History, autoscaler: Object) -> str:
+def _autoscaler_state(past: History, autoscaler: Object) -> str:
     spec = autoscaler["spec"]
     status = autoscaler.get("status") or {}
     target = spec["scaleTargetRef"]
@@ -157,6 +170,10 @@ def _autoscaler_state(_: History, autoscaler: Object) -> str:
     has_replicas = status.get("desiredReplicas") or status.get("currentReplicas")
     if not has_replicas or condition(autoscaler, "AbleToScale").get("reason") == "FailedGetScale":
         return f"is not scaling {target['kind']} {target['name']}"
+    scaled = past.get(target["kind"], f"{autoscaler['metadata']['namespace']}/{target['name']}")
+    actual = None if scaled is None else field(scaled.object, "spec.replicas")
+    if actual not in (None, has_replicas):
+        return f"last chose {replicas} for {target['kind']} {target['name']}, which now has {actual} ({allowed})"
     return f"keeps {target['kind']} {target['name']} at {replicas} ({allowed})"
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.explained import ask, said
+from tests.explained import ask, rules_of, said, stated
 from tests.why.test_after_outage import run_steps
 
 pytestmark = pytest.mark.cluster(nodes=2)
@@ -30,3 +30,49 @@ async def test_pods_are_not_counted_unless_all_were_examined(cluster):
     await run_steps(cluster, {"Deployment/web": {"replicas": 60, "pod": {"nodeSelector": {"disk": "ssd"}}}}, 30)
     (repetition,) = [each for each in ask(cluster, "deploy/web")["reasons"] if each.startswith("The same applies")]
     assert repetition.endswith(" and others.")
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+async def test_a_long_scale_up_waits_for_the_rate_limit_and_its_pods_are_counted(cluster, kind):
+    spec = {"podManagementPolicy": "Parallel", "serviceName": "web"} if kind == "StatefulSet" else {}
+    labels = {"app": "web"}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "web", "image": "nginx"}]}}
+    spec |= {"selector": {"matchLabels": labels}, "template": template}
+    await cluster.apply({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": "web"}, "spec": spec})
+    await run_steps(cluster, 20, f"scale {kind} web --replicas=150", 4)
+    answer = ask(cluster, f"{kind}/web")
+    ready = cluster.count("pods", ready=True)
+    assert ready > 30
+    assert answer["now"].startswith(f"{kind} web has {ready} of 150 Pods ready")
+    assert answer["now"].endswith("but its status shows 1.")
+    stated(answer, "rate-limit.waits", qps=20)
+    assert "20 API requests per second" in answer["summary"]["headline"]
+    await cluster.run_for(60)
+    answer = ask(cluster, f"{kind}/web")
+    assert answer["now"] == f"{kind} web has 150 of 150 Pods ready."
+    assert not any(rule.startswith("rate-limit.") for rule in rules_of(answer))
+
+
+async def test_a_scale_up_within_the_burst_records_no_wait(cluster):
+    await run_steps(cluster, {"Deployment/web": {"replicas": 25}}, 30)
+    assert not [each for each in cluster.sim.decisions.current() if each.rule.topic == "rate-limit"]
+
+
+async def test_the_pods_are_counted_while_no_controller_updates_the_status(cluster):
+    await run_steps(cluster, {"Deployment/web": {"replicas": 3}}, {"Deployment/web-2": {"replicas": 1}}, 30)
+    await cluster.faults.stop("controller-manager")
+    await run_steps(cluster, "delete pods -l app=web", 5)
+    assert ask(cluster, "deploy/web")["now"] == "Deployment web has 0 of 3 Pods ready, but its status shows 3."
+
+
+async def test_an_hpa_does_not_keep_a_number_that_a_user_has_just_changed(cluster):
+    container = {"resources": {"requests": {"cpu": "100m"}}}
+    await run_steps(
+        cluster,
+        {"addon": "metrics-server"},
+        {"Deployment/web": {"replicas": 2, "container": container}},
+        "autoscale deploy web --min=2 --max=8 --cpu=80%",
+        91,
+        "scale deploy web --replicas=5",
+    )
+    assert "last chose 2 replicas for Deployment web, which now has 5" in ask(cluster, "hpa/web")["now"]

@@ -93,6 +93,7 @@ TITLES = {
     "raft.deposed": "Leader steps down", "raft.elected": "New leader", "raft.lost": "Leader steps down",
     "raft.pre-vote": "Election timeout", "raft.vote": "Vote refused", "raft.vote.granted": "Vote",
     "raft.stopped": "Member down",
+    "rate-limit": "Rate limit",
     "replicaset": "ReplicaSet", "replicaset.request": "Request failed", "replicaset.scale-up": "Pod creation",
     "request_failed": "The request fails", "request_refused": "Request denied", "resourcequota": "Quota used up",
     "runtime.load": "Container overloaded",
