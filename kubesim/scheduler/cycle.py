@@ -152,7 +152,7 @@ class Cycle:
         pod = queued.info
         node = result.node
         attempt, explained = self._record_attempt(framework, queued, result)
-        placed = self._decisions.placed(pod, attempt)
+        placed = self._decisions.placed(pod, attempt, self._cache.nodes[node].known)
         # The next cycle starts before the API server has stored the binding, and must see these resources as used.
         self._cache.assume_pod(pod, node)
         self._queue.nominator.forget(pod.uid)

@@ -23,6 +23,7 @@ from kubesim.why.ownership import (
 from kubesim.why.past import History
 from kubesim.why.references.placement import BUILT_IN_TAINTS
 from kubesim.why.reports import container_statuses
+from kubesim.why.stale_binding import stale_binding
 from kubesim.why.statement import Statement
 
 RECREATE = "To apply the change, replace the Pod, for example with `kubectl rollout restart` on its workload."
@@ -34,6 +35,7 @@ def _ignored_changes(past: History, pod: Stored) -> Iterator[Statement]:
     """Reports the changes around a running Pod that do not restart or move it."""
     if field(pod.object, "status.phase") != "Running" or pod.metadata.deletion_timestamp:
         return
+    yield from stale_binding(past, pod)
     for container in (*pod.object["spec"]["containers"], *(pod.object["spec"].get("initContainers") or ())):
         if revision := _start_revision(past, pod, container["name"]):
             for kind in ("ConfigMap", "Secret"):

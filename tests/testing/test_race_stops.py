@@ -179,7 +179,11 @@ def test_all_bindings_with_a_stale_node_are_named():
         await cluster.run_for(20)
         assert "node-2" not in [pod.object["spec"]["nodeName"] for pod in cluster.pods()]
 
-    say = stops_after({("scheduler", "nodes"): 0.01}, body)[-2].words.say
+    stops = stops_after({("scheduler", "nodes"): 0.01}, body)
+    scheduling = titled(stops, "Scheduling").words
+    assert scheduling.say.endswith("which was out of date for Node node-2.")
+    assert scheduling.note.startswith("The scheduler binds Pod A to node-2")
+    say = stops[-2].words.say
     assert "Node node-2 without `spec.unschedulable: true`" in say
     assert "the scheduler bound Pods A, B and C to node-2, node-3 and node-1" in say
 

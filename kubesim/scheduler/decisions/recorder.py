@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from msgspec.structs import replace
+
 from kubesim.api.stored import Stored
+from kubesim.api.views import Node
 from kubesim.scheduler.decisions import placement, preemption, queueing
 from kubesim.scheduler.decisions.unschedulable import FailedAttempt, unschedulable_decision
 from kubesim.scheduler.fit_error import NO_NODES, count_reasons
@@ -73,10 +76,14 @@ class DecisionRecorder:
         self._supersede_preemption(pod.stored)
         self.record(pod.stored, queueing.TERMINATING())
 
-    def placed(self, pod: PodInfo, attempt: Mapping[str, Any]) -> DecisionScope:
-        """A node was selected. `attempt` has the fields of the attempt's trace record."""
+    def placed(self, pod: PodInfo, attempt: Mapping[str, Any], node: Node | None = None) -> DecisionScope:
+        """A node was selected. `attempt` has the fields of the attempt's trace record; `node` is from the cache."""
         self._supersede_preemption(pod.stored)
-        return self.record(pod.stored, placement.placement_decision(attempt, pod.nominated_node_name))
+        decision = placement.placement_decision(attempt, pod.nominated_node_name)
+        if node is not None:
+            values = {**decision.values, "node_revision": int(node.metadata.resource_version or 0)}
+            decision = replace(decision, values=values)
+        return self.record(pod.stored, decision)
 
     def waits_for_permit(self, pod: PodInfo, node: str, plugins: list[str]) -> None:
         """The binding cycle waits for Permit plugins."""

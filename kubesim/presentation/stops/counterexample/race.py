@@ -52,6 +52,7 @@ class Race:
         self._index = delay.meanwhile.place - 1 if delay.meanwhile.weight else delay.began
         self._first_missed = delays.first_missed(delay, self._index)
         self._stale = delays.stale_decisions(best)
+        self.stale_objects = [key_of(each.write) for each in best if each.write and each.only != WRITES]
         self.objects = list(dict.fromkeys(map(key_of, filter(None, (delay.write, *delay.meanwhile.writes)))))
 
     def add_stop(self, cues: Sequence[Cue], actions: Sequence[Episode]) -> list[Cue]:
@@ -72,9 +73,9 @@ class Race:
         place = sum(each.index < index or (each.index == index and index in commands) for each in cues)
         return [*cues[:place], cue, *cues[place:]]
 
-    def with_stale_cache(self, spec: StopSpec, episode: Episode) -> StopSpec:
+    def with_stale_cache(self, spec: StopSpec, episode: Episode, decisions: Sequence[DecisionRecord]) -> StopSpec:
         """The text of a decision gives the contents of a cache as facts, so the stop says if that cache was stale."""
-        delay = next(filter(None, (self._stale.get(each.number) for each in episode.decisions)), None)
+        delay = next(filter(None, (self._stale.get(each.number) for each in decisions)), None)
         if delay is None or delay.write is None:
             return spec
         basis = describe_basis(delay, delay.write, PodNames(self._moments, episode.cue.index))

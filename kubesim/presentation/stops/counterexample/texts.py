@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import pairwise
 
 from msgspec.structs import replace
@@ -12,7 +12,7 @@ from kubesim.phrases import format_duration
 from kubesim.presentation.figures.scheduler import SchedulerFigure
 from kubesim.presentation.stops.counterexample.edits import describe_edits
 from kubesim.presentation.stops.counterexample.episodes import Episode
-from kubesim.presentation.stops.counterexample.placement import Placement, tolerated_taints
+from kubesim.presentation.stops.counterexample.placement import Binding, Placement, tolerated_taints
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance, stems_of
 from kubesim.presentation.stops.news_text import SENTENCE_END
 from kubesim.presentation.stops.selection import StopSpec
@@ -33,17 +33,26 @@ def spec_of_action(episode: Episode, relevance: Relevance) -> StopSpec:
     return replace(spec, note=f"{spec.note} {as_markdown(describe_edits(episode, relevance))}".strip())
 
 
-def spec_of_news(episode: Episode, placement: Placement) -> StopSpec:
-    """Adds the reason for a binding. Of several, it explains the last, or one that tolerates a taint."""
+def binding_of(episode: Episode, placement: Placement, stale: Collection[str]) -> Binding | None:
+    """The binding to explain: one whose Pod or Node is `stale`, else one that tolerates a taint, else the last."""
+
+    def rank(binding: Binding) -> tuple[bool, bool]:
+        keys = (binding.record.subject, f"Node {binding.record.values['node']}")
+        return any(key in stale for key in keys), any(tolerated_taints(binding))
+
+    bindings = placement.bindings_of(episode.news.objects, episode.cue.seconds) if episode.is_binding else []
+    return max(reversed(bindings), key=rank, default=None)
+
+
+def spec_of_news(episode: Episode, placement: Placement, binding: Binding | None) -> StopSpec:
+    """Adds the reason for the episode's `binding`."""
     spec = episode.cue.spec
     if episode.news.type == "deployment.scale-up-new":
         return replace(spec, note=f"{spec.note} Terminating Pods are not counted.".strip())
-    bindings = placement.bindings_of(episode.news.objects, episode.cue.seconds) if episode.is_binding else []
-    if not bindings:
+    if binding is None:
         return spec
-    binding = max(reversed(bindings), key=lambda each: any(tolerated_taints(each)))
     first, *rest = map(escape_markdown, placement.explain(binding))
-    if len(bindings) > 1:
+    if len(episode.news.objects) > 1:
         return replace(spec, note=" ".join([first, *rest]))
     has_scores = binding.record.rule.id == "scheduler.highest-score" and not binding.spreads
     return replace(spec, say=first, note=" ".join(rest), figure=SchedulerFigure.name if has_scores else "")

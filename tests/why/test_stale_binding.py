@@ -1,0 +1,34 @@
+"""A Pod that the scheduler bound according to a stale Node."""
+
+import pytest
+
+from tests.explained import ask, said
+
+pytestmark = pytest.mark.cluster(nodes=1)
+POD = """run web --image=nginx --overrides='{"spec": {"nodeSelector": {"disk": "ssd"}}}'"""
+
+
+@pytest.mark.parametrize(
+    ("change", "fact"),
+    [
+        ("cordon node-1", "was already cordoned"),
+        ("taint node node-1 team=a:NoSchedule", "already had the taint team:NoSchedule"),
+    ],
+)
+async def test_the_answer_names_the_change_that_the_cache_lacked(cluster, change, fact):
+    await cluster.kubectl.run("label node node-1 disk=ssd")
+    await cluster.run_for(1)
+    cluster.faults.late_events("scheduler", 5, only="nodes")
+    await cluster.kubectl.run(change)
+    await cluster.kubectl.run(POD)
+    await cluster.run_for(30)
+    headline = ask(cluster, "pod/web")["summary"]["headline"]
+    assert f"Node node-1 {fact} when the scheduler selected it" in headline
+    assert "cache was stale" in headline
+
+
+async def test_a_cordon_after_the_binding_is_no_stale_cache(cluster):
+    await cluster.kubectl.run("run web --image=nginx")
+    await cluster.run_for(30)
+    await cluster.kubectl.run("cordon node-1")
+    assert "stale" not in said(cluster, "pod/web")
