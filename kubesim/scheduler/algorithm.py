@@ -21,7 +21,7 @@ import msgspec
 from kubesim.scheduler.evaluation import Evaluation
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis
-from kubesim.scheduler.framework.runtime import Framework, PreFilterOutcome
+from kubesim.scheduler.framework.runtime import NO_SCORES, Framework, PreFilterOutcome, Scores
 from kubesim.scheduler.framework.status import SUCCESS, Status, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
@@ -147,7 +147,7 @@ class SchedulingAlgorithm:
         evaluated = len(feasible) + len(diagnosis.node_to_status)
         nodes = [self.snapshot.nodes[index] for index in feasible]
         # A single feasible node needs no score.
-        totals = prioritize_nodes(framework, state, pod, nodes) if len(nodes) > 1 else []
+        scores = prioritize_nodes(framework, state, pod, nodes) if len(nodes) > 1 else NO_SCORES
 
         def rejections() -> Mapping[Status, int]:
             counts: dict[Status, int] = {}
@@ -155,7 +155,10 @@ class SchedulingAlgorithm:
                 counts[status] = counts.get(status, 0) + 1
             return counts
 
-        return Evaluation(feasible, totals, evaluated, lambda: diagnosis, rejections)
+        def plugin_scores(index: int) -> Mapping[str, int]:
+            return scores.at(feasible.index(index))
+
+        return Evaluation(feasible, scores.totals, evaluated, lambda: diagnosis, rejections, plugin_scores)
 
     def evaluate_nominated_node(
         self, framework: Framework, state: CycleState, pod: PodInfo, name: str
@@ -224,7 +227,7 @@ class SchedulingAlgorithm:
         return evaluation
 
 
-def prioritize_nodes(framework: Framework, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> list[int]:
-    """Runs the PreScore and Score plugins, and returns the total score of each node."""
+def prioritize_nodes(framework: Framework, state: CycleState, pod: PodInfo, nodes: Sequence[NodeInfo]) -> Scores:
+    """Runs the PreScore and Score plugins, and returns the scores of each node."""
     framework.run_pre_score_plugins(state, pod, nodes)
-    return framework.run_score_plugins(state, pod, nodes).totals
+    return framework.run_score_plugins(state, pod, nodes)

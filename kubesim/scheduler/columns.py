@@ -13,8 +13,6 @@ Upstream has no equivalent. Its opportunistic batching (v1.35) reuses the previo
 
 from __future__ import annotations
 
-import numpy as np
-
 from kubesim.scheduler.evaluation import Evaluation
 from kubesim.scheduler.framework.interface import (
     FilterPlugin,
@@ -124,13 +122,12 @@ class ColumnStore:
             for mask, status in columns.layers(pod, table)
         ]
 
-        def scores(feasible: Places) -> Integers:
-            total: Integers = np.zeros(len(feasible), np.int64)
-            for _, weight, columns in applicable:
-                column = columns.scores(pod, table, feasible)
-                if column is not None:
-                    total += weight * column
-            return total
+        def scores(feasible: Places) -> dict[str, Integers]:
+            return {
+                plugin.name: weight * column
+                for plugin, weight, columns in applicable
+                if (column := columns.scores(pod, table, feasible)) is not None
+            }
 
         return WideView(layers, scores)
 

@@ -24,8 +24,9 @@ from kubesim.scheduler.algorithm import ScheduleResult, SchedulingAlgorithm
 from kubesim.scheduler.api_dispatcher import ApiDispatcher
 from kubesim.scheduler.attempt_recorder import AttemptRecorder, ExplainedAttempt, record_attempt, record_error
 from kubesim.scheduler.cache import SchedulerCache
+from kubesim.scheduler.decisions.failed_attempt import FailedAttempt
+from kubesim.scheduler.decisions.placement import with_deciding_plugin
 from kubesim.scheduler.decisions.recorder import DecisionRecorder
-from kubesim.scheduler.decisions.unschedulable import FailedAttempt
 from kubesim.scheduler.extenders.algorithm import Extenders
 from kubesim.scheduler.extenders.config import ExtenderError
 from kubesim.scheduler.fit_error import NO_NODES, fit_error, truncate_message
@@ -152,6 +153,7 @@ class Cycle:
         pod = queued.info
         node = result.node
         attempt, explained = self._record_attempt(framework, queued, result)
+        attempt = with_deciding_plugin(attempt, result.evaluation, self._algorithm.snapshot)
         placed = self._decisions.placed(pod, attempt, self._cache.nodes[node].known)
         # The next cycle starts before the API server has stored the binding, and must see these resources as used.
         self._cache.assume_pod(pod, node)

@@ -21,6 +21,8 @@ class Evaluation(msgspec.Struct):
     evaluated: int
     diagnose: Callable[[], Diagnosis]
     rejections: Callable[[], Mapping[Status, int]]
+    # Node index → the weighted score from each plugin. It is valid only until the next attempt.
+    plugin_scores: Callable[[int], Mapping[str, int]] = lambda _: {}
 
     def ranking(self, limit: int) -> Sequence[tuple[int, int]]:
         """The top `limit` nodes with their total scores, in descending order. Ties keep the search order."""

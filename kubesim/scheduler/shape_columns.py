@@ -37,7 +37,7 @@ FEASIBLE = 1
 class WideView:
     """The Filter results and scores of the wide plugins for one Pod."""
 
-    def __init__(self, layers: Sequence[Layer], scores: Callable[[Places], Integers] | None) -> None:
+    def __init__(self, layers: Sequence[Layer], scores: Callable[[Places], dict[str, Integers]] | None) -> None:
         self.layers = layers
         self.scores = scores
         self.rejected: Mask | None = None
@@ -68,6 +68,8 @@ class ShapeColumns:
         self._possible: Places | None = None  # Nodes not known to be infeasible. None: must be recomputed.
         self._stale: dict[int, None] | None = None  # Nodes without a verdict. None: too many to track.
         self._as_is: Integers = np.zeros(count, np.int64)  # Weighted sum of the plugins that need no scaling.
+        self._unscaled = [(plugin, weight) for plugin, weight in self._scorers if plugin.scale is Scale.AS_IS]
+        self._as_is_terms = {plugin.name: bytearray(count) for plugin, _ in self._unscaled}  # Without the weights.
         self._raw: dict[str, Integers] = {plugin.name: np.zeros(count, np.int64) for plugin, _ in self._scaled}
         self._has_scores: set[str] = set()  # Plugins that ever gave a raw score other than 0.
         self._statuses: list[Status] = [SUCCESS, SUCCESS]
@@ -85,10 +87,14 @@ class ShapeColumns:
             self._apply_nominations(pod, changed)
         feasible, reached = self._search(pod, start, wanted, wide.rejected)
         totals: Integers | list[int] = []
+        scaled: dict[str, Integers | int] = {}
         if len(feasible) > 1:
-            totals = self._totals(pod, feasible)
+            totals = self._as_is[feasible]  # Indexing with an array makes a copy, so `+=` does not modify the column.
+            scaled = self._scaled_scores(pod, feasible)
             if wide.scores is not None:
-                totals = totals + wide.scores(feasible)
+                scaled |= wide.scores(feasible)
+            for column in scaled.values():
+                totals += column
 
         # Reasons are needed only when no node fits or an attempt is recorded, so they are worked out on demand.
         def window() -> npt.NDArray[np.int16]:
@@ -101,7 +107,12 @@ class ShapeColumns:
             counts = np.bincount(window(), minlength=2)[2:].tolist()
             return {self._statuses[n]: times for n, times in enumerate(counts, start=2) if times}
 
-        return ColumnEvaluation(feasible, totals, reached, diagnose, rejections)  # type: ignore[arg-type]
+        def plugin_scores(index: int) -> Mapping[str, int]:
+            place = (feasible == index).argmax()
+            scores = {each.name: weight * self._as_is_terms[each.name][index] for each, weight in self._unscaled}
+            return scores | {name: each if isinstance(each, int) else int(each[place]) for name, each in scaled.items()}
+
+        return ColumnEvaluation(feasible, totals, reached, diagnose, rejections, plugin_scores)  # type: ignore[arg-type]
 
     def _with_layers(self, pod: PodInfo, wide: WideView, start: int, reached: int) -> npt.NDArray[np.int16]:
         """The verdicts of all plugins. A node that a wide plugin rejected may have an earlier local rejection."""
@@ -243,6 +254,7 @@ class ShapeColumns:
             if plugin.scale is Scale.AS_IS:
                 check_score(plugin.name, raw)
                 as_is += raw * weight
+                self._as_is_terms[plugin.name][index] = raw
             elif not isinstance(raw, int) or (raw < 0 and plugin.scale is not Scale.OWN):
                 raise PluginError(plugin.name, "Weights", str(raw))
             elif raw or plugin.name in self._has_scores:
@@ -257,19 +269,19 @@ class ShapeColumns:
             self._statuses.append(status)
         return number
 
-    def _totals(self, pod: PodInfo, feasible: npt.NDArray[np.intp]) -> Integers:
-        # Normalization depends on this Pod's feasible nodes, so only raw scores can be cached. Indexing with an array
-        # makes a copy, so `+=` does not modify the column.
-        totals: Integers = self._as_is[feasible]
+    def _scaled_scores(self, pod: PodInfo, feasible: npt.NDArray[np.intp]) -> dict[str, Integers | int]:
+        """The weighted scores of the plugins that normalize. A number applies to every node."""
+        # Normalization depends on this Pod's feasible nodes, so only raw scores can be cached.
+        scaled: dict[str, Integers | int] = {}
         for plugin, weight in self._scaled:
             if plugin.scale is Scale.OWN:
                 scores = self._raw[plugin.name][feasible].tolist()
-                totals += weight * np.array(normalized_scores(plugin, self._state, pod, scores), np.int64)
+                scaled[plugin.name] = weight * np.array(normalized_scores(plugin, self._state, pod, scores), np.int64)
             elif plugin.name in self._has_scores:
-                totals += weight * _by_maximum(self._raw[plugin.name][feasible], plugin.scale)
+                scaled[plugin.name] = weight * _by_maximum(self._raw[plugin.name][feasible], plugin.scale)
             elif plugin.scale is Scale.BY_MAXIMUM_REVERSED:  # All raw scores are 0, so every node gets 100.
-                totals += weight * NODE_SCORE_MAX
-        return totals
+                scaled[plugin.name] = weight * NODE_SCORE_MAX
+        return scaled
 
     def _diagnose(self, window: npt.NDArray[np.int16], start: int) -> Diagnosis:
         statuses = self._statuses

@@ -91,6 +91,10 @@ def test_both_paths_choose_the_same_node_with_the_same_seed(
         assert seen.evaluation.evaluated == expected.evaluation.evaluated
         assert dict(seen.evaluation.rejections()) == dict(expected.evaluation.rejections())
         assert list(seen.evaluation.ranking(3)) == list(expected.evaluation.ranking(3))
+        for index, total in expected.evaluation.ranking(3):
+            scores = [each.evaluation.plugin_scores(index) for each in (seen, expected)]
+            assert {**scores[0], **scores[1]} == {**scores[1], **scores[0]}  # A plugin that gives 0 can be missing.
+            assert sum(scores[0].values()) == sum(scores[1].values()) == total
         if not expected.node:
             assert seen.diagnosis.node_to_status == expected.diagnosis.node_to_status
             assert set(seen.diagnosis.unschedulable_plugins) == set(expected.diagnosis.unschedulable_plugins)

@@ -12,10 +12,11 @@ from kubesim.api.wire import MERGE_PATCH
 from kubesim.cluster import SimCluster
 from kubesim.history.decision_text import describe_decision
 from kubesim.scheduler import SchedulerConfiguration
+from kubesim.scheduler.decisions.failed_attempt import FailedAttempt
 from kubesim.scheduler.decisions.placement import placement_decision
 from kubesim.scheduler.decisions.preemption import victim_decisions
 from kubesim.scheduler.decisions.recorder import DecisionRecorder
-from kubesim.scheduler.decisions.unschedulable import FailedAttempt, unschedulable_decision
+from kubesim.scheduler.decisions.unschedulable import unschedulable_decision
 from kubesim.scheduler.framework.interface import FilterPlugin, Preemption
 from kubesim.scheduler.framework.status import unresolvable, unschedulable
 from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration

@@ -349,7 +349,7 @@ async def test_a_pod_without_an_accessible_local_volume_needs_a_volume_and_not_a
     for seconds in (0, 20):  # Before and after the PVC's next sync.
         await cluster.run_for(seconds)
         _, [remedy] = await explain(cluster, "pod/local")
-        assert remedy.startswith("Make a node available that can use the volume")
+        assert remedy.startswith("To make node-2 available for the Pod, run `kubectl uncordon node-2`.")
 
 
 async def test_sigterm_is_blamed_only_after_the_program_has_had_time_to_exit(cluster):

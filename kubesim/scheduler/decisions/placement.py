@@ -3,14 +3,36 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import islice
 from typing import Any
 
+from kubesim.scheduler.evaluation import Evaluation
+from kubesim.scheduler.snapshot import Snapshot
 from kubesim.sim import Decision, Effect, Rule
 
-NOT_MOVED = (
-    "The scheduler never moves a bound Pod. `kubesim explain-schedule {name} -n {namespace}` shows each plugin's "
-    "result for each node."
-)
+EXPLAIN_SCHEDULE = "`kubesim explain-schedule {name} -n {namespace}` shows each plugin's result for each node."
+NOT_MOVED = f"The scheduler never moves a bound Pod. {EXPLAIN_SCHEDULE}"
+PREFERENCES = {
+    "PodTopologySpread": "domains with fewer Pods of the same workload",
+    "NodeResourcesFit": "nodes by their free resources",
+    "NodeResourcesBalancedAllocation": "nodes whose CPU and memory are requested evenly",
+    "ImageLocality": "nodes that have the image",
+    "NodeAffinity": "nodes that match the preferred node affinity",
+    "InterPodAffinity": "nodes by the Pod affinity and anti-affinity of their Pods",
+    "TaintToleration": "nodes without untolerated PreferNoSchedule taints",
+}
+
+
+def with_deciding_plugin(
+    attempt: Mapping[str, Any], evaluation: Evaluation | None, snapshot: Snapshot
+) -> Mapping[str, Any]:
+    """Adds the plugin that contributed most to the best node's lead over the second, with its score for both."""
+    ranking = list(islice(attempt.get("scores", {}).items(), 2))
+    if evaluation is None or len(ranking) < 2 or ranking[0][1] == ranking[1][1]:
+        return attempt
+    best, second = (evaluation.plugin_scores(snapshot.index[name]) for name, _ in ranking)
+    plugin = max(best, key=lambda name: (best[name] - second[name], name))
+    return {**attempt, "deciding": (plugin, best[plugin], second[plugin])}
 
 
 def placement_decision(attempt: Mapping[str, Any], nominated: str) -> Decision:
@@ -33,6 +55,9 @@ def placement_decision(attempt: Mapping[str, Any], nominated: str) -> Decision:
     runner_up, second = others[0]
     if second == highest:
         return TIE(score=highest, **values)
+    plugin, values["plugin_score"], values["runner_up_plugin_score"] = attempt["deciding"]
+    values["plugin"] = plugin
+    values["prefers"] = f", which prefers {PREFERENCES[plugin]}" if plugin in PREFERENCES else ""
     return HIGHEST_SCORE(score=highest, runner_up=runner_up, runner_up_score=second, **values)
 
 
@@ -63,7 +88,8 @@ HIGHEST_SCORE = Rule(
     Effect.ACTS,
     brief="{node} has the best score of the nodes that fit",
     text="The scheduler selected {node} for Pod {name}, because that node had the highest score of {feasible} feasible "
-    "nodes: {score}, against {runner_up_score} for {runner_up}.{filtered}",
+    "nodes: {score}, against {runner_up_score} for {runner_up}. The largest advantage came from {plugin} "
+    "({plugin_score} against {runner_up_plugin_score}){prefers}.{filtered}",
     remedy=NOT_MOVED,
     controlled_by="spec.affinity, spec.topologySpreadConstraints, resources.requests",
 )

@@ -10,7 +10,8 @@ from msgspec.structs import replace
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node
 from kubesim.scheduler.decisions import placement, preemption, queueing
-from kubesim.scheduler.decisions.unschedulable import FailedAttempt, unschedulable_decision
+from kubesim.scheduler.decisions.failed_attempt import FailedAttempt
+from kubesim.scheduler.decisions.unschedulable import unschedulable_decision
 from kubesim.scheduler.fit_error import NO_NODES, count_reasons
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Preemption

@@ -17,7 +17,7 @@ from kubesim.scheduler.extenders.config import ExtenderError
 from kubesim.scheduler.extenders.extender import NAME, Extender
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis, Preemption
-from kubesim.scheduler.framework.runtime import Framework
+from kubesim.scheduler.framework.runtime import NO_SCORES, Framework
 from kubesim.scheduler.framework.status import SUCCESS, Status, failed, unresolvable, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
@@ -54,16 +54,22 @@ class Extenders:
         nodes = await self._find_nodes_that_pass_extenders(pod, found, diagnosis)
         if len(nodes) != len(found):
             diagnosis.unschedulable_plugins[NAME] = None
-        totals = prioritize_nodes(framework, state, pod, nodes) if len(nodes) > 1 else []
-        totals = await self._add_scores(pod, nodes, totals)
+        scores = prioritize_nodes(framework, state, pod, nodes) if len(nodes) > 1 else NO_SCORES
+        totals = await self._add_scores(pod, nodes, scores.totals)
         index = algorithm.snapshot.index  # Nodes may have been deleted during the calls.
         left = [number for number, node in enumerate(nodes) if node.name in index]
+
+        def plugin_scores(position: int) -> dict[str, int]:
+            place = next(number for number in left if index[nodes[number].name] == position)
+            return scores.at(place) | {"an extender": totals[place] - scores.totals[place]}
+
         evaluation = Evaluation(
             [index[nodes[number].name] for number in left],
             [totals[number] for number in left] if totals else [],
             evaluated,
             lambda: diagnosis,
             lambda: Counter(diagnosis.node_to_status.values()),
+            plugin_scores,
         )
         if not left:
             return ScheduleResult("", evaluation, state, diagnosis)

@@ -20,20 +20,12 @@ from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.figures.scheduling_rules import deciding_scores
 from kubesim.presentation.picture.entries import is_of_system, short
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
+from kubesim.scheduler.decisions.placement import PREFERENCES
 from kubesim.sim import DecisionRecord, Effect, Record
 from kubesim.why.state import labels_of
 
 HOSTNAME = "kubernetes.io/hostname"
 ACTION = "whenUnsatisfiable"
-PREFERENCES = {
-    "PodTopologySpread": "domains with fewer Pods of the same workload",
-    "NodeResourcesFit": "nodes by their free resources",
-    "NodeResourcesBalancedAllocation": "nodes whose CPU and memory are requested evenly",
-    "ImageLocality": "nodes that have the image",
-    "NodeAffinity": "nodes that match the preferred node affinity",
-    "InterPodAffinity": "nodes by the Pod affinity and anti-affinity of their Pods",
-    "TaintToleration": "nodes without untolerated PreferNoSchedule taints",
-}
 
 
 class Spread(msgspec.Struct, frozen=True):
