@@ -30,6 +30,7 @@ from kubesim.why.checks import drain_blockers, eviction_check
 from kubesim.why.connectivity import with_findings
 from kubesim.why.control_plane_node import with_manifest, with_separate_control_plane
 from kubesim.why.diagnosis import diagnose
+from kubesim.why.distribution import scores_pointer
 from kubesim.why.evidence import with_evidence
 from kubesim.why.facts import with_facts
 from kubesim.why.ingress_backends import with_backends
@@ -167,7 +168,12 @@ def why(past: History, resource: Resource, key: str, *, attempts: bool = True) -
         shows_failure=shows_failure,
         cause=None if stored is None else diagnose(past, stored, reasons),
         changes=changes,
-        notes=[*lost_data(past, stored), *_notes(past, standing, reasons), *unknown_programs(past, stored)],
+        notes=[
+            *lost_data(past, stored),
+            *_notes(past, standing, reasons),
+            *unknown_programs(past, stored),
+            *scores_pointer(stored, reasons),
+        ],
         awaited=[] if past.source is Source.SNAPSHOT else deadlines_of(past, stored, reasons),
         lines=chain.lines(),
         seconds=past.now_ns / 1e9,

@@ -72,8 +72,8 @@ class BlockerSearch:
         self._past = past
         self._visited: set[str] = set()  # Only used for membership tests.
 
-    def own(self, stored: Stored, standing: Standing) -> list[Statement]:
-        """Returns what blocks the object itself, most relevant first."""
+    def own(self, stored: Stored, standing: Standing, waiting: Stored | None = None) -> list[Statement]:
+        """Returns what blocks the object itself, most relevant first. `waiting` is the object that waits for it."""
         past = self._past
         self._visited.add(subject_name(stored))
         found = [*obstacles(past, stored, standing), *standing.blocking]
@@ -84,7 +84,7 @@ class BlockerSearch:
             found += [each for each in standing.others if each.rule == "admission.outdated"]
         found += _failed_pulls(past, stored, standing)
         found = found or list(_failed_sandbox(past, stored))
-        found += restrictions(past, stored, standing)
+        found += restrictions(past, stored, standing, waiting)
         is_unexplained = not found and stored.object["kind"] == "Pod"
         if past.source is Source.SNAPSHOT and not (is_unexplained or standing.is_empty):
             return [*(each for each in reports(past, stored) if isinstance(each, Report)), *found]
@@ -106,20 +106,20 @@ class BlockerSearch:
             dependents = [each for each in dependents if each not in replaced]
             if stored.object["kind"] == "Service":  # It names all its Pods that are not ready, but needs none of these.
                 awaited = [name for name in awaited if name not in map(subject_name, replaced)]
-        found = self._explain_all([*awaited, *map(subject_name, dependents)], awaited, depth + 1)
+        found = self._explain_all(stored, [*awaited, *map(subject_name, dependents)], awaited, depth + 1)
         if own and DEPENDENT_KINDS.get(stored.object["kind"]) == "Pod":
             pod = dependents[0] if dependents else self._last_pod(stored)
             found += [] if pod is None or is_ready(pod.object) else last_pod_loss(self._past, pod)
         return found
 
-    def _explain_all(self, names: list[str], awaited: list[str], depth: int) -> list[Statement]:
+    def _explain_all(self, waiting: Stored, names: list[str], awaited: list[str], depth: int) -> list[Statement]:
         """Explains the first object of each group of objects with equal blockers."""
         groups: dict[tuple[object, ...], list[tuple[Stored, list[Statement]]]] = {}
         unvisited = [name for name in dict.fromkeys(names) if name not in self._visited]
         for name in unvisited[:OBJECTS_MAX]:
             kind, _, key = name.partition(" ")
             if (stored := self._past.get(kind, key)) is not None:
-                own = self._blockers_of(stored, is_awaited=name in awaited)
+                own = self._blockers_of(stored, waiting, is_awaited=name in awaited)
                 groups.setdefault(_signature(stored, own), []).append((stored, own))
         found: list[Statement] = []
         reported = 0
@@ -133,9 +133,9 @@ class BlockerSearch:
                 break
         return found
 
-    def _blockers_of(self, stored: Stored, *, is_awaited: bool) -> list[Statement]:
+    def _blockers_of(self, stored: Stored, waiting: Stored, *, is_awaited: bool) -> list[Statement]:
         """Returns an object's blockers. An awaited object without any is described by its state."""
-        own = self.own(stored, standing_of(self._past, subject_name(stored), stored))
+        own = self.own(stored, standing_of(self._past, subject_name(stored), stored), waiting)
         own = [each for each in own if not is_secondary(each.decision)] or own
         if own or not is_awaited or (state := describe_state(self._past, stored.object)) == EXISTS:
             return own

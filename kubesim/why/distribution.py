@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
 
@@ -9,19 +10,23 @@ from msgspec.structs import replace
 
 from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import controller_of, field
-from kubesim.api.pod_references import single_node_claim
+from kubesim.api.pod_references import claim_names, single_node_claim
+from kubesim.api.quantity import milli
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Pod
+from kubesim.client.available_volumes import reaches
 from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.phrases import join_names
+from kubesim.scheduler.decisions.placement import EXPLAIN_SCHEDULE, HIGHEST_SCORE, TIE
 from kubesim.sim import subject_name
 from kubesim.why.lost_data import loses_data_if_moved
-from kubesim.why.observations import selected_pods
+from kubesim.why.observations import requested, selected_pods
 from kubesim.why.outages import api_outage, node_outage
 from kubesim.why.ownership import WORKLOADS, controlled_pods_on, is_blocked, is_controlled_by, matching_pods
 from kubesim.why.past import History, shared
 from kubesim.why.references.network import backends
 from kubesim.why.related import pods_on
+from kubesim.why.standing import latest_decisions
 from kubesim.why.statement import Statement
 
 AFFINITIES = {"nodeAffinity": "node affinity", "podAffinity": "Pod affinity", "podAntiAffinity": "Pod anti-affinity"}
@@ -136,18 +141,75 @@ def _single_node(past: History, workload: Stored, pods: list[Stored], schedulabl
     if len(nodes) > 1 and nodes[0] and len(set(nodes)) == 1:
         name = f"{workload.object['kind']} {workload.name}"
         text = f"All {len(nodes)} Pods of {name} are on {nodes[0]}."
-        others = (each.view(Node) for each in schedulable if each.name != nodes[0])
+        spec = pods[0].view(Pod).spec
+        others = [
+            each for each in schedulable if each.name != nodes[0] and matches_node_affinity(spec, each.view(Node))
+        ]
         claims = past.living_in("PersistentVolumeClaim", workload.namespace)
         if field(workload.object, "spec.template.spec.nodeName"):
             yield Statement(f"{text} Its Pod template sets nodeName.")
-        elif not any(matches_node_affinity(pods[0].view(Pod).spec, each) for each in others):
+        elif not others:
             yield Statement(f"{text} No other schedulable node matches their nodeSelector or node affinity.")
         elif field(pods[0].object, "spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution"):
             yield Statement(f"{text} They have a required Pod affinity.")
         elif claim := single_node_claim(field(workload.object, "spec.template") or {}, claims):
             yield Statement(f"{text} They share the ReadWriteOnce PVC {claim}.")
+        elif not any(_reaches_volumes(past, pod, node) for pod in pods for node in others):
+            yield Statement(f"{text} No other schedulable node can access their volumes.")
+        elif not any(_has_room(past, pods[0], node) for node in others):
+            yield Statement(f"{text} No other node that they can use has room for their requests.")
+        elif reason := _preferred_node(past, pods):
+            yield Statement(f"{text} {reason}", _rebalancing(pods) and _spread_constraint(workload))
         else:
             yield Statement(f"{text} {NEVER_MOVES}", _rebalancing(pods))
+
+
+def _reaches_volumes(past: History, pod: Stored, node: Stored) -> bool:
+    claims = (past.get("PersistentVolumeClaim", f"{pod.namespace}/{each}") for each in claim_names(pod.object).values())
+    volumes = (past.get("PersistentVolume", field(each.object, "spec.volumeName") or "") for each in claims if each)
+    return all(reaches(each, node.view(Node)) for each in volumes if each)
+
+
+def _has_room(past: History, pod: Stored, node: Stored) -> bool:
+    pods = [pod, *(each for each in pods_on(past, node.name) if is_active(each.object))]
+    allocatable = field(node.object, "status.allocatable") or {}
+    needed = (each for each in ("cpu", "memory") if requested([pod], each))
+    return all(requested(pods, each) <= milli(allocatable.get(each, "0")) for each in needed)
+
+
+def _preferred_node(past: History, pods: list[Stored]) -> str:
+    """Says why the scheduler added the last replica to the same node, if it had a choice. A restart would repeat it."""
+    placements = (
+        each for pod in pods for each in latest_decisions(past, subject_name(pod)) if each.rule.topic == "scheduler"
+    )
+    last = max(placements, key=lambda each: each.number, default=None)
+    if last is None or last.rule.id != HIGHEST_SCORE.id or "plugin" not in last.values:
+        return ""
+    return (
+        "Another node was feasible for the last of them, but this one had the highest score, mainly because of "
+        f"{last.values['plugin']}{last.values['prefers']}."
+    )
+
+
+def _spread_constraint(workload: Stored) -> str:
+    """The advice to enforce an even distribution, with a constraint in YAML's flow style."""
+    fields = [
+        "maxSkew: 1",
+        "topologyKey: kubernetes.io/hostname",
+        "whenUnsatisfiable: DoNotSchedule",
+        "nodeTaintsPolicy: Honor",
+        f"labelSelector: {json.dumps(workload.object['spec']['selector'])}",
+    ]
+    if workload.object["kind"] == "Deployment":  # Otherwise the old Pods of a rollout would count too.
+        fields.append("matchLabelKeys: [pod-template-hash]")
+    return f"To spread the Pods, add this to topologySpreadConstraints in the Pod template: `{{{', '.join(fields)}}}`."
+
+
+def scores_pointer(stored: Stored | None, reasons: list[Statement]) -> Iterator[Statement]:
+    """Names the command that shows all scores, if the scores that placed a Pod are among its reasons."""
+    records = (each.decision for each in reasons if each.decision and each.rule in (HIGHEST_SCORE.id, TIE.id))
+    if stored is not None and any(each.subject == subject_name(stored) for each in records):
+        yield Statement(EXPLAIN_SCHEDULE.format(name=stored.name, namespace=stored.namespace))
 
 
 def unnoticed_outages(past: History, stored: Stored) -> Iterator[Statement]:

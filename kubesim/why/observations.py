@@ -7,16 +7,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from msgspec import convert
 from msgspec.structs import replace
 
 from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli, value
-from kubesim.api.scheduling import CPU, pod_requests
+from kubesim.api.scheduling import CPU, pod_requests, tolerates
 from kubesim.api.selectors import equality_selector
 from kubesim.api.services import TERMINAL_PHASES, pod_labels, selector_of, selects
 from kubesim.api.stored import Object, Stored
-from kubesim.api.views import Pod
+from kubesim.api.views import Node, Pod, Toleration
 from kubesim.history.narration.latencies import kind_of_plural
 from kubesim.phrases import join_names, pluralize
 from kubesim.sim import Record
@@ -205,10 +206,10 @@ def _is_finished(pod: Object) -> bool:
 # -- specs ----------------------------------------------------------------------------------------------
 
 
-def restrictions(past: History, stored: Stored, standing: Standing) -> Iterator[Statement]:
-    """Yields what keeps Pods off a Node, or traffic from a Service."""
+def restrictions(past: History, stored: Stored, standing: Standing, waiting: Stored | None) -> Iterator[Statement]:
+    """Yields what keeps Pods off a Node, or traffic from a Service. `waiting` is the object that waits for it."""
     if stored.object["kind"] == "Node":
-        yield from _node_restrictions(stored, standing)
+        yield from _node_restrictions(stored, standing, waiting)
         yield from _exhausted_resources(past, stored)
     elif stored.object["kind"] == "Service":
         yield from pending_load_balancer(stored)
@@ -229,21 +230,32 @@ def fixed_node(stored: Stored, blockers: list[Statement]) -> Iterator[Statement]
         )
 
 
-def _node_restrictions(node: Stored, standing: Standing) -> Iterator[Statement]:
+def _node_restrictions(node: Stored, standing: Standing, waiting: Stored | None) -> Iterator[Statement]:
     spec = node.object.get("spec") or {}
     if spec.get("unschedulable") and not any(each.rule == "node.no-schedule.cordoned" for each in standing.blocking):
         text = f"Node {node.name} is cordoned, so it gets no new Pods."
         yield Statement(text, f"`kubectl uncordon {node.name}` makes the node schedulable.")
+    tolerations = _tolerations(waiting)
     taints = [
-        f"{taint['key']}{'=' if taint.get('value') else ''}{taint.get('value', '')}:{taint['effect']}"
-        for taint in spec.get("taints") or ()
-        if taint["effect"] != "PreferNoSchedule" and not taint["key"].startswith("node.kubernetes.io/")
+        f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
+        for taint in node.view(Node).spec.taints
+        if taint.effect != "PreferNoSchedule"
+        and not taint.key.startswith("node.kubernetes.io/")
+        and not any(tolerates(each, taint) for each in tolerations)
     ]
     if taints:
         yield Statement(
             f"Node {node.name} only accepts Pods that tolerate {join_names(taints)}.",
             f"Add a toleration to the Pods, or run `kubectl taint node {node.name} {taints[0]}-`.",
         )
+
+
+def _tolerations(stored: Stored | None) -> Sequence[Toleration]:
+    """The tolerations of a Pod, or of a workload's Pod template."""
+    if stored is None:
+        return ()
+    path = "spec.tolerations" if stored.object["kind"] == "Pod" else "spec.template.spec.tolerations"
+    return convert(field(stored.object, path) or (), list[Toleration])
 
 
 @shared

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 
 from msgspec.structs import replace
 
@@ -13,12 +13,13 @@ from kubesim.api.quantity import milli
 from kubesim.api.stored import Stored
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
 from kubesim.controllers.daemon_set.nodes import RESTORE_NODE
+from kubesim.history.decision_text import describe_decision
 from kubesim.runtime.processes import REQUEST_CPU_MILLISECONDS
 from kubesim.sim import DecisionRecord, Effect
 from kubesim.why.blockers import autoscalers_of
 from kubesim.why.distribution import STAYS_ON_FAILED_NODE
 from kubesim.why.observations import requested
-from kubesim.why.outages import is_reconnecting
+from kubesim.why.outages import is_reconnecting, node_outage
 from kubesim.why.ownership import is_controlled_by, matching_pods, owner_of
 from kubesim.why.past import History
 from kubesim.why.references.names import CONTAINERS
@@ -36,7 +37,7 @@ SHUTDOWN_NS = 5 * 10**9  # A program that handles SIGTERM can need this long to 
 def with_specific_remedies(past: History, reasons: list[Statement]) -> list[Statement]:
     """Adds such a fact after the decision that it explains, and uses its remedy instead if it has one."""
     result: list[Statement] = []
-    for statement in reasons:
+    for statement in _with_checked_first_steps(past, reasons):
         fact = _fact_about(past, statement.decision) if statement.decision else None
         if fact is None:
             result.append(statement if _remedy_applies(past, statement, reasons) else replace(statement, remedy=""))
@@ -46,6 +47,35 @@ def with_specific_remedies(past: History, reasons: list[Statement]) -> list[Stat
                 Statement(fact.text, depth=statement.depth),
             ]
     return result
+
+
+def _with_checked_first_steps(past: History, reasons: list[Statement]) -> Iterator[Statement]:
+    """Compares the first step of the scheduler's remedy with the present, and adds the outage of its node.
+
+    The deletion or the outage of a rejected node causes no new attempt, and the scheduler does not read Deployments.
+    """
+    texts = [each.text for each in reasons]
+    for statement in reasons:
+        record = statement.decision
+        if record is None or not statement.remedy or not record.values.get("first_step"):
+            yield statement
+        elif not _first_step_applies(past, record):
+            values = {**record.values, "first_step": "", "has_first_step": False}
+            without_step = replace(record, decision=replace(record.decision, values=values))
+            yield replace(statement, remedy=describe_decision(without_step).remedy)
+        else:
+            yield statement
+            node = record.values["spare_node"]
+            if node and (down := node_outage(past, node)) and not any(down.text in each for each in texts):
+                texts.append(down.text)
+                yield Statement(down.text, down.remedy, depth=statement.depth + 1)
+
+
+def _first_step_applies(past: History, record: DecisionRecord) -> bool:
+    if node := record.values["spare_node"]:
+        return past.get("Node", node) is not None
+    pod = past.get("Pod", record.subject.removeprefix("Pod "))
+    return pod is not None and _waiting_rollout(past, pod) is not None
 
 
 def _remedy_applies(past: History, statement: Statement, reasons: list[Statement]) -> bool:
@@ -100,8 +130,8 @@ def _present_image(_: History, pod: Stored, record: DecisionRecord) -> Statement
     )
 
 
-def _surge_without_room(past: History, pod: Stored, record: DecisionRecord) -> Statement | None:
-    """Reports a rolling update that keeps an old Pod until the new one runs, which needs that Pod's resources."""
+def _waiting_rollout(past: History, pod: Stored) -> tuple[Stored, Stored] | None:
+    """The Deployment and the ReplicaSet of a new Pod, if maxUnavailable 0 keeps the old Pods until it is available."""
     replica_set = owner_of(past, pod)
     deployment = None if replica_set is None else owner_of(past, replica_set)
     if replica_set is None or deployment is None or deployment.object["kind"] != "Deployment":
@@ -110,6 +140,15 @@ def _surge_without_room(past: History, pod: Stored, record: DecisionRecord) -> S
     waits = [each for each in decisions if each.rule.id == "deployment.rolling-update-waits"]
     if not waits or waits[0].values["max_unavailable"] or waits[0].values["replica_set"] != replica_set.name:
         return None
+    return deployment, replica_set
+
+
+def _surge_without_room(past: History, pod: Stored, record: DecisionRecord) -> Statement | None:
+    """Reports a rolling update that keeps an old Pod until the new one runs, which needs that Pod's resources."""
+    has_spare_node = past.get("Node", record.values.get("spare_node", "")) is not None
+    if has_spare_node or (rollout := _waiting_rollout(past, pod)) is None:
+        return None
+    deployment, replica_set = rollout
     resource = record.values["resource"]
     for old in matching_pods(past, deployment):
         node = past.get("Node", field(old.object, "spec.nodeName") or "")
@@ -122,7 +161,8 @@ def _surge_without_room(past: History, pod: Stored, record: DecisionRecord) -> S
                 f"The old Pod {old.name} holds the {resource} that the new one needs, and with maxUnavailable 0 it is "
                 "deleted only after a new Pod is available.",
                 "Set maxUnavailable to 1 and maxSurge to 0 in spec.strategy.rollingUpdate, so that an old Pod is "
-                f"deleted first. To keep all replicas available, lower the {resource} request or add a node instead.",
+                f"deleted first. To keep all replicas available, lower the {resource} request instead. "
+                f"{record.values.get('new_node', '')}".rstrip(),
             )
     return None
 

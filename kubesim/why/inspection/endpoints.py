@@ -6,7 +6,7 @@ import asyncio
 from typing import NamedTuple
 
 from kubesim.addons.ingress_routes import Route, routes_of
-from kubesim.api.meta import field
+from kubesim.api.meta import controller_of, field
 from kubesim.api.resources import ENDPOINT_SLICES, SERVICES
 from kubesim.api.services import kubelet_uid_of, service_of_slice
 from kubesim.api.stored import Object, Stored
@@ -28,10 +28,10 @@ from kubesim.containers.unknown_program import skipped_program
 from kubesim.proxy.endpoint import endpoints_of
 from kubesim.why.attempts.connections import ANY_ADDRESS_REMEDY, describe_forwarding
 from kubesim.why.attempts.ingresses import PROTOCOL_REMEDY, REWRITE_REMEDY
-from kubesim.why.connectivity import one_of_each
 from kubesim.why.described_ports import described_ports_notice
 from kubesim.why.findings import Finding, Inspection
 from kubesim.why.health import GRACE_SECONDS
+from kubesim.why.inspection.mixed_endpoints import remedy_for_mixed_endpoints
 from kubesim.why.observations import is_selected
 from kubesim.why.past import History
 
@@ -55,7 +55,8 @@ class EndpointInspector:
         self._cluster = cluster
         self._past = past
         self._result = inspection
-        self._samples: list[Stored] = []  # One Pod for each set of labels.
+        self._samples: list[Stored] = []  # One Pod of each controller, and each Pod that has none.
+        self._known_servers: dict[tuple[str, int, str], list[Stored]] = {}  # By Service, port and protocol.
         self._backends: dict[tuple[str, int | str], Backend] = {}  # By Service, and by its port's number or name.
 
     async def inspect(self, pods: list[Stored]) -> None:
@@ -63,7 +64,7 @@ class EndpointInspector:
         namespace = self._result.namespace
         inspected = pods[:PODS_MAX]
         self._result.skipped_pods = len(pods) - len(inspected)
-        self._samples = one_of_each(inspected)
+        self._samples = list({(controller_of(pod.object) or {}).get("uid", pod.uid): pod for pod in inspected}.values())
         for pod in inspected:
             self._inspect_programs(pod)
             await asyncio.sleep(0)
@@ -141,9 +142,9 @@ class EndpointInspector:
             return
         else:
             reason, remedy = _closed_port(containers, number, protocol)
-            if other := self._other_server(service, pod, number, protocol):
-                reason += f". The selector matches both that Pod and Pod {other.name}, which has the port open"
-                remedy = f"If Pod {pod.name} does not belong to this Service, change the selector or the Pod's labels."
+            if servers := self._servers(service, number, protocol):
+                reason += f". The selector matches both that Pod and Pod {servers[0].name}, which has the port open"
+                remedy = remedy_for_mixed_endpoints(self._past, service, pod, servers)
         text = f"{describe_forwarding(service, port)} In Pod {pod.name}, {reason}."
         is_headless = field(service.object, "spec.clusterIP") == "None"  # Its port is often a placeholder.
         if is_headless:
@@ -152,13 +153,15 @@ class EndpointInspector:
             text = f"{text} {notice}"
         self._result.findings.append(Finding(text, (service,), remedy, may_be_intended=is_headless))
 
-    def _other_server(self, service: Stored, pod: Stored, port: int, protocol: str) -> Stored | None:
-        """A Pod with other labels that the Service also selects, and for which its targetPort is correct."""
-        for other in self._samples:
-            is_other = other.metadata.labels != pod.metadata.labels and is_selected(service, other)
-            if is_other and any(_accepts(each, port, protocol) for each in self._containers(other)):
-                return other
-        return None
+    def _servers(self, service: Stored, port: int, protocol: str) -> list[Stored]:
+        """The Pods that the Service selects, and for which its targetPort is correct."""
+        key = (service.name, port, protocol)
+        if key not in self._known_servers:
+            selected = (pod for pod in self._samples if is_selected(service, pod))
+            self._known_servers[key] = [
+                pod for pod in selected if any(_accepts(each, port, protocol) for each in self._containers(pod))
+            ]
+        return self._known_servers[key]
 
     def _is_starting(self, inside: RunningContainer, port: int) -> bool:
         """Whether a container needs more time before it listens, or has only just started a script that may listen."""
