@@ -8,7 +8,7 @@ identifies the user's changes.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from io import BytesIO
 from itertools import chain
 from pathlib import Path
@@ -277,7 +277,7 @@ def read_included(path: Path) -> str:
         raise ConflictError(f"the scenario cannot be saved: {error}") from None
 
 
-def zipped(files: Files, folder: str) -> bytes:
+def zipped(files: Mapping[str, str | bytes], folder: str) -> bytes:
     """The files as a zip archive with one directory."""
     packed = BytesIO()
     with ZipFile(packed, "w", ZIP_DEFLATED) as archive:

@@ -42,7 +42,7 @@ from kubesim.web.report import workspace_page
 from kubesim.web.rule_sources import all_rule_sources
 
 ASKED = (
-    "course(/go)?|exercise(/hint|/position)?|about|terminal(/(edited|files|read|write|problems))?"
+    "course(/go)?|exercise(/hint|/position)?|about|terminal(/(edited|files|zip|read|write|problems))?"
     "|why|events|explain-schedule|last-attempt|trace-packet|lesson|logs|scale|actions|act|yaml"
 )
 ACTIONS = re.compile(rf"do/(pause|resume|step|skip|speed|fault|nodes/[^/]+/(stop|start)|{ASKED})")

@@ -5,6 +5,7 @@
     POST terminal {"atOnce", …}                 also runs commands, in a second shell if the first is busy
     POST terminal/edited {"text"}               closes the editor; null discards
     POST terminal/files {}                      the `paths` in the home directory
+    POST terminal/zip {"name"}                  the `archive` of those files in a directory, as base64
     POST terminal/read {"path"}                 the `text` of a file, or null
     POST terminal/write {"path", "text"}        saves a file
     POST terminal/problems {"text"}             the `problems` of a manifest
@@ -17,6 +18,7 @@ from __future__ import annotations
 
 import codecs
 import json
+from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -32,6 +34,7 @@ from kubesim.kubectl.shell import Console, queued_commands
 from kubesim.serve.courses.exercise import ServedExercise
 from kubesim.serve.host_shell import run_kubesim, without_profile
 from kubesim.serve.profiles.profile import Profile
+from kubesim.serve.profiles.step_homes import KUBECONFIG, Home
 from kubesim.serve.shell_commands import COMMANDS
 from kubesim.serve.workspace.pod_letters import Letters, PodLetters
 from kubesim.serve.workspace.problems import problems_in
@@ -48,11 +51,16 @@ PLAIN_SERVICE = frozenset({
     "image", "command", "entrypoint", "environment", "ports", "expose", "volumes", "networks", "depends_on",
     "healthcheck", "deploy", "restart", "container_name", "labels", "user", "working_dir",
 })  # fmt: skip
-WELCOME = "A simulated shell with kubectl. The files in its home directory are stored with the cluster.\r\n"
+WELCOME = "A simulated shell with kubectl. The files in its home directory are saved.\r\n"
+EDITED = "{path} has your earlier changes. To get the original, delete it and reset the cluster.\r\n"
 
 
 class PageTerminal:
-    """The shell, its output, and the file that is being edited. `saved` is the shell of an earlier run."""
+    """The shell, its output, and the file that is being edited.
+
+    `saved` is the shell of this cluster's previous run. Without it, the shell has the step's `files`, and those that
+    were `kept` from the step's previous cluster.
+    """
 
     def __init__(
         self,
@@ -62,27 +70,34 @@ class PageTerminal:
         files: Mapping[str, str] | None = None,
         saved: Object | None = None,
         letters: Letters = dict,
+        *,
+        kept: Home | None = None,
     ) -> None:
         self._editor = EditorSession(self._show_file)
         self._pod_letters = PodLetters(cluster, letters)
         self.shell = new_shell(cluster, Kubectl(cluster.client), self._editor, self._kubesim, self._pod_letters)
+        self._given = {KUBECONFIG: self.shell.read(KUBECONFIG), **(files or {})}
+        self._text = WELCOME
         if saved is not None:
             self.shell.restore(saved)
         else:
-            for path, text in (files or {}).items():
-                self.shell.write(path, text)
+            self._fill_home(kept)
         if exercise is not None:
             exercise.accept_answers_from(self.shell)
         self._cluster = cluster
         self._profile = profile
         self._name = new_secret()  # Identifies this shell, so that a page resets its offset after a restart.
-        self._text = WELCOME
-        self._printed = len(WELCOME)
+        self._printed = len(self._text)
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._file: Object | None = None
         self._edits = 0
         self._tasks = Tasks("terminal")
         self._log_in()
+
+    def save(self) -> Object:
+        """The shell, as a `Home`."""
+        unchanged = [path for path, text in self._given.items() if text_of(self.shell, path) == text]
+        return {**self.shell.save(), "unchanged": unchanged}
 
     async def exchange(self, body: Object) -> Object:
         """Sends keys, and returns the new output."""
@@ -109,6 +124,8 @@ class PageTerminal:
         match request, body:
             case "files", _:
                 return {"paths": self.shell.paths()}
+            case "zip", {"name": str(name)}:
+                return {"archive": b64encode(self._zipped(name)).decode()}
             case "read", {"path": str(path)}:
                 return {"text": text_of(self.shell, path)}
             case "problems", {"text": str(text)}:
@@ -123,6 +140,19 @@ class PageTerminal:
             case _:
                 raise BadRequestError(f'terminal/{request} does not exist, or needs the strings "path" or "text"')
         return {}
+
+    def _fill_home(self, kept: Home | None) -> None:
+        for path, text in self._given.items():
+            self.shell.write(path, text)
+        if kept is not None:
+            self.shell.restore({"files": kept.files, "history": kept.history})
+            self._text += "".join(EDITED.format(path=path) for path in self._given if path in kept.files)
+
+    def _zipped(self, directory: str) -> bytes:
+        from kubesim.serve.control.saved_scenario import zipped
+
+        files = self.shell.save()["files"]
+        return zipped({path: b64decode(files[path]["data"]) for path in self.shell.paths()}, directory)
 
     def _log_in(self) -> None:
         self._keyboard, theirs = session_pair()

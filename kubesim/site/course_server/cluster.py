@@ -147,7 +147,7 @@ class CourseCluster:
         if current.course and version not in (current.course.version, self._declined_version):
             raise WorkInProgressError(
                 "This step was edited after its cluster was created. "
-                "A new cluster shows the edit, and your changes to the current one are lost.",
+                "A new cluster shows the edit, and your changes to the current one are lost. Your files are kept.",
                 "edited",
             )
 
@@ -160,7 +160,8 @@ class CourseCluster:
         if (course := loaded_course(self.profile)) != catalog.name:
             name += f" in the course {course}" if course else " in the built-in library"
         raise WorkInProgressError(
-            f"The cluster of {name} still exists. A new cluster replaces it, and your changes to it are lost.",
+            f"The cluster of {name} still exists. A new cluster replaces it, and your changes to it are lost. "
+            "Your files are kept, and you get them back when you return there.",
             "other" if self.has_page_in(catalog) else "elsewhere",
         )
 

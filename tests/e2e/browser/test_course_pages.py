@@ -7,6 +7,7 @@ import json
 import re
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Iterator
+from zipfile import ZipFile
 
 import pytest
 
@@ -83,6 +84,33 @@ def test_a_course_leads_from_the_home_page_through_local_clusters_to_its_end(
     student.click("Next question")
     assert "What you have learned" not in browser.text()
     assert patiently(lambda: "missed" in next(unstarted.home.rglob("results.jsonl")).read_text())
+
+
+def test_the_files_of_a_solved_step_stay_after_next_and_can_be_downloaded(
+    address: str, unstarted: Served, browser: Browser
+) -> None:
+    student = Student(browser)
+    browser.open(address)
+    student.open(step := f"{address.partition('?')[0]}?exercise=who-eats-the-memory")
+    student.click("Editor")
+    browser.run("void (window.prompt = () => 'hungry.txt')")
+    student.click("New file")
+    student.until(f"{EDITOR}.hasFocus()")
+    browser.type("greeter")
+    student.sees("Solved.")
+    student.click("Next: ")
+    student.until(f"!location.search.includes('who-eats') && {READY}")
+    assert browser.run("kubesim.ask('read', {path: 'hungry.txt'})") is None
+    browser.open(step)
+    student.sees("Your files are kept")
+    student.click("Replace it")
+    student.until(READY)
+    browser.save_to(unstarted.home)
+    student.click("Download")
+    archive = unstarted.home / "who-eats-the-memory.zip"
+    assert patiently(archive.exists)
+    with ZipFile(archive) as files:
+        assert files.read("who-eats-the-memory/hungry.txt") == b"greeter"
 
 
 @pytest.mark.full("browser")

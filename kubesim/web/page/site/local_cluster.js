@@ -30,12 +30,27 @@ export async function showLocalCluster(start, isNew, answer = {}) {
   if (!$("again").hidden) return location.reload(); // After Reset, the page still has the previous workspace.
   const { figure, subject = "" } = start;
   const fragment = new URLSearchParams(figure ? { figure, subject } : {});
-  await new Workspace(httpConnection(address)).show(`${fragment}`, FIRST_PANEL);
+  const connection = httpConnection(address);
+  await new Workspace(connection).show(`${fragment}`, FIRST_PANEL);
   unlinkAbsentLessons();
   tell("");
   const reset = () =>
-    confirm("Delete this cluster and start over?") && showLocalCluster(start, true, { replace: true }).catch(report);
+    confirm("Delete this cluster and start over? Your files are kept.") &&
+    showLocalCluster(start, true, { replace: true }).catch(report);
   Object.assign($("again"), { hidden: false, onclick: reset });
+  const onclick = () => download(connection).catch((error) => tell(`Your files cannot be saved: ${error.message}`));
+  Object.assign($("download"), { hidden: false, title: "Save your files as a zip archive", onclick });
+}
+
+/** @param {import("../workspace/workspace.js").Connection} connection */
+async function download({ ask }) {
+  const name = link.name || "sandbox";
+  const { archive } = await ask("do/terminal/zip", { name });
+  const bytes = Uint8Array.from(atob(archive), (letter) => letter.charCodeAt(0));
+  const address = URL.createObjectURL(new Blob([bytes], { type: "application/zip" }));
+  make("a", { href: address, download: `${name}.zip` }).click();
+  URL.revokeObjectURL(address);
+  tell(`Saved as ${name}.zip. It has the files that the editor lists, but not your commands or the cluster.`);
 }
 
 /** @param {Error} error */
