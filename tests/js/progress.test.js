@@ -17,6 +17,7 @@ const MISSED = ["lesson/a", "question", "missed"];
 /** @type {Result} */
 const CORRECT = ["lesson/a", "question", "correct"];
 
+Object.assign(globalThis, { location: { port: "4321" } });
 beforeEach(() => localStorage.clear());
 
 for (const { name, results, done } of JSON.parse(readFileSync(new URL("done.json", import.meta.url), "utf-8"))) {
@@ -46,6 +47,25 @@ test("a result stays unsent, also for the next page, until the server confirms i
   }
   assert.equal(await saver.save(), undefined);
   assert.deepEqual([saver.hasUnsaved, saver.results], [false, [MISSED]]);
+});
+
+test("the notice about a stopped server names the port that has the unsent results", async (context) => {
+  context.mock.method(globalThis, "fetch", () => Promise.reject(new TypeError()));
+  assert.match((await new ServerSaver(new ResultStore("unsent "), [], "").save())?.text ?? "", /--port 4321/);
+});
+
+test("a new page has the results that another tab sends while it loads", async (context) => {
+  const store = new ResultStore("unsent ");
+  /** @type {Result} */
+  const sentEarlier = ["drill/a", "level", "complete"];
+  store.put(CORRECT);
+  context.mock.method(globalThis, "fetch", async () => {
+    store.remove(CORRECT);
+    return Response.json([sentEarlier]);
+  });
+  const saver = new ServerSaver(store, [], "");
+  await saver.catchUp();
+  assert.deepEqual(saver.results, [sentEarlier, CORRECT]);
 });
 
 test("a confirmation keeps a later result of the same part", async (context) => {

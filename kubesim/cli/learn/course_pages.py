@@ -48,13 +48,18 @@ def course_server(profile: Profile, catalog: Catalog, port: int = 0) -> Iterator
 
 
 def listen(files: PageFiles, cluster: CourseCluster, port: int) -> CourseServer:
-    """Without a `port`, prefers the last one: a browser keeps unsaved results for the address that it had."""
+    """Without a `port`, prefers the last one: a browser keeps unsaved results for the address that it had.
+
+    If that port is in use, the one that replaces it is not stored.
+    """
     port_file = cluster.profile.home / PORT_FILE
     try:
         server = CourseServer(files, cluster, port or int(*words_in(port_file)[:1]))
-    except ServiceError, ValueError, OverflowError:
+    except ServiceError:
         if port:
             raise
+        return CourseServer(files, cluster)
+    except ValueError, OverflowError:  # The file has no valid port.
         server = CourseServer(files, cluster)
     with suppress(OSError):  # The page reports a directory that cannot be written.
         port_file.parent.mkdir(parents=True, exist_ok=True)

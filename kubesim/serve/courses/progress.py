@@ -3,7 +3,7 @@
 done.txt, course.txt          the steps that were finished as a whole, and the position, in the library
 results.jsonl                 the results within steps, such as completed levels
 course_progress/NAME/…        the same files for a teacher's course
-course_port.txt               the port of the last `course open`
+course_port.txt               the port that `course open` prefers
 course_directory.txt          the directory of the current course, if it is a teacher's
 """
 

@@ -3,6 +3,7 @@
 GET  /?token=…         the URL that the command opens: sets a cookie and redirects
 GET  /, /files/…       the page, and the files of a site
 GET  /problems?step=…  applies the edits of a teacher's course; returns its errors, and those of the step
+GET  /results?course=… the student's results
 POST /results          stores the student's results
 POST /position         stores the current step, and the stop of a lesson
 POST /cluster          starts the cluster of a step, or the sandbox
@@ -147,18 +148,23 @@ class Handler(BaseHTTPRequestHandler):
 
     def _get(self, path: str) -> None:
         profile = self.server.cluster.profile
+        query = dict(parse_qsl(self.path.partition("?")[2]))
         if path == "/":
             self._send(HTTPStatus.OK, self._index_page(), "html")
         elif path == "/problems":
-            step = dict(parse_qsl(self.path.partition("?")[2])).get("step", "")
-            self._send_json(self.server.files.problems(step))
+            self._send_json(self.server.files.problems(query.get("step", "")))
+        elif path == "/results":
+            course = self.server.files.catalog.name
+            self._send_json(
+                results_in(progress_folder(profile.home, course)) if query.get("course", "") == course else []
+            )
         elif path == "/cluster":
             progress = load_progress(profile.home, self.server.files.catalog)
             step = loaded_step(profile)
-            query = step_query(step, progress.course) if step else "sandbox"
+            page = step_query(step, progress.course) if step else "sandbox"
             if start := self.server.cluster.start_query():
-                query += f"&{urlencode(start)}"
-            self._send(HTTPStatus.SEE_OTHER, headers={"Location": f"/?{query}"})
+                page += f"&{urlencode(start)}"
+            self._send(HTTPStatus.SEE_OTHER, headers={"Location": f"/?{page}"})
         elif (content := self.server.files.get(path.removeprefix("/files/"))) is not None:
             self._send(HTTPStatus.OK, content, path.rpartition(".")[2])
         else:

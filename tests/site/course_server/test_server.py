@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import pytest
 
+from kubesim.cli.learn.course_pages import PORT_FILE, listen
 from kubesim.cli.learn.exercise import confirm_replacement
 from kubesim.lessons.course import CourseProgress, courses, read_course
 from kubesim.scenario import load_scenario
@@ -202,6 +203,20 @@ def test_the_manual_embeds_its_pictures_and_describes_any_other() -> None:
     *_, (_, picture), missing, remote = json.loads(PageRenderer(Page("reference/cli", text), []).render())["blocks"][1]
     assert picture["src"].startswith("data:image/png;base64,iVBOR")
     assert (picture["alt"], missing, remote) == ("b", "c", "d")
+
+
+def test_a_second_server_does_not_change_the_preferred_port(files: PageFiles, tmp_path: Path) -> None:
+    cluster = CourseCluster(Profile(tmp_path, "exercise"), print, print, tmp_path)
+    with listen(files, cluster, 0) as first, listen(files, cluster, 0) as second:
+        assert second.server_port != first.server_port
+    assert (tmp_path / PORT_FILE).read_text() == str(first.server_port)
+
+
+def test_a_page_gets_the_latest_results_of_only_its_course(client: Client) -> None:
+    results = [["drill/a", "level", "complete"]]
+    client.send("/results", {"course": "", "results": results})
+    assert json.loads(client.send("/results?course=").text) == results
+    assert json.loads(client.send("/results?course=other").text) == []
 
 
 def test_a_stopped_sandbox_is_resumed_and_never_replaced_without_asking(tmp_path: Path, monkeypatch) -> None:

@@ -24,6 +24,7 @@ const store = new ResultStore(`${SITE} ${LOCAL ? "unsent" : "result"} `);
 const saver = LOCAL
   ? new ServerSaver(store, [...LOCAL.done.map(finished), ...LOCAL.results], OWN_COURSE)
   : new BrowserSaver(store, earlierResults);
+if (saver instanceof ServerSaver) await saver.catchUp();
 
 /** @type {(problem: Problem | undefined, hasUnsaved: boolean) => void} */
 let report = () => {};
@@ -84,7 +85,7 @@ export function keepSaving(onReport) {
     const [result] = store.decode(key ?? "", newValue ?? oldValue ?? "");
     if (!result) return;
     if (newValue === null) saver.confirm(result);
-    else timer ??= setTimeout(retry, RETRY_SECONDS * 1000); // That tab may be closed before it succeeds.
+    else timer ??= setTimeout(save, RETRY_SECONDS * 1000); // That tab may be closed before it succeeds.
   });
 }
 
@@ -100,17 +101,11 @@ function saveSoon() {
   timer = setTimeout(save);
 }
 
-/** A hidden tab waits: a page that is loading in front of it would find the result neither saved nor unsent. */
-function retry() {
-  if (document.hidden) timer = setTimeout(retry, RETRY_SECONDS * 1000);
-  else save();
-}
-
 async function save() {
   clearTimeout(timer);
   timer = undefined;
   const problem = await saver.save();
   report(problem, saver.hasUnsaved);
-  if (problem) timer ??= setTimeout(retry, RETRY_SECONDS * 1000);
+  if (problem) timer ??= setTimeout(save, RETRY_SECONDS * 1000);
   return problem;
 }

@@ -8,10 +8,12 @@
 
 const BATCH_MAX = 50; // A request that outlives its page is limited to 64 KiB.
 const ANSWER_SECONDS = 10;
-const STOPPED = "the server does not answer. Run “kubesim course open” again.";
 const RESTARTED = "the server was restarted. Open the new URL of “kubesim course open” in this browser.";
 const UNAUTHORIZED = 401;
 const OTHER_COURSE = 409;
+
+/** The browser keeps unsent results only for this port. */
+const stopped = () => `the server does not answer. Run “kubesim course open” again, with “--port ${location.port}”.`;
 
 export class BrowserSaver {
   #store;
@@ -65,6 +67,19 @@ export class ServerSaver {
     return this.#unsent.all().length > 0;
   }
 
+  /**
+   * Another tab may send a result after the server has sent this page. A result is unsent until the server has it, so
+   * reading the unsent ones first misses none.
+   */
+  async catchUp() {
+    const unsent = this.#unsent.all();
+    const signal = AbortSignal.timeout(ANSWER_SECONDS * 1000);
+    const saved = await fetch(`results?course=${encodeURIComponent(this.#course)}`, { signal })
+      .then((response) => response.json())
+      .catch(() => []); // The server was stopped, which the next `save` reports.
+    this.#saved = [...this.#saved, ...saved, ...unsent];
+  }
+
   /** Remembers a result that this or another tab has saved. @param {Result} result */
   confirm(result) {
     this.#saved.push(result);
@@ -74,7 +89,7 @@ export class ServerSaver {
   async save() {
     const results = this.#unsent.all();
     const batch = results.slice(0, BATCH_MAX);
-    const problem = await this.#post(batch).catch(() => ({ text: STOPPED, isDisconnected: true }));
+    const problem = await this.#post(batch).catch(() => ({ text: stopped(), isDisconnected: true }));
     if (problem) return problem;
     for (const result of batch) {
       this.confirm(result);
