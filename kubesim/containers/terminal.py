@@ -12,7 +12,8 @@ import asyncio
 import posixpath
 import re
 from codecs import getincrementaldecoder
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import contextmanager
 
 from kubesim.api.session import CLOSE, STDIN, STDOUT, Frame, Session
 from kubesim.containers.log import ContainerLog
@@ -314,6 +315,13 @@ class LineEditor:
         if self._text:
             self._show(self._text)
             self._move(len(self._text), self._place)
+
+    @contextmanager
+    def keeping_text(self) -> Iterator[None]:
+        """Restores the unfinished line afterwards. The next prompt shows it again."""
+        before = self._text, self._place
+        yield
+        self._text, self._place = before
 
     def type(self, data: bytes) -> list[bytes]:
         """Processes keystrokes; returns the completed lines, and `INTERRUPT` and `END` events."""

@@ -21,6 +21,7 @@ from kubesim.sim import Mode, SimLoop
 
 COMMANDS = 100  # The session channel for lines to queue. It is not part of Kubernetes' streaming protocols.
 AT_ONCE = 101  # Likewise, for a command that must not wait for the one that is running.
+AT_ONCE_ERASING = 102  # As AT_ONCE, but erases a half-typed command. Journals up to release 0.7.0 rely on that.
 PAUSE_SECONDS = 0.5  # Between two commands, so that controllers react to the first, as they do for a person who types.
 CLEAR_LINE = b"\x05\x15"
 CONTINUATION_PROMPT = "> "
@@ -35,6 +36,7 @@ class QueueingTerminal(Terminal):
         self._keys = keys
         self._queue: deque[bytes] = deque()
         self._is_at_prompt = False
+        self._prompt = ""
         self._last_output = b""
         self._timer: asyncio.TimerHandle | None = None
 
@@ -45,14 +47,24 @@ class QueueingTerminal(Terminal):
         if was_idle:
             self._enter_next()
 
-    async def run_at_once(self, command: bytes, run_separately: Callable[[str], Awaitable[Ended]]) -> None:
-        """Enters a command at the prompt. If the shell is busy, runs it in another one and prints its output."""
-        if self._is_at_prompt and not self._queue and not self._lines:
-            self.enqueue(command)
-            return
-        line = command.decode(errors="replace").strip()
-        ended = await run_separately(line)
-        await super().write(Write(OUT, f"\n[second shell] {line}\n{ended.stdout}{ended.stderr}\n".encode()))
+    async def run_at_once(self, command: Frame, run_separately: Callable[[str], Awaitable[Ended]]) -> None:
+        """Enters a command at the prompt. If the shell is busy, runs it in another one and prints its output.
+
+        What the student has begun to type stays.
+        """
+        is_idle = self._is_at_prompt and not self._queue and not self._lines
+        if is_idle and command.channel == AT_ONCE_ERASING:
+            self.enqueue(command.data)
+        elif is_idle and self._prompt != CONTINUATION_PROMPT:
+            with self._editor.keeping_text():
+                self.enqueue(command.data)
+        else:
+            line = command.data.decode(errors="replace").strip()
+            ended = await run_separately(line)
+            await super().write(Write(OUT, f"\n[second shell] {line}\n{ended.stdout}{ended.stderr}\n".encode()))
+            if self._is_at_prompt:
+                await super().write(Write(OUT, self._prompt.encode()))
+                self._editor.repeat_text()
 
     def clear_queue(self) -> None:
         """Discards the lines that were not entered yet."""
@@ -62,6 +74,7 @@ class QueueingTerminal(Terminal):
         """Reads a line, which at a prompt is the next queued one."""
         self._is_at_prompt = effect.editing is not None
         if effect.editing is not None:
+            self._prompt = effect.editing.prompt
             self._schedule_next(0 if effect.editing.prompt == CONTINUATION_PROMPT else PAUSE_SECONDS)
         try:
             return await super().read(effect)

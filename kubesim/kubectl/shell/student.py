@@ -31,7 +31,7 @@ from kubesim.kubectl.shell.bash import Bash
 from kubesim.kubectl.shell.console import Console, Keys, Main, read_file, write_file
 from kubesim.kubectl.shell.help import KUBECTL_SUGGESTIONS, print_help
 from kubesim.kubectl.shell.localhost import Localhost
-from kubesim.kubectl.shell.queued_commands import AT_ONCE, COMMANDS, QueueingTerminal
+from kubesim.kubectl.shell.queued_commands import AT_ONCE, AT_ONCE_ERASING, COMMANDS, QueueingTerminal
 from kubesim.sim import Tasks
 from kubesim.sim.clock import VIRTUAL_EPOCH
 
@@ -121,7 +121,7 @@ class StudentShell:
         try:
             async with Tasks("shell") as tasks:
 
-                def run_at_once(command: bytes) -> None:
+                def run_at_once(command: Frame) -> None:
                     tasks.spawn(terminal.run_at_once(command, self.run), "command")
 
                 tasks.spawn(keyboard.carry(session, terminal, run_at_once), "keyboard")
@@ -245,14 +245,14 @@ class Keyboard:
         self._complete_others = shell.programs.complete
         shell.programs = shell.programs._replace(complete=self._complete)
 
-    async def carry(self, session: Session, terminal: QueueingTerminal, run_at_once: Callable[[bytes], None]) -> None:
+    async def carry(self, session: Session, terminal: QueueingTerminal, run_at_once: Callable[[Frame], None]) -> None:
         """Forwards keys until the other end disconnects."""
         while (frame := await session.receive()) is not None:
             if frame.channel == COMMANDS:
                 terminal.enqueue(frame.data)
                 continue
-            if frame.channel == AT_ONCE:
-                run_at_once(frame.data)
+            if frame.channel in (AT_ONCE, AT_ONCE_ERASING):
+                run_at_once(frame)
                 continue
             if INTERRUPT in frame.data:
                 terminal.clear_queue()

@@ -15,7 +15,7 @@ from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.shell import Console
 from kubesim.kubectl.shell.bash import describe_error
-from kubesim.kubectl.shell.queued_commands import AT_ONCE, COMMANDS
+from kubesim.kubectl.shell.queued_commands import AT_ONCE, AT_ONCE_ERASING, COMMANDS
 from kubesim.kubectl.shell.student import HOME
 from kubesim.serve.workspace.context_namespace import with_context_namespace
 from kubesim.serve.workspace.pod_letters import PodLetters
@@ -86,7 +86,8 @@ class Workspace:
         if path == "keys":
             self._keyboard.send(STDIN, body["text"].encode())
         elif path == "run":
-            self._keyboard.send(AT_ONCE if body.get("atOnce") else COMMANDS, body["text"].encode())
+            at_once = AT_ONCE if body.get("keepsLine") else AT_ONCE_ERASING
+            self._keyboard.send(at_once if body.get("atOnce") else COMMANDS, body["text"].encode())
         elif path == "write":
             self.shell.write(body["path"], self._adapted(body["text"], self.text_of(body["path"]) or ""))
         elif path == "edited" and self._editor.file is not None:

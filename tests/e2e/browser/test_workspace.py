@@ -171,3 +171,60 @@ def test_next_replaces_the_cluster_and_a_lesson_waits_at_its_question(unstarted:
     assert "creates no container" not in browser.text()  # The next stop.
     student.click("Continue")
     student.sees("creates no container")
+
+
+# The editor's requests wait for `release()`, as on a slow machine.
+HOLD_EDITOR = """{
+  const { promise, resolve } = Promise.withResolvers(), send = fetch;
+  window.release = resolve;
+  window.fetch = async (url, options) => (/terminal.files/.test(url) && await promise, send(url, options));
+}"""
+
+
+def has_text(path: str, text: str) -> str:
+    return f"kubesim.ask('read', {{path: {path!r}}}).then((text) => text === {text!r})"
+
+
+@pytest.mark.parametrize("new_file", ["new.txt", ""])
+def test_typing_before_the_editor_has_loaded_changes_no_existing_file(
+    unstarted: Served, browser: Browser, new_file: str
+) -> None:
+    unstarted.kubesim("exercise", "start", "who-eats-the-memory")
+    browser.before_every_page(HOLD_EDITOR)
+    student = open_workspace(browser, unstarted, "-p", "exercise")
+    existing = "a.yaml" if new_file else "manifest.yaml"
+    browser.run(f"kubesim.ask('write', {{path: {existing!r}, text: 'old'}})")
+    student.click("Editor")
+    student.until(f"({EDITOR}.focus(), window.prompt = () => {new_file!r}, true)")
+    if new_file:
+        browser.push("New file")
+        student.until(f"document.querySelector('.file-bar select').value === {new_file!r}")
+        assert "Apply" not in browser.text()
+        browser.run(f"{EDITOR}.focus()")
+    browser.type("typed")
+    browser.run("release()")
+    student.until(has_text(new_file or "unsaved-manifest.yaml", "typed"))
+    assert browser.run(has_text(existing, "old"))
+
+
+def test_w_writes_the_file_and_a_reload_shows_it(unstarted: Served, browser: Browser) -> None:
+    student = open_practice(unstarted, browser, "parts")
+    student.type("vi big.txt")
+    student.until(f"{EDITOR}.hasFocus()")
+    browser.run("document.querySelector('#editor-panel [type=checkbox]').click()")
+    browser.strike("imine\x1b:w\r")
+    student.until(has_text("big.txt", "mine"))
+    student.until(f"!({ASKS_BEFORE_LEAVING})")
+    student.open(browser.run("location.origin"))
+    student.until(f"{EDITOR}.getValue() === 'mine' && document.body.innerText.includes('Save and close')")
+
+
+def test_a_run_button_asks_before_it_overwrites_a_file(unstarted: Served, browser: Browser) -> None:
+    student = open_practice(unstarted, browser, "manifests")
+    browser.run("kubesim.ask('write', {path: 'greeter.yaml', text: 'mine'})")
+    browser.run("void (window.confirm = (question) => !(window.question = question))")
+    browser.run("document.querySelector('.parts [data-command]').click()")
+    assert "overwrite your greeter.yaml" in student.until("window.question")
+    assert browser.run(has_text("greeter.yaml", "mine"))
+    browser.run("window.confirm = () => true; document.querySelector('.parts [data-command]').click()")
+    student.until("kubesim.ask('read', {path: 'greeter.yaml'}).then((text) => text.includes('apiVersion'))")

@@ -58,6 +58,29 @@ def test_why_gives_the_overview_of_all_namespaces(visit: Visit) -> None:
     assert visit().type("kubesim why -A").startswith("No failure was found in the cluster")
 
 
+@pytest.mark.parametrize(
+    ("begun", "rest"), [("echo hlf\x02\x02", "a\r"), ("cat <<END\rha", "lf\rEND\r")], ids=["line", "heredoc"]
+)
+def test_apply_keeps_a_half_typed_command(visit: Visit, begun: str, rest: str) -> None:
+    page = visit()
+    page.ask("keys", text=begun)
+    page.wait(1)
+    page.ask("run", text="kubectl create configmap applied", atOnce=True, keepsLine=True)
+    page.wait(1)
+    page.ask("keys", text=rest)
+    page.wait(1)
+    assert "configmap/applied created\n" in page.screen
+    assert page.screen.endswith("half\n~ $ ")
+
+
+def test_apply_in_an_earlier_journal_erases_a_half_typed_command(visit: Visit) -> None:
+    page = visit()
+    page.ask("keys", text="kubectl get")
+    page.ask("run", text="kubectl create configmap applied", atOnce=True)
+    page.wait(1)
+    assert page.type("echo next") == "next"
+
+
 def test_apply_runs_beside_a_watch_and_otherwise_at_the_prompt(visit: Visit) -> None:
     page = visit()
     page.type("kubectl run web --image=nginx --dry-run=client -o yaml > pod.yaml")

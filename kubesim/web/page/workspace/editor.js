@@ -1,9 +1,10 @@
 // The editor panel. It shows a file in the student's home directory, which is saved as it is typed, or the file that
 // `kubectl edit` or `vi` is waiting for.
 
+import { applyCommand, isYamlOrJson } from "./apply_command.js";
 import { CodeEditor } from "./code_editor.js";
 import { make } from "../shared/dom.js";
-import { newFilePath, recoveryPath } from "./file_names.js";
+import { isInHome, newFilePath, recoveryPath } from "./file_names.js";
 import { startLine } from "./last_applied.js";
 import { reveal, shownPanel, tell } from "./panels.js";
 
@@ -12,11 +13,12 @@ const QUIET_SECONDS = 0.5;
 
 /** @type {(text: string, onclick: () => void, kind?: string) => HTMLElement} */
 const button = (text, onclick, kind = "") => make("button", { type: "button", class: `act-on ${kind}`, onclick }, text);
-const quoted = (/** @type {string} */ path) => (/^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`);
 
 export class Editor {
   path = FIRST_FILE;
-  isChosen = false; // Until the student chooses a file, the editor shows the first one that exists.
+  isChosen = false; // Until the student chooses a file or types, the editor shows the first one that exists.
+  isLoaded = false; // The text began as that of the file, so saving it replaces nothing that the student has not seen.
+  openings = 0; // Only the latest call of `open` has an effect.
   saved = "";
   hasSaveFailed = false;
   awaitsCluster = false; // The last save has failed because the cluster was stopped.
@@ -27,6 +29,8 @@ export class Editor {
   awaited;
   /** @type {string | undefined} The text of that file at the last `:w`. */
   written;
+  /** @type {Promise<string> | undefined} The pending call of `freePath`, which concurrent saves share. */
+  freeing;
 
   /**
    * @param {HTMLElement} place
@@ -38,12 +42,13 @@ export class Editor {
     this.place = place;
     this.terminal = terminal;
     this.files = make("select", { class: "act-on", "aria-label": "File", onchange: () => this.open(this.files.value) });
+    this.applier = button("Apply", () => this.apply());
     this.tools = make(
       "p",
       { class: "file-bar" },
       this.files,
       button("New file", () => this.create()),
-      button("Apply", () => this.apply()),
+      this.applier,
     );
     const closers = [
       button("Cancel", () => this.close(false)),
@@ -82,13 +87,24 @@ export class Editor {
     this.paths = paths;
     if (this.awaitsCluster) await this.save();
     if (this.awaited || path !== this.path || saved !== this.saved || this.code.text !== saved) return;
-    if (!this.isChosen && text === null && paths.length) return this.open(paths[0]);
+    if (!this.isChosen && text === null && paths.length) {
+      Object.assign(this, { path: paths[0], isLoaded: false });
+      return this.refresh();
+    }
+    this.isLoaded = true;
+    this.isChosen ||= text !== null;
+    this.listFiles();
+    if ((text ?? "").replace(/\r\n?/g, "\n") !== saved) this.show(text ?? "");
+  }
+
+  listFiles() {
+    const { path, paths } = this;
     const names = [...new Set([...paths, path])].sort();
     const listed = [...this.files.options].map((option) => option.value);
     if (String(names) !== String(listed))
       this.files.replaceChildren(...names.map((name) => make("option", { value: name }, name)));
     if (this.files.value !== path) this.files.value = path;
-    if ((text ?? "").replace(/\r\n?/g, "\n") !== saved) this.show(text ?? "");
+    this.applier.hidden = !applyCommand(path);
   }
 
   /** @param {string} text */
@@ -100,14 +116,15 @@ export class Editor {
 
   /** @param {string} path */
   async open(path) {
+    const opening = ++this.openings;
     const text = await this.ask("read", { path }).catch((error) => tell(`${path} could not be opened: ${error.message}`));
     await this.save();
+    if (opening !== this.openings) return;
     this.files.value = this.path;
     if (text === undefined || this.awaited) return;
     if (this.code.text !== this.saved && !confirm(`${this.path} is not saved. Discard your changes?`)) return;
-    this.path = path;
-    this.isChosen = true;
-    this.files.value = path;
+    Object.assign(this, { path, isChosen: true, isLoaded: true });
+    this.listFiles();
     this.show(text ?? "");
     await this.refresh();
   }
@@ -126,11 +143,12 @@ export class Editor {
   }
 
   async save() {
-    const { path } = this;
+    let { path } = this;
     const { text } = this.code;
     this.awaitsCluster = false;
     if (this.awaited || text === this.saved) return;
     try {
+      if (!this.isLoaded) path = await (this.freeing ??= this.freePath(path));
       await this.ask("write", { path, text });
       if (path === this.path && !this.awaited) this.saved = text; // Another file may have been opened meanwhile.
       if (this.hasSaveFailed) tell("");
@@ -143,9 +161,28 @@ export class Editor {
     }
   }
 
-  write() {
-    this.written = this.code.text;
-    return this.save();
+  /** Where to save text that was typed before the file had loaded. @param {string} path */
+  async freePath(path) {
+    const paths = await this.ask("files").finally(() => (this.freeing = undefined));
+    const free = paths.includes(path) ? recoveryPath(path, paths) : path;
+    this.paths = paths;
+    if (path === this.path && !this.awaited) Object.assign(this, { path: free, isLoaded: true });
+    if (free !== path) tell(`${path} had not loaded yet, and is unchanged. Your text is in the file ${free}.`);
+    this.listFiles();
+    return free;
+  }
+
+  async write() {
+    const { awaited: path } = this;
+    const { text } = this.code;
+    if (!path) return this.save();
+    this.written = text;
+    try {
+      await this.ask("write", { path, text });
+      if (path === this.awaited && isInHome(path)) this.saved = text; // Other files are temporary.
+    } catch (error) {
+      tell(`${path} could not be saved: ${error.message}`);
+    }
   }
 
   /** @param {boolean} isSaved */
@@ -162,7 +199,7 @@ export class Editor {
   async apply() {
     await this.save();
     if (this.code.text !== this.saved) return; // The notice says why it was not saved.
-    this.terminal.run(`kubectl apply -f ${this.path.startsWith("/") ? "" : "~/"}${quoted(this.path)}`, { atOnce: true });
+    this.terminal.run(applyCommand(this.path), { atOnce: true, keepsLine: true });
   }
 
   /** @param {{path: string, text: string} | null} file The file that a command now waits for; null when it has ended. */
@@ -175,20 +212,30 @@ export class Editor {
     if (file && !this.awaited) this.panelBefore = shownPanel();
     this.awaited = file?.path;
     this.written = undefined;
+    this.isLoaded = false;
     this.tools.hidden = Boolean(file);
     this.waiting.hidden = !file;
     this.waiting.firstChild.textContent = file?.path ?? "";
     this.show(file?.text ?? "");
     reveal(file ? "editor" : this.panelBefore);
     (file ? this.code : this.terminal).focus();
-    if (file) this.code.startAt(startLine(file.text));
-    else this.refresh();
+    if (!file) return void this.refresh();
+    this.code.startAt(startLine(file.text));
+    this.showWritten(file.path);
+  }
+
+  /** After a reload, the command still has the text from before `:w`. @param {string} path */
+  async showWritten(path) {
+    const { saved } = this;
+    const text = await this.ask("read", { path }).catch(() => null);
+    const isUntouched = path === this.awaited && this.code.text === saved;
+    if (isUntouched && text !== null && text.replace(/\r\n?/g, "\n") !== saved) this.show(text);
   }
 
   // The command has ended without its text, by Ctrl-C or a restart of the cluster. The text becomes an ordinary file.
   async recover() {
     const path = recoveryPath(this.awaited, this.paths);
-    Object.assign(this, { path, isChosen: true, saved: undefined, awaited: undefined, written: undefined });
+    Object.assign(this, { path, isChosen: true, isLoaded: true, saved: undefined, awaited: undefined, written: undefined });
     this.tools.hidden = false;
     this.waiting.hidden = true;
     await this.save();
@@ -197,12 +244,13 @@ export class Editor {
   }
 
   changed() {
+    this.isChosen ||= !this.awaited;
     clearTimeout(this.timer);
     this.timer = setTimeout(() => Promise.all([this.save(), this.check()]), QUIET_SECONDS * 1000);
   }
 
   async check() {
-    const isManifest = /\.(ya?ml|json)$/.test(this.awaited ?? this.path);
+    const isManifest = isYamlOrJson(this.awaited ?? this.path);
     /** @type {{line: number, text: string}[]} */
     const problems = isManifest ? await this.ask("problems", { text: this.code.text }).catch(() => []) : [];
     const links = problems.map(({ line, text }) =>

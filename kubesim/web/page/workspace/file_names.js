@@ -3,6 +3,9 @@
 
 const HOME = /^(~|\/home\/student)(\/|$)/;
 
+/** @param {string} path An absolute path. */
+export const isInHome = (path) => HOME.test(path);
+
 /**
  * The path below the home directory for a name that the user has typed, or why the list could not show it.
  * @param {string} typed @returns {{path: string, problem?: undefined} | {path?: undefined, problem: string}}

@@ -92,7 +92,8 @@ export class Terminal {
 
   /**
    * The shell enters the lines one at a time, each at its prompt.
-   * @param {string} commands @param {{atOnce?: boolean}} options With `atOnce`, a second shell runs them if it is busy.
+   * @param {string} commands @param {{atOnce?: boolean, keepsLine?: boolean}} options
+   *   With `atOnce`, a second shell runs them if it is busy, and `keepsLine` keeps a half-typed command.
    */
   run(commands, options = {}) {
     this.focus();

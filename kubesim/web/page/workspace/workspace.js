@@ -6,6 +6,7 @@ import { $, make } from "../shared/dom.js";
 import { passSpaceTo } from "../shared/keys.js";
 import { Editor } from "./editor.js";
 import { showExercise } from "./exercise.js";
+import { askingBeforeOverwriting } from "./overwrites.js";
 import { entitle, frame, hideTerminal, offer, read, reveal, shownPanel } from "./panels.js";
 import { leadByKeyboard } from "./practice_keys.js";
 import { Terminal } from "./terminal.js";
@@ -44,9 +45,14 @@ export class Workspace {
     const { ask, hearers, addressOf } = this.#connection;
     const run = (/** @type {string} */ command) => this.terminal.run(command);
     Object.assign(window, { kubesim: { ask, hearers, run, preview } }); // For the page in the frame.
+    const runBlock = askingBeforeOverwriting(
+      run,
+      (path) => ask("read", { path }).catch(() => null), // The terminal reports a stopped cluster.
+      () => $("terminal-panel").dispatchEvent(new Event("interrupted")),
+    );
     onRunButton((command) => {
       this.#leaveEditor();
-      run(command);
+      runBlock(command);
     });
     const [about, task] = await Promise.all([ask("about"), showExercise($("sheet"), this.#askForTask.bind(this))]);
     if (about.title) entitle(about.title);
