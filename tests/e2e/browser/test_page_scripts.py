@@ -315,3 +315,23 @@ def test_a_command_that_wraps_can_be_edited_in_its_first_row(root: str, browser:
     browser.press("Enter")
     editor.type(browser.run("sent").encode() + b"z")
     browser.until(f"{SCREEN}.replace(/\\s/g, '') === '#' + 'x'.repeat(99) + 'z'")
+
+
+def test_reset_in_a_second_tab_says_why_it_does_nothing(root: str, student: Student, browser: Browser) -> None:
+    browser.open(f"{root}?sandbox")
+    student.until("window.opened?.keeps")
+    with browser.second_tab():
+        browser.before_every_page(WORKER)
+        browser.open(f"{root}?sandbox")
+        student.click("Reset")
+        student.sees("This cluster cannot be reset This cluster is also open in another tab")
+
+
+def test_a_page_asks_before_it_is_left_while_its_inputs_cannot_be_stored(root: str, student: Student) -> None:
+    asks = "!dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+    student.browser.open(f"{root}?sandbox")
+    student.until("window.opened")
+    student.browser.run("import('./site/cluster.js').then(({ ask }) => void ask('keys', { text: 'ls' }))")
+    for message, is_asked in (({"trouble": "The storage is full."}, True), ({"kept": {}}, False)):
+        student.browser.run(f"worker.onmessage({{ data: [{json.dumps(message)}] }})")
+        assert student.browser.run(asks) == is_asked

@@ -4,7 +4,7 @@ import { $, make } from "../shared/dom.js";
 import { KEY, SITE, link, listed, note } from "./link.js";
 import { UnsavedInputs, isInput } from "./inputs.js";
 import { tell } from "../workspace/panels.js";
-import { offerOpening } from "./open_download.js";
+import { offerOpening, showRefusal } from "./open_download.js";
 import { forgetTask } from "./preview.js";
 import { storage } from "./storage.js";
 import { takeLock, takeOverAction } from "./tab_lock.js";
@@ -16,8 +16,8 @@ const IN_OTHER_TAB = "This cluster is also open in another tab. Changes in this 
 const CONFLICT = 'Another tab has saved different work, so changes in this tab are not saved. To get that work, reload the page. To keep a copy of this tab\'s work, press "Download" first.';
 const asked = new Map();
 const inputs = new UnsavedInputs();
-const opened = Promise.withResolvers();
-let worker, count = 0, keeps = false, hasLock = false, hasInput = false;
+const opened = Promise.withResolvers(), lockTried = Promise.withResolvers();
+let worker, count = 0, keeps = false, hasLock = false, hasInput = false, hasConflict = false, isUnsaved = false;
 let progress = { text: "Loading the cluster …" }, hasEarlyCommand = false;
 
 // What the worker says unasked, by its name: { out(text), edit(file), news(news), … }.
@@ -25,11 +25,13 @@ export const hearers = {
   progress: showProgress,
   kept({ serial }) {
     inputs.confirm(serial);
+    isUnsaved = false;
     note("kept", KEY);
     note("reset", KEY, false);
   },
   trouble(text) {
     inputs.stop(); // They may be its cause.
+    isUnsaved = true;
     tell(text);
   },
 };
@@ -84,9 +86,12 @@ export const isKeeping = () => keeps;
 export async function open({ figure = "", subject = "", ...start }) {
   const key = link.embed === null ? KEY : undefined;
   keeps = hasLock = Boolean(key) && await takeLock(`${SITE} ${KEY}`, LOCK_SECONDS);
+  lockTried.resolve();
+  if (key) addEventListener("beforeunload", (event) => isUnsaved && hasInput && event.preventDefault()); // The browser then asks.
   if (keeps) inputs.storeAs(`${SITE} unsaved ${KEY}`);
   if (key) offerOpening($("open-download"), { start, obstacle, replace });
   const { notice, serial, isSaved } = await send("open", { start, key, keeps, isReset: listed("reset").includes(KEY) });
+  isUnsaved = !isSaved;
   if (!isSaved) inputs.stop();
   for (const input of inputs.takeEarlier(serial)) send(input.path, input.body, input.serial).catch(() => {});
   opened.resolve();
@@ -97,7 +102,6 @@ export async function open({ figure = "", subject = "", ...start }) {
 
 // Only the tab that is in use takes over. A forgotten one would get the lock whenever the first tab is reloaded.
 async function succeedOtherTab(loadedSerial) {
-  addEventListener("beforeunload", (event) => !keeps && hasInput && event.preventDefault()); // The browser then asks.
   while (!hasLock) {
     await new Promise((resolve) => setTimeout(resolve, TAKE_OVER_SECONDS * 1000));
     hasLock = document.hasFocus() && await takeLock(`${SITE} ${KEY}`, 0);
@@ -105,6 +109,7 @@ async function succeedOtherTab(loadedSerial) {
   const action = takeOverAction({ hasOtherChanged: await hasChangedSince(loadedSerial).catch(() => true), hasThisChanged: hasInput });
   if (action === "reload") return location.reload();
   if (action === "save") return takeOver();
+  hasConflict = true;
   tell(CONFLICT);
   $("notice-text").append(make("button", { type: "button", class: "act-on", onclick: takeOver }, "Save this tab's work instead"));
 }
@@ -117,6 +122,7 @@ async function hasChangedSince(serial) {
 }
 
 async function takeOver() {
+  hasConflict = false;
   inputs.storeAs(`${SITE} unsaved ${KEY}`);
   inputs.takeEarlier(); // They belong to the other tab's cluster.
   tell("");
@@ -126,7 +132,11 @@ async function takeOver() {
   tell('This browser cannot read its storage, so this cluster is not saved. Use "Download" to save your work.');
 }
 
-const obstacle = () => (hasLock ? "" : "This cluster is also open in another tab. Close that tab, and try again.");
+// Why the stored cluster must not be replaced or deleted.
+function obstacle() {
+  if (hasConflict) return "Another tab has saved different work. Reload the page to see it, and try again.";
+  return hasLock || link.embed !== null ? "" : "This cluster is also open in another tab. Close that tab, and try again.";
+}
 
 // Continues with the state of a download. The running cluster is stopped only once that is stored.
 async function replace(kept) {
@@ -151,6 +161,8 @@ function stopCluster() {
 // It asks nothing of the worker, which may be stuck. A terminated worker can still finish saving the cluster after it
 // was removed here, so the list "reset" makes the next page ignore what is stored.
 async function startAgain() {
+  await lockTried.promise;
+  if (obstacle()) return showRefusal("This cluster cannot be reset", obstacle());
   if (!confirm("Delete this cluster and your files, and start over?")) return;
   stopCluster();
   if (keeps) {

@@ -29,6 +29,12 @@ export function offerOpening(button, cluster) {
   Object.assign(button, { hidden: false, onclick: () => input.click() });
 }
 
+/** Says why a button has done nothing. @param {string} title @param {string} reason */
+export function showRefusal(title, reason) {
+  const dialog = new OpeningDialog();
+  dialog.show(title, [reason, UNCHANGED], dialog.closer("Close"));
+}
+
 /** @param {File} file @param {Cluster} cluster */
 async function openFile(file, cluster) {
   const dialog = new OpeningDialog();
