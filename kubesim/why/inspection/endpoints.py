@@ -6,7 +6,7 @@ import asyncio
 from typing import NamedTuple
 
 from kubesim.addons.ingress_routes import Route, routes_of
-from kubesim.api.meta import controller_of, field
+from kubesim.api.meta import field
 from kubesim.api.resources import ENDPOINT_SLICES, SERVICES
 from kubesim.api.services import kubelet_uid_of, service_of_slice
 from kubesim.api.stored import Object, Stored
@@ -55,7 +55,7 @@ class EndpointInspector:
         self._cluster = cluster
         self._past = past
         self._result = inspection
-        self._samples: list[Stored] = []  # One Pod of each controller, and each Pod that has none.
+        self._inspected: list[Stored] = []
         self._known_servers: dict[tuple[str, int, str], list[Stored]] = {}  # By Service, port and protocol.
         self._backends: dict[tuple[str, int | str], Backend] = {}  # By Service, and by its port's number or name.
 
@@ -64,7 +64,7 @@ class EndpointInspector:
         namespace = self._result.namespace
         inspected = pods[:PODS_MAX]
         self._result.skipped_pods = len(pods) - len(inspected)
-        self._samples = list({(controller_of(pod.object) or {}).get("uid", pod.uid): pod for pod in inspected}.values())
+        self._inspected = inspected
         for pod in inspected:
             self._inspect_programs(pod)
             await asyncio.sleep(0)
@@ -157,7 +157,7 @@ class EndpointInspector:
         """The Pods that the Service selects, and for which its targetPort is correct."""
         key = (service.name, port, protocol)
         if key not in self._known_servers:
-            selected = (pod for pod in self._samples if is_selected(service, pod))
+            selected = (pod for pod in self._inspected if is_selected(service, pod))
             self._known_servers[key] = [
                 pod for pod in selected if any(_accepts(each, port, protocol) for each in self._containers(pod))
             ]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubesim.api.meta import controller_of
 from kubesim.api.ownership import workload_of
 from kubesim.api.services import selector_of
 from kubesim.api.stored import Stored
@@ -16,7 +17,8 @@ GENERATED_LABELS = (
 
 def remedy_for_mixed_endpoints(past: History, service: Stored, pod: Stored, servers: list[Stored]) -> str:
     """How to keep connections away from `pod`, which has the port closed, while they still reach the `servers`."""
-    workloads = [workload_of(each, past.get) for each in servers]
+    by_controller = {(controller_of(each.object) or {}).get("uid", each.uid): each for each in servers}
+    workloads = [workload_of(each, past.get) for each in by_controller.values()]
     if workload_of(pod, past.get).uid in [each.uid for each in workloads]:
         return (
             "Both Pods belong to the same workload. Make all its Pods listen on that port, or give the containerPort a "
