@@ -14,14 +14,11 @@ from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node, Pod, PodSpec
 from kubesim.controllers.daemon_set.nodes import matches_node
 from kubesim.history.moment_order import Moment
-from kubesim.history.recording import ATTEMPT
 from kubesim.phrases import format_duration, join_names
 from kubesim.presentation.figures.cluster_state import ClusterState
-from kubesim.presentation.figures.scheduling_rules import deciding_scores
 from kubesim.presentation.picture.entries import is_of_system, short
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
-from kubesim.scheduler.decisions.placement import PREFERENCES
-from kubesim.sim import DecisionRecord, Effect, Record
+from kubesim.sim import DecisionRecord, Effect
 from kubesim.why.state import labels_of
 
 HOSTNAME = "kubernetes.io/hostname"
@@ -68,14 +65,11 @@ class Placement:
     def __init__(self, moments: Sequence[Moment]) -> None:
         self.cluster = ClusterState()
         self.bindings: dict[str, list[Binding]] = {}
-        self._tables: dict[str, Object] = {}  # The filter results and scores, by the UID of the Pod.
         self._chosen: dict[str, str] = {}  # By the UID. The scheduler counts a Pod before its binding is stored.
         for moment in moments:
             self.cluster.observe(moment)
             source = moment.source
-            if isinstance(source, Record) and source.event == ATTEMPT:
-                self._tables[source.fields["uid"]] = source.fields.get("table", {})
-            elif isinstance(source, DecisionRecord) and is_binding(source) and not is_of_system(source.subject):
+            if isinstance(source, DecisionRecord) and is_binding(source) and not is_of_system(source.subject):
                 self._add(source)
 
     def _add(self, record: DecisionRecord) -> None:
@@ -119,21 +113,14 @@ class Placement:
         else:
             yield f"{bound}, the only feasible node." if record.rule.id == "scheduler.only-node" else f"{bound}."
         yield from tolerated_taints(binding)
-        yield from self._preference(binding)
+        if "plugin" in record.values:
+            yield f"The node's score is highest mainly because of {record.values['plugin']}{record.values['prefers']}."
         for spread in binding.spreads:
             yield f"For the spread constraint, it counts these Pods: {spread.counts}."
             if old := self._of_other_revisions(spread, binding.pod):
                 yield f"They include the old {self._named(old)}."
         if (filtered := record.values.get("filtered", "").strip()) and not binding.spreads:
             yield filtered
-
-    def _preference(self, binding: Binding) -> Iterator[str]:
-        """Names the plugin that gave the chosen node most of its lead."""
-        plugins, scores = deciding_scores(self._tables.get(binding.record.uid, {}))
-        if binding.record.rule.id == "scheduler.highest-score" and len(scores) > 1 and plugins:
-            _, plugin = max((best - second, name) for name, best, second in zip(plugins, *scores[:2], strict=True))
-            prefers = f", which prefers {PREFERENCES[plugin]}" if plugin in PREFERENCES else ""
-            yield f"The node's score is highest mainly because of {plugin}{prefers}."
 
     def _of_other_revisions(self, spread: Spread, pod: Object) -> list[str]:
         others = (each for key in spread.keys for each in self.bindings.get(key, ())[-1:])
