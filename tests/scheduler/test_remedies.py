@@ -5,6 +5,9 @@ from __future__ import annotations
 import pytest
 
 from kubesim.history.decision_text import describe_decision
+from kubesim.scheduler.framework.interface import PreFilterPlugin
+from kubesim.scheduler.framework.status import SUCCESS
+from kubesim.scheduler.plugins.registry import DEFAULT_PLUGINS, Registration
 from tests.scheduler.conftest import World, make_node, make_pod
 from tests.scheduler.test_decisions import APP, GPU_TAINT, HOSTNAME, PORT, TERM, WEB, diagnose, named_node
 
@@ -44,7 +47,7 @@ async def test_a_new_node_must_be_in_a_zone_that_the_anti_affinity_allows(sim):
 @pytest.mark.parametrize("pending", [{"requests": {"cpu": "8"}}, {"nodeSelector": {"disk": "ssd"}}, {"ports": PORT}])
 async def test_a_cordoned_node_that_would_still_not_fit_is_not_offered(sim, pending):
     found = remedy(sim, [make_node("n1", unschedulable=True)], [make_pod("old", node="n1", ports=PORT)], **pending)
-    assert found.startswith("Uncordoning n1 is not enough, because ")
+    assert found.startswith("At the last attempt, the cordon was not the only obstacle on n1: ")
     assert "kubectl uncordon" not in found
 
 
@@ -71,5 +74,32 @@ async def test_the_pods_of_a_cordoned_node_count_again_when_it_is_uncordoned(sim
 
 async def test_a_second_obstacle_on_the_same_node_is_named(sim):
     found = remedy(sim, [make_node("n1", taints=GPU_TAINT)], [], requests={"cpu": "8"})
-    assert "On n1, the Pod also fails another filter: n1 has only 4 allocatable cpu" in found
+    assert "At the last attempt, another filter would also have rejected n1: n1 has only 4 allocatable cpu" in found
     assert "add a node" not in found
+
+
+async def test_a_pod_that_exceeds_two_resources_needs_a_change_to_both(sim):
+    found = remedy(sim, [make_node("n1")], [], requests={"cpu": "8", "memory": "1Ti"})
+    assert 'Also resolve "Insufficient memory".' in found
+    assert "add a node with more allocatable cpu and memory." in found
+
+
+async def test_a_node_with_other_labels_is_also_a_model_for_a_new_node(sim):
+    nodes = [make_node("n1", taints=GPU_TAINT), make_node("n2", taints=GPU_TAINT, labels={"disk": "ssd"})]
+    assert "add a node with the label disk=ssd" in remedy(sim, nodes, [], nodeSelector={"disk": "ssd"})
+
+
+async def test_the_state_of_a_custom_plugin_is_not_cloned_for_a_remedy(sim):
+    class State:
+        def clone(self):
+            raise AssertionError
+
+    class Custom(PreFilterPlugin):
+        name = "Custom"
+
+        def pre_filter(self, state, pod, nodes):
+            state.write(self.name, State())
+            return None, SUCCESS
+
+    world = World([make_node("n1", unschedulable=True)], plugins=[*DEFAULT_PLUGINS, Registration("Custom", Custom)])
+    assert "n1 is cordoned" in diagnose(sim, world, make_pod(affinity={"podAffinity": TERM}))

@@ -173,3 +173,20 @@ async def test_the_taint_to_remove_is_that_of_a_node_that_would_fit(cluster):
     [remedy] = await remedies(cluster)
     await follow(cluster, remedy)
     assert nodes_of(cluster) == ["node-2"]
+
+
+async def test_the_taint_is_no_alternative_to_a_node_that_was_deleted_since(cluster):
+    await run(cluster, "taint node node-1 node-2 team=db:NoSchedule", "cordon node-3", seconds=1)
+    await run(cluster, deployment("web", 1), "delete node node-3", seconds=10)
+    [remedy] = await remedies(cluster)
+    assert remedy.startswith("To use node-1, add a toleration")
+    await follow(cluster, remedy)
+    assert nodes_of(cluster) == ["node-1"]
+
+
+async def test_the_target_port_is_not_blamed_while_the_old_pods_of_a_stateful_set_have_it_open(cluster):
+    manifest = deployment("web", 3) | {"kind": "StatefulSet"}
+    manifest["spec"]["updateStrategy"] = {"rollingUpdate": {"partition": 2}}
+    await run(cluster, manifest, "create service clusterip web --tcp=80:80", "set image sts/web web=redis", seconds=60)
+    [remedy] = await remedies(cluster, "svc/web")
+    assert remedy.startswith("Both Pods belong to the same workload.")

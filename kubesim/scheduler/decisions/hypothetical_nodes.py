@@ -49,8 +49,8 @@ class HypotheticalNodes:
         `has_affine_pod` assumes a Pod there that satisfies the Pod affinity. `is_deleted` selects more Pods to remove.
         """
         attempt = self._attempt
-        if self._affinity is not None or self._spread is not None:
-            attempt = attempt._replace(state=attempt.state.clone())
+        if modified := [each.name for each in (self._affinity, self._spread) if each is not None]:
+            attempt = attempt._replace(state=attempt.state.clone(only=modified))
         restored = self._restore(attempt, node)
         if is_deleted is not None or any(group.terminating for group in node.groups):
             for other in node.pods.values():

@@ -6,6 +6,7 @@ node, if there is one. After it come a second obstacle on the same node, and the
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from kubesim.phrases import join_names
@@ -18,6 +19,7 @@ from kubesim.scheduler.plugins.taints import UNSCHEDULABLE_TAINT, is_hard_effect
 from kubesim.scheduler.pod_info import PodInfo
 
 CORDON = "NodeUnschedulable"
+FIT = "NodeResourcesFit"
 TAINTS = "TaintToleration"
 TEMPLATE_HASH = "pod-template-hash"
 ROLLOUT = (
@@ -26,10 +28,10 @@ ROLLOUT = (
 )
 
 
-def remedy_values(attempt: FailedAttempt, main: Cause, others: list[Cause], exceeded: str) -> dict[str, Any]:
+def remedy_values(attempt: FailedAttempt, main: Cause, others: list[Cause], *, is_too_large: bool) -> dict[str, Any]:
     """The values for the remedy of the main reason's rule. `spare_node` is the node that `first_step` is about.
 
-    `exceeded` is the resource of which the Pod requests more than a node has, or "".
+    `is_too_large` is true if the main reason is a request for more than a node has.
     """
     hypothetical = HypotheticalNodes(attempt)
     causes = [main, *others]
@@ -42,8 +44,8 @@ def remedy_values(attempt: FailedAttempt, main: Cause, others: list[Cause], exce
         "first_step": step,
         "has_first_step": bool(step),
         "taint_advice": _taint_advice(attempt, hypothetical, main, has_first_step=bool(step)),
-        "obstacle": _second_obstacle(attempt, hypothetical, main),
-        "new_node": _new_node(attempt, hypothetical, causes, exceeded),
+        "obstacle": _other_shortages(attempt, main) + _second_obstacle(attempt, hypothetical, main),
+        "new_node": _new_node(attempt, hypothetical, causes, is_too_large=is_too_large),
     }
 
 
@@ -125,9 +127,8 @@ def _taint_advice(attempt: FailedAttempt, hypothetical: HypotheticalNodes, main:
         return "" if has_first_step else "The taint goes away when the node's condition is fixed. "
     node = next((each for each in nodes if hypothetical.rejection(each, ignored_plugin=TAINTS) is None), nodes[0])
     taints = _custom_taints(attempt.pod, node)
-    add = "Alternatively, add" if has_first_step else "Add"
     command = f"kubectl taint node {node.name} {' '.join(f'{each}-' for each in taints)}"
-    return f"{add} a toleration for {join_names(taints, limit=None)} to the Pod, or run `{command}`. "
+    return f"To use {node.name}, add a toleration for {join_names(taints, limit=None)} to the Pod, or run `{command}`. "
 
 
 def _custom_taints(pod: PodInfo, node: NodeInfo) -> list[str]:
@@ -136,8 +137,20 @@ def _custom_taints(pod: PodInfo, node: NodeInfo) -> list[str]:
     return [f"{each.key}{'=' if each.value else ''}{each.value}:{each.effect}" for each in untolerated]
 
 
+def _other_shortages(attempt: FailedAttempt, main: Cause) -> str:
+    """Names the other resources that were insufficient on all nodes of the main reason."""
+    if main.plugin != FIT:
+        return ""
+    first, *rest = (attempt.diagnosis.status_of(name).reasons for name in main.nodes)
+    shared = [f'"{each}"' for each in first if each != main.reason and all(each in reasons for reasons in rest)]
+    return f"Also resolve {join_names(shared)}. " if shared else ""
+
+
 def _second_obstacle(attempt: FailedAttempt, hypothetical: HypotheticalNodes, main: Cause) -> str:
-    """Names what else rejects a node, unless the main reason is the only obstacle on one of its nodes."""
+    """Names what else rejects a node, unless the main reason is the only obstacle on one of its nodes.
+
+    The removal of that obstacle causes no new attempt, so the sentences are about the last one.
+    """
     lacks_pod = main.reason in AFFINITY_RULES.reasons
     rejections = []
     for node in _examined(attempt, main):
@@ -152,19 +165,36 @@ def _second_obstacle(attempt: FailedAttempt, hypothetical: HypotheticalNodes, ma
     first = rejections[0]
     clause = explain_by_name(attempt, first)
     if main.plugin == CORDON:
-        return f"Uncordoning {first.node.name} is not enough, because {clause}. Resolve that first. "
-    return f"On {first.node.name}, the Pod also fails another filter: {clause}. "
+        return (
+            f"At the last attempt, the cordon was not the only obstacle on {first.node.name}: {clause}. "
+            "When that is resolved, uncordon the node. "
+        )
+    return f"At the last attempt, another filter would also have rejected {first.node.name}: {clause}. "
 
 
-def _new_node(attempt: FailedAttempt, hypothetical: HypotheticalNodes, causes: list[Cause], exceeded: str) -> str:
+def _models(attempt: FailedAttempt, causes: list[Cause]) -> Iterator[NodeInfo]:
+    """The examined nodes, without those that have the size and the labels of an earlier one."""
+    seen = []
+    for node in (node for cause in causes for node in _examined(attempt, cause)):
+        traits = ({**node.known.metadata.labels, HOSTNAME: ""}, node.allocatable, node.allowed_pods)
+        if traits not in seen:
+            seen.append(traits)
+            yield node
+
+
+def _new_node(
+    attempt: FailedAttempt, hypothetical: HypotheticalNodes, causes: list[Cause], *, is_too_large: bool
+) -> str:
     """The advice to add a node that resembles an existing one; "" if the Pod would not fit on such a node either."""
     if attempt.diagnosis.absent_nodes_status.reasons:
         return ""  # The Pod is restricted to nodes by name.
-    for model in (node for cause in causes for node in _examined(attempt, cause)):
-        labels = hypothetical.labels_of_new_node(model, ignored_plugin="NodeResourcesFit" if exceeded else "")
+    requests = attempt.pod.shape.requests
+    for model in _models(attempt, causes):
+        labels = hypothetical.labels_of_new_node(model, ignored_plugin=FIT if is_too_large else "")
         if labels is None:
             continue
-        node = f"a node with more allocatable {exceeded}" if exceeded else "a node"
+        exceeded = [each for each in requests if is_too_large and requests[each] > model.allocatable.get(each, 0)]
+        node = f"a node with more allocatable {join_names(exceeded)}" if exceeded else "a node"
         if labels:
             pairs = join_names((f"{key}={value}" for key, value in labels.items()), limit=None)
             node += f" {'and' if exceeded else 'with'} the {'label' if len(labels) == 1 else 'labels'} {pairs}"

@@ -5,6 +5,7 @@ Upstream: pkg/scheduler/framework/cycle_state.go.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Any
 
 
@@ -26,10 +27,13 @@ class CycleState:
         """Returns the stored value, or None."""
         return self._data.get(key)
 
-    def clone(self) -> CycleState:
-        """Returns a copy for a dry run. Values with a `clone` method are cloned; others are shared."""
+    def clone(self, only: Container[str] | None = None) -> CycleState:
+        """Returns a copy for a dry run. Values with a `clone` method are cloned, unless `only` omits their keys."""
         copy = CycleState()
-        copy._data = {key: value.clone() if hasattr(value, "clone") else value for key, value in self._data.items()}
+        copy._data = {
+            key: value.clone() if (only is None or key in only) and hasattr(value, "clone") else value
+            for key, value in self._data.items()
+        }
         copy.skip_filter = set(self.skip_filter)
         copy.skip_score = set(self.skip_score)
         return copy
