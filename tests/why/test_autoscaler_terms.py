@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.explained import ask, stated
+from tests.explained import ask, said, stated
 
 pytestmark = pytest.mark.cluster(nodes=3, addons=["metrics-server"])
 
@@ -25,7 +25,7 @@ async def test_an_idle_sidecar_is_named_and_a_container_metric_then_scales_up(cl
     await cluster.kubectl.run("autoscale deployment web --min=2 --max=10 --cpu=70%")
     await cluster.run_for(200)
     answer = ask(cluster, "hpa/web")
-    stated(answer, "hpa.steady", usage="62%", containers=["app (120%)", "proxy (5%)"])
+    stated(answer, "hpa.steady", usage="62%", containers=["app (120% of its request)", "proxy (5% of its request)"])
     assert "container app alone, use a ContainerResource metric" in answer["remedies"][0]
 
     source = {"name": "cpu", "container": "app", "target": {"type": "Utilization", "averageUtilization": 70}}
@@ -42,7 +42,7 @@ async def test_a_container_metric_is_not_offered_if_no_container_exceeds_the_tar
     await cluster.kubectl.run("autoscale deployment web --min=2 --max=10 --cpu=70%")
     await cluster.run_for(200)
     answer = ask(cluster, "hpa/web")
-    stated(answer, "hpa.steady", containers=["app (65%)", "proxy (45%)"])
+    stated(answer, "hpa.steady", containers=["app (65% of its request)", "proxy (45% of its request)"])
     assert "ContainerResource" not in str(answer["remedies"])
 
 
@@ -65,3 +65,40 @@ async def test_a_minimum_of_one_is_not_to_be_lowered(cluster):
     answer = ask(cluster, "hpa/web")
     stated(answer, "hpa.min-replicas", current=1)
     assert "minReplicas" not in str(answer["remedies"])
+
+
+@pytest.mark.parametrize(("app", "proxy", "is_offered"), [("145m", "5m", True), ("72m", "50m", False)])
+async def test_a_container_metric_is_offered_only_if_it_would_scale_up(cluster, app, proxy, is_offered):
+    await cluster.apply(deployment(2, app={"cpu": app}, proxy={"cpu": proxy}))
+    await cluster.kubectl.run("autoscale deployment web --min=2 --max=10 --cpu=70%")
+    await cluster.run_for(100)
+    assert ("ContainerResource" in str(ask(cluster, "hpa/web")["remedies"])) == is_offered
+
+
+async def test_a_container_metric_that_the_hpa_has_is_not_offered(cluster):
+    await cluster.apply(deployment(2, app={"cpu": "120m"}, proxy={"cpu": "5m"}))
+    await cluster.kubectl.run("autoscale deployment web --min=2 --max=10 --cpu=70%")
+    source = {"name": "cpu", "container": "app", "target": {"type": "Utilization", "averageUtilization": 200}}
+    patch = [
+        {"op": "add", "path": "/spec/metrics/-", "value": {"type": "ContainerResource", "containerResource": source}}
+    ]
+    await cluster.kubectl.run(f"patch hpa web --type=json -p '{json.dumps(patch)}'")
+    await cluster.run_for(100)
+    answer = ask(cluster, "hpa/web")
+    stated(answer, "hpa.steady", usage="62%")
+    assert "ContainerResource" not in str(answer["remedies"])
+
+
+async def test_a_busy_sidecar_does_not_hide_the_remedy_for_the_minimum(cluster):
+    await cluster.apply(deployment(3, app={"cpu": "1m"}, proxy={"cpu": "90m"}))
+    await cluster.kubectl.run("autoscale deployment web --min=3 --max=10 --cpu=70%")
+    await cluster.run_for(100)
+    assert "the minimum is 1. To scale on the usage of container proxy" in ask(cluster, "hpa/web")["remedies"][0]
+
+
+async def test_a_limited_decision_says_that_its_usage_is_an_estimate(cluster):
+    await cluster.apply(deployment(2, app={"cpu": "600m"}, proxy={"cpu": "5m"}))
+    await cluster.kubectl.run("autoscale deployment web --min=2 --max=20 --cpu=50%")
+    await cluster.run_until(lambda: cluster.get("deployment", "web").object["spec"]["replicas"] == 8)
+    stated(ask(cluster, "hpa/web"), "hpa.scale-limited", is_adjusted=True)
+    assert "counted conservatively" in said(cluster, "hpa/web")

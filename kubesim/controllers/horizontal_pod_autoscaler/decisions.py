@@ -36,6 +36,8 @@ def decide_replicas(
     `stabilized` is the stabilization window and the seconds that remain, if the window prevents any change.
     """
     values = {"current": current, "replicas": normalized.replicas, **_metric_values(spec, metric, proposal)}
+    hidden = _hidden_container(spec, metric, proposal, tolerances) if proposal.replicas <= current else ""
+    values |= {"busiest": hidden, "is_hidden": bool(hidden)}
     if normalized.replicas != current:
         if normalized.replicas == proposal.replicas and proposal.basis is Basis.FORMULA:
             return rules.SCALE(**values)
@@ -102,6 +104,7 @@ def _metric_values(spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, propos
             quantity = target.value
         target_value = _format_value(name, milli(quantity or 0))
     exact = usage.ratio * proposal.pods if math.isfinite(usage.ratio) else proposal.replicas
+    containers = _describe_containers(metric, proposal)
     values = {
         "metric": name,
         "metrics": len(spec.metrics),
@@ -109,31 +112,36 @@ def _metric_values(spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, propos
         "target_value": target_value,
         "recommended": proposal.replicas,
         "is_adjusted": proposal.estimate is not None,
-        **_container_values(metric, proposal, target),
+        "is_split": bool(containers),
+        "containers": containers,
     }
     if proposal.basis is Basis.FORMULA:
         values |= {"pods": proposal.pods, "exact": round(exact, 2)}
     return values
 
 
-def _container_values(metric: MetricSpec, proposal: Proposal, target: MetricTarget) -> dict[str, Any]:
-    """Returns the containers that a resource metric covers, and the one whose high usage the others hide."""
+def _describe_containers(metric: MetricSpec, proposal: Proposal) -> list[str]:
+    """Returns the containers that a resource metric covers, unless the Pods have only one."""
     if metric.container_resource is not None:
-        return {
-            "is_split": True,
-            "containers": [metric.container_resource.container],
-            "busiest": "",
-            "is_hidden": False,
-        }
-    total = proposal.usage.percent
-    percents = {name: each for name, each in proposal.containers.items() if each is not None and total is not None}
-    busiest = max(percents, key=percents.__getitem__, default="")
-    return {
-        "is_split": bool(proposal.containers),
-        "containers": [f"{name} ({percents[name]}%)" if name in percents else name for name in proposal.containers],
-        "busiest": busiest,
-        "is_hidden": percents.get(busiest, 0) > (target.average_utilization or 0) >= (total or 0),
-    }
+        return [metric.container_resource.container]
+    return [
+        name if percent is None or proposal.usage.percent is None else f"{name} ({percent}% of its request)"
+        for name, percent in proposal.containers.items()
+    ]
+
+
+def _hidden_container(
+    spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, proposal: Proposal, tolerances: Tolerances
+) -> str:
+    """Returns the busiest container if it has no metric, and one with the same target would cause a scale-up."""
+    resource, target = _name_and_target(metric)
+    sources = [each.container_resource for each in spec.metrics if each.container_resource]
+    measured = {each.container for each in sources if each.name == resource}
+    percents = {name: each for name, each in proposal.containers.items() if each and name not in measured}
+    if not percents or proposal.usage.percent is None or not target.average_utilization:
+        return ""
+    busiest = max(percents, key=percents.__getitem__)
+    return busiest if percents[busiest] / target.average_utilization > 1 + tolerances.up else ""
 
 
 def _name_and_target(metric: MetricSpec) -> tuple[str, MetricTarget]:

@@ -14,13 +14,14 @@ MEASURED = "{metric} is at {usage} with a target of {target_value}"
 ARITHMETIC = "{pods} \N{MULTIPLICATION SIGN} {usage} / {target_value} = {exact:.2f}, rounded up to {recommended}"
 SEVERAL = "{metrics:?| This is the highest recommendation of the HPA's metrics.}"
 ADJUSTED = "{is_adjusted:? Pods that are unready or have no metrics are counted conservatively.|}"
-CONTAINERS = "{is_split:? The usage is {containers:?that of container|the total of the containers} {containers:list}.|}"
-DETAILS = CONTAINERS + ADJUSTED + SEVERAL
+CONTAINERS = "{is_split:? The metric covers {containers:?only container|the containers} {containers:list}.|}"
+COVERAGE = CONTAINERS + ADJUSTED
+DETAILS = COVERAGE + SEVERAL
 FORMULA = ". For {metric}, the formula is Pods times usage divided by target: " + ARITHMETIC + "." + DETAILS
 RECOMMENDS = ", although " + MEASURED + " and recommends {recommended}"
 OWNS_REPLICAS = "The HPA overwrites manual changes to the replicas; change its metrics or its replica range instead."
-ONE_CONTAINER = "{is_hidden:?To scale on the usage of container {busiest} alone, use a ContainerResource metric.|"
-CHANGE_METRICS = ONE_CONTAINER + OWNS_REPLICAS + "}"
+ONE_CONTAINER = "To scale on the usage of container {busiest} alone, use a ContainerResource metric."
+CHANGE_METRICS = "{is_hidden:?" + ONE_CONTAINER + "|" + OWNS_REPLICAS + "}"
 
 SCALE = Rule(
     "hpa.scale",
@@ -36,7 +37,7 @@ SCALE_LIMITED = Rule(
     brief="the metric needs {recommended:#replica}, but {limit} {limits:?makes|make} it {replicas}",
     text=SCALES
     + ". The metric {metric} was at {usage} with a target of {target_value} and recommended {recommended}, but "
-    "{changes}." + CONTAINERS,
+    "{changes}." + COVERAGE,
     remedy=OWNS_REPLICAS,
     controlled_by="spec.minReplicas, spec.maxReplicas, spec.behavior",
 )
@@ -106,7 +107,7 @@ AT_MAXIMUM = Rule(
     "hpa.max-replicas",
     Effect.REFUSES,
     brief="the metric needs {recommended:#replica}, but maxReplicas is {current}",
-    text=KEEPS + RECOMMENDS + ", because maxReplicas is {current}." + CONTAINERS,
+    text=KEEPS + RECOMMENDS + ", because maxReplicas is {current}." + COVERAGE,
     remedy="Raise the HPA's spec.maxReplicas.",
     controlled_by="spec.maxReplicas",
 )
@@ -114,8 +115,9 @@ AT_MINIMUM = Rule(
     "hpa.min-replicas",
     Effect.SETTLED,
     brief="the metric needs {recommended:#replica}, but minReplicas is {current}",
-    text=KEEPS + RECOMMENDS + ", because minReplicas is {current}." + CONTAINERS,
-    remedy=ONE_CONTAINER + "{current:?|Lower the HPA's spec.minReplicas; the minimum is 1.}}",
+    text=KEEPS + RECOMMENDS + ", because minReplicas is {current}." + COVERAGE,
+    remedy="{current:?|Lower the HPA's spec.minReplicas; the minimum is 1.{is_hidden:? |}}"
+    "{is_hidden:?" + ONE_CONTAINER + "|}",
     controlled_by="spec.minReplicas",
 )
 DISABLED = Rule(
