@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from itertools import takewhile
 from pathlib import PurePosixPath
 
+from kubesim.api.conditions import is_active
 from kubesim.api.meta import controller_of, field
 from kubesim.api.pod_references import pod_references
 from kubesim.api.scheduling import tolerates
@@ -32,10 +33,12 @@ WORKLOAD_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet")
 
 
 def _ignored_changes(past: History, pod: Stored) -> Iterator[Statement]:
-    """Reports the changes around a running Pod that do not restart or move it."""
-    if field(pod.object, "status.phase") != "Running" or pod.metadata.deletion_timestamp:
+    """Reports the changes around a Pod that do not restart or move it."""
+    if not is_active(pod.object):
         return
     yield from stale_binding(past, pod)
+    if field(pod.object, "status.phase") != "Running":
+        return
     for container in (*pod.object["spec"]["containers"], *(pod.object["spec"].get("initContainers") or ())):
         if revision := _start_revision(past, pod, container["name"]):
             for kind in ("ConfigMap", "Secret"):

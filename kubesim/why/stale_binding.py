@@ -18,18 +18,22 @@ CORDON = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
 
 
 def stale_binding(past: History, pod: Stored) -> Iterator[Statement]:
-    """Compares the Node that the scheduler read with the one that was stored at that moment."""
+    """Compares the Node that the scheduler read with the one that was stored at that moment.
+
+    A change that was undone since is not reported, because the Pod may be on that node now.
+    """
     node = field(pod.object, "spec.nodeName")
     for record in latest_decisions(past, subject_name(pod)):
         if not record.values.get("node_revision") or record.values["node"] != node:
             continue
         cached = past.get("Node", node, record.values["node_revision"])
         stored = past.get("Node", node, record.after)
-        if cached is None or stored is None:
+        now = past.get("Node", node)
+        if cached is None or stored is None or now is None:
             continue
         spec = pod.view(Pod).spec
-        known = set(_obstacles(spec, cached.view(Node)))
-        if missed := next((each for each in _obstacles(spec, stored.view(Node)) if each not in known), None):
+        new = set(_obstacles(spec, now.view(Node))) - set(_obstacles(spec, cached.view(Node)))
+        if missed := next((each for each in _obstacles(spec, stored.view(Node)) if each in new), None):
             yield Statement(
                 f"Node {node} {missed} when the scheduler selected it for Pod {pod.name}, but the scheduler's cache "
                 "was stale and did not have that change yet.",

@@ -32,3 +32,15 @@ async def test_a_cordon_after_the_binding_is_no_stale_cache(cluster):
     await cluster.run_for(30)
     await cluster.kubectl.run("cordon node-1")
     assert "stale" not in said(cluster, "pod/web")
+
+
+async def test_the_stale_cache_is_named_from_the_binding_until_the_uncordon(cluster):
+    await cluster.run_for(1)
+    cluster.faults.late_events("scheduler", 5, only="nodes")
+    await cluster.kubectl.run("cordon node-1")
+    await cluster.kubectl.run("run web --image=nginx")
+    await cluster.run_until(lambda: cluster.get("pod", "web").object["spec"].get("nodeName"))
+    assert "cache was stale" in said(cluster, "pod/web")
+    await cluster.run_for(30)
+    await cluster.kubectl.run("uncordon node-1")
+    assert "stale" not in said(cluster, "pod/web")
