@@ -17,7 +17,7 @@ RATE_LIMITED = Rule(
     Effect.WAITS,
     brief="its controller may send only {qps:g} requests per second",
     text="The {part} is still syncing {kind} {name}, because it may send only {qps:g} API requests per second. It "
-    "needs one request for each object that it creates, changes or deletes.",
+    "needs at least one request for each object that it creates, changes or deletes.",
     remedy="Wait until the controller has sent its requests.",
     controlled_by="kube-controller-manager --kube-api-qps, --kube-api-burst",
 )

@@ -19,6 +19,7 @@ from kubesim.why.past import History
 from kubesim.why.related import matching, pods_on
 
 EXISTS = "exists"
+COUNT_TERMINATING_PODS = ("StatefulSet", "DaemonSet")  # For their controllers, a terminating Pod can be ready.
 ADJECTIVES = ("Pending", "Running", "Completed", "Terminating", "Evicted", "Failed", "Succeeded", "SchedulingGated")
 
 
@@ -67,7 +68,8 @@ def _pod_statuses(pods: Sequence[Object], prefix: str = "") -> str:
 def _describe_pods(past: History, workload: Object, reported: int, desired: int, updated: str = "") -> str:
     """Counts the ready Pods themselves, because a status lags behind them. `reported` is the count in the status."""
     pods = _pods_of(past, workload)
-    nodes = [pod["spec"].get("nodeName") for pod in pods if is_active(pod) and is_ready(pod)]
+    counted = pods if workload["kind"] in COUNT_TERMINATING_PODS else filter(is_active, pods)
+    nodes = [pod["spec"].get("nodeName") for pod in counted if is_ready(pod)]
     ready = len(nodes) if _has_all_pods(past, workload) else reported
     count = f"{ready} of {pluralize(desired, 'Pod')}"
     if ready > desired:
@@ -79,7 +81,7 @@ def _describe_pods(past: History, workload: Object, reported: int, desired: int,
     state += updated if ready == reported else ""
     if ready < max(desired, sum(map(is_active, pods))):
         state += _pod_statuses(pods, "plus " * (ready >= desired))
-    return state if ready == reported else f"{state}, but its status shows {reported}"
+    return state if ready == reported else f"{state}, but its status shows {reported} ready"
 
 
 def _has_all_pods(past: History, workload: Object) -> bool:
@@ -148,8 +150,10 @@ def _job_state(past: History, job: Object) -> str:
             return f"is {type_}"
     completions = pluralize(spec.get("completions", 1), "completion")
     failed = f", {status['failed']} failed" if status.get("failed") else ""
-    active = sum(map(is_active, _pods_of(past, job))) if _has_all_pods(past, job) else status.get("active", 0)
-    return f"has {status.get('succeeded', 0)} of {completions}; {pluralize(active, 'Pod')} active{failed}"
+    reported = status.get("active", 0)
+    active = sum(map(is_active, _pods_of(past, job))) if _has_all_pods(past, job) else reported
+    state = f"has {status.get('succeeded', 0)} of {completions}; {pluralize(active, 'Pod')} active{failed}"
+    return state if active == reported else f"{state}, but its status shows {reported} active"
 
 
 def _cron_job_state(_: History, cron_job: Object) -> str:

@@ -44,7 +44,7 @@ async def test_a_long_scale_up_waits_for_the_rate_limit_and_its_pods_are_counted
     ready = cluster.count("pods", ready=True)
     assert ready > 30
     assert answer["now"].startswith(f"{kind} web has {ready} of 150 Pods ready")
-    assert answer["now"].endswith("but its status shows 1.")
+    assert answer["now"].endswith("but its status shows 1 ready.")
     stated(answer, "rate-limit.waits", qps=20)
     assert "20 API requests per second" in answer["summary"]["headline"]
     await cluster.run_for(60)
@@ -62,7 +62,7 @@ async def test_the_pods_are_counted_while_no_controller_updates_the_status(clust
     await run_steps(cluster, {"Deployment/web": {"replicas": 3}}, {"Deployment/web-2": {"replicas": 1}}, 30)
     await cluster.faults.stop("controller-manager")
     await run_steps(cluster, "delete pods -l app=web", 5)
-    assert ask(cluster, "deploy/web")["now"] == "Deployment web has 0 of 3 Pods ready, but its status shows 3."
+    assert ask(cluster, "deploy/web")["now"] == "Deployment web has 0 of 3 Pods ready, but its status shows 3 ready."
 
 
 async def test_an_hpa_does_not_keep_a_number_that_a_user_has_just_changed(cluster):
@@ -76,3 +76,23 @@ async def test_an_hpa_does_not_keep_a_number_that_a_user_has_just_changed(cluste
         "scale deploy web --replicas=5",
     )
     assert "last chose 2 replicas for Deployment web, which now has 5" in ask(cluster, "hpa/web")["now"]
+
+
+@pytest.mark.parametrize("kind", ["StatefulSet", "DaemonSet"])
+async def test_a_terminating_pod_that_is_ready_counts_as_it_does_for_its_controller(cluster, kind):
+    labels = {"app": "web"}
+    container = {"name": "web", "image": "nginx", "lifecycle": {"preStop": {"sleep": {"seconds": 25}}}}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [container]}}
+    spec = {"selector": {"matchLabels": labels}, "template": template} | (
+        {"replicas": 2} if kind == "StatefulSet" else {}
+    )
+    await cluster.apply({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": "web"}, "spec": spec})
+    await run_steps(cluster, 30, "delete pods --all --wait=false", 5)
+    assert ask(cluster, f"{kind}/web")["now"] == f"{kind} web has 2 of 2 Pods ready."
+
+
+async def test_a_job_says_that_its_status_is_behind_its_pods(cluster):
+    await run_steps(cluster, "create job pi --image=busybox -- sleep 10", 5)
+    await cluster.faults.stop("controller-manager")
+    await cluster.run_for(30)
+    assert ask(cluster, "job/pi")["now"].endswith("0 Pods active, but its status shows 1 active.")
