@@ -86,6 +86,8 @@ def _remedy_applies(past: History, statement: Statement, reasons: list[Statement
         return not _works_without_selector(past, record)
     if statement.rule == "kubelet.container.stopping":
         return past.now_ns - record.time_ns >= SHUTDOWN_NS
+    if statement.rule == "deletion.awaits-kubelet" and _is_stopping_normally(past, record):
+        return False
     if statement.rule in NODE_RECOVERY:
         nodes = [each.removeprefix("Node ") for each in objects_of(statement) if each.startswith("Node ")]
         return not any(is_reconnecting(past, each) for each in nodes)
@@ -94,6 +96,13 @@ def _remedy_applies(past: History, statement: Statement, reasons: list[Statement
     if record.values.get("change") == RESTORE_NODE:  # The node's outage has a more specific remedy.
         return not any(each.is_cause and each.decision is None for each in reasons)
     return True
+
+
+def _is_stopping_normally(past: History, record: DecisionRecord) -> bool:
+    """Whether a deleted Pod is within its grace period, on a node that works."""
+    node = past.get("Node", record.values["node"])
+    is_working = node is not None and is_ready(node.object) and not node_outage(past, node.name)
+    return is_working and past.now_ns - record.time_ns <= record.values["grace"] * 10**9
 
 
 def _is_of_daemon_set(past: History, record: DecisionRecord) -> bool:

@@ -96,3 +96,11 @@ async def test_a_job_says_that_its_status_is_behind_its_pods(cluster):
     await cluster.faults.stop("controller-manager")
     await cluster.run_for(30)
     assert ask(cluster, "job/pi")["now"].endswith("0 Pods active, but its status shows 1 active.")
+
+
+async def test_a_kubelet_that_is_stopping_a_pod_is_not_to_be_started(cluster):
+    await run_steps(cluster, "run slow --image=busybox -- sleep 9999", 20, "delete pod slow --wait=false", 2)
+    assert "kubelet is down" not in str(ask(cluster, "pod/slow")["remedies"])
+    cluster.faults.crash(cluster.get("pod", "slow").object["spec"]["nodeName"])
+    await cluster.run_for(2)
+    assert "kubelet is down" in str(ask(cluster, "pod/slow")["remedies"])
