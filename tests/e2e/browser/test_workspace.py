@@ -200,7 +200,7 @@ def test_typing_before_the_editor_has_loaded_changes_no_existing_file(
         browser.push("New file")
         student.until(f"document.querySelector('.file-bar select').value === {new_file!r}")
         assert "Apply" not in browser.text()
-        browser.run(f"{EDITOR}.focus()")
+        student.until(f"{EDITOR}.hasFocus()")  # Keys that go to the button are lost.
     browser.type("typed")
     browser.run("release()")
     student.until(has_text(new_file or "unsaved-manifest.yaml", "typed"))

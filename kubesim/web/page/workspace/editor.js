@@ -126,7 +126,6 @@ export class Editor {
     Object.assign(this, { path, isChosen: true, isLoaded: true });
     this.listFiles();
     this.show(text ?? "");
-    await this.refresh();
   }
 
   async create() {
