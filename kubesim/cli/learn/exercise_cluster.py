@@ -105,7 +105,7 @@ def ask_before_replacing(profile: Profile, override: str = "--replace") -> None:
     """
     if not is_unfinished(profile):
         return
-    told = f"{name_of_work(profile.settings())} is in progress, and your work in it would be lost"
+    told = f"{name_of_work(profile.settings())} is in progress, and your changes to its cluster would be lost"
     if profile.pid() is None:
         told += f" (`kubesim start -p {profile.name}` restores it)"
     if not sys.stdin.isatty():

@@ -304,7 +304,11 @@ class Progress:
         places = [self._files, *([] if self.other_files(goal.path) is None else [self.other_files])]
         given = self._gives.get(goal.path, "")
         verdicts = [judge(goal, place, self._cluster.observer.latest, given) for place in places]
-        return next((each for each in verdicts if each[0] != goal.unchanged), verdicts[-1])
+        if verdicts[0][0] != goal.unchanged or len(verdicts) == 1:
+            return verdicts[0]
+        holds, seen = verdicts[1]
+        has_two_copies = isinstance(self._files, Path) and (self._files / goal.path).exists()
+        return holds, f"{seen} (the copy in the simulated shell)" if seen and has_two_copies else seen
 
     def _missed_fields(self, goal: File) -> str:
         """Describes what the closest object in a manifest lacks."""

@@ -127,7 +127,7 @@ def test_the_page_leads_through_a_lesson_to_an_exercise(student: Served, call: C
     assert "3. Services (step 1 of 4)" in call("course", "next", "-p", "mine", "--wait", "60").out
 
     # The unfinished practice is replaced only after the student has skipped it.
-    refusal = '"service" is in progress, and your work in it would be lost; use '
+    refusal = '"service" is in progress, and your changes to its cluster would be lost; use '
     save_position(profile.home, CourseProgress(course="first-class", at="practice/pod"))
     restart = "`kubesim course start first-class practice/pod -p mine --replace`"
     assert f"{refusal}{restart}" in call("course", "next", "-p", "mine").err

@@ -63,7 +63,7 @@ def test_a_student_fixes_a_service_and_restarts_the_exercise(student: Student) -
     assert student.exercise("check")[0] == 1
     code, told = student.exercise("start", "impatient-probe")
     assert code == 2
-    assert '"service-without-an-answer" is in progress, and your work in it would be lost' in told
+    assert '"service-without-an-answer" is in progress, and your changes to its cluster would be lost' in told
 
 
 @pytest.mark.full("programs")

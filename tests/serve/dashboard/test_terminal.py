@@ -100,6 +100,9 @@ async def test_an_answer_file_written_in_the_dashboard_terminal_is_graded(cluste
     name = next(goal.file.path for goal in load_exercise(path).spec.expect if goal.file)
     await typed(PageTerminal(cluster, profile, exercise), f"echo no idea > {name}")
     assert f'{name} says "no idea"' in [goal["seen"] for goal in (await exercise.sheet())["goals"]]
+    (tmp_path / name).write_text("another guess")
+    seen = [goal["seen"] for goal in (await exercise.sheet())["goals"]]
+    assert f'{name} says "no idea" (the copy in the simulated shell)' in seen
 
 
 async def test_the_students_requests_are_drawn_and_those_of_a_goal_are_not(cluster: SimCluster, tmp_path: Path) -> None:
