@@ -224,6 +224,12 @@ def test_a_phone_shows_that_the_worker_of_a_preview_has_failed(root: str, studen
     assert browser.run("document.elementFromPoint(50, notice.offsetTop + 20)?.id") == "notice-text"
 
 
+def test_a_command_in_the_notice_is_code(root: str, browser: Browser) -> None:
+    browser.open(f"{root}empty.html")
+    browser.run("import('./workspace/panels.js').then(({ tell }) => tell('See `kubesim logs`.'))")
+    browser.reads("#notice-text code", "kubesim logs")
+
+
 def test_a_stored_cluster_that_cannot_be_read_is_not_overwritten(root: str, browser: Browser) -> None:
     browser.open(f"{root}empty.html")
     browser.run(f"window.said = []; postMessage = (all) => said.push(...all); IDBObjectStore.prototype.get = {FAIL}")

@@ -2,6 +2,7 @@
 // in an embed and beside a recording none. The others are tabs that share one place.
 
 import { $, make } from "../shared/dom.js";
+import { messageElements, proseElements, proseWithoutRunButtons } from "../shared/prose.js";
 import { addSplitter } from "./splitter.js";
 
 const NAMES = { cluster: "Figure", text: "Instructions", editor: "Editor", terminal: "Terminal" };
@@ -66,7 +67,7 @@ function arrange() {
 export function tell(text, share) {
   $("notice").hidden = !text;
   $("notice").classList.add("is-told");
-  $("notice-text").textContent = text;
+  $("notice-text").replaceChildren(...messageElements(text));
   $("progress").hidden = share === undefined;
   $("dismiss").hidden = share !== undefined;
   if (Number.isFinite(share)) $("progress").value = share;
@@ -97,8 +98,7 @@ export function entitle(title) {
 }
 
 // The commands of a lesson's text are for an installed kubesim, so they are no buttons unless `runs`.
-export async function read(prose, runs = false) {
-  const { proseElements, proseWithoutRunButtons } = await import("../shared/prose.js");
+export function read(prose, runs = false) {
   $("reading").replaceChildren(...(runs ? proseElements(prose) : proseWithoutRunButtons(prose)));
 }
 

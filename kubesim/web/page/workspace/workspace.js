@@ -56,7 +56,7 @@ export class Workspace {
     });
     const [about, task] = await Promise.all([ask("about"), showExercise($("sheet"), this.#askForTask.bind(this))]);
     if (about.title) entitle(about.title);
-    await read(about.text, !about.title);
+    read(about.text, !about.title);
     if (about.title && about.text.length) foldNotes();
 
     const hasInstructions = Boolean(task) || about.text.length > 0;
