@@ -26,8 +26,9 @@ TOKEN = re.compile(r"(?:(?<![\w.-])[-.](?=[0-9]))?\w+(?:-\w+|\.[0-9]\w*)*")
 DIGITS = re.compile(r"(-?(?:[0-9]+(?:\.[0-9]+)?|\.[0-9]+))(?:-([0-9]+(?:\.[0-9]+)?))?(?!(?:st|nd|rd|th|k|xx)$)([a-z]*)")
 UNIT = re.compile(r" ?(%|[a-z]+)")
 NEGATIONS = "not|cannot|never|neither|nor|except|anything but|instead of|rather than|dont|isnt"
-FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|run|try|even|really|with|by|on|in|to|for|kubectl"
+FILLERS = "a|an|the|it|it's|its|is|be|think|use|using|with|by|on|in|to|for|kubectl"
 NEGATED = re.compile(rf"(?:(?:\b(?:{NEGATIONS})|n't) (?:(?:{FILLERS}) )*|\bnon-|(?:!=|≠) ?)[\"'`-]*$")
+QUESTION_FILLERS = re.compile(r"\b(?:run|try|even|really) ")  # Not for files, which are graded without asking again.
 BOUND_BEFORE = re.compile(r"(?:\b(?:than|least|most|up to|over|under|above|below|minus) |(?<![-=])[<>≤≥]=? ?)$")
 BOUND_AFTER = re.compile(r"\+| at (?:least|most)\b")
 QUANTIFIER = re.compile(r"\b(?:no|each|every) $")  # "Each one" is no count, but "every 10 seconds" is a time.
@@ -38,14 +39,18 @@ CONTEXT = 60  # So many characters beside a word can change its meaning.
 
 # A number is stated in a clause that has only these words, and the words of the question.
 PLAIN_WORDS = re.compile(
-    "a|an|the|all|only|just|exactly|about|around|maybe|probably|still|new|single|after|every|in|of|or|them|total"
-    "|i|think|guess|say|answer|it|it's|that|that's|there|is|are|will|would|be|has|have|need|needs|left|remain|~|≈"
+    "a|an|the|only|just|exactly|about|around|maybe|probably|still|again|single|after|every|in|of|or|to|them|total"
+    "|i|my|think|believe|guess|say|answer|it|it's|its|that|that's|there|is|are|will|would|should|can|be|has|have"
+    "|need|needs|get|gets|go|goes|pick|picks|scale|scales|left|remain|remains|remaining|~|≈"
 )
+ENDING = re.compile(r"(?:(?<=n)ning|ing|e[ds]?|s)$")
+SYNONYMS = {"replica": "pod", "ready": "run"}
 CLAUSE_END = re.compile(r"[,.;:!?()=]|->| [-\u2013\u2014] |\b(?:because|since|so)\b")
 WORD = re.compile(r"\w+(?:['-]\w+)*|[^\s\"'`*]")
 NEGATION = re.compile(rf"no|{NEGATIONS}|.*n't")
 ASKED_UNIT = re.compile(r"\b(?:how many|in|what|which) (percent|[a-z]+)")
-SHARE = re.compile(r"(?<![\w.-])([\w-]+) (?:out )?of (?:the )?([\w-]+)(?![\w%]|\.[0-9])")
+COUNT = f"(?:[0-9]+|{'|'.join(SPELLED)})"
+SHARE = re.compile(rf"(?<![\w.-])({COUNT})(?: (?:out )?of (?:the )?|/)({COUNT})(?![\w%-]|\.[0-9])")
 
 
 class Mention(NamedTuple):
@@ -63,8 +68,10 @@ def judge_answer(given: str, accepted: Sequence[str], question: str = "") -> Ver
     if text in entries:
         return "right"
     is_numeric = any(map(_expected_number, entries))
-    if is_numeric and not any(" of " in entry for entry in entries):
-        text = SHARE.sub(_without_total, text)
+    if is_numeric:  # "4 of 5" states the number 4, if an entry has that total.
+        if not _totals(text) <= _totals(", ".join(entries)):
+            return "unclear"
+        text = SHARE.sub(r"\1", text)
     if _has_unclear_number(text, entries) or _has_other_name(text, entries) or _has_alternative(text, entries):
         return "unclear"
     for entry in entries:
@@ -99,7 +106,7 @@ def _normalized(text: str) -> str:
 
 
 def _statements(text: str, entry: str) -> list[Mention]:
-    return [each for each in _mentions(text, entry) if not is_negated(each)]
+    return [each for each in _mentions(text, entry) if not NEGATED.search(QUESTION_FILLERS.sub("", each.before))]
 
 
 def _mentions(text: str, entry: str) -> list[Mention]:
@@ -149,11 +156,8 @@ def _unit(number: Mention) -> str:
     return next((unit for unit, spellings in UNITS.items() if re.fullmatch(spellings, word)), word)
 
 
-def _without_total(share: re.Match[str]) -> str:
-    """The answer "4 of 5" states the number 4."""
-    part, total = (SPELLED.get(each, each) for each in share.groups())
-    is_share = re.fullmatch("[0-9]+ [0-9]+", f"{part} {total}") and float(part) <= float(total)
-    return share[1] if is_share else share[0]
+def _totals(text: str) -> set[str]:
+    return {SPELLED.get(total, total) for _, total in SHARE.findall(text)}
 
 
 def _is_plain(statement: Mention, entry: str, question: str) -> bool:
@@ -166,15 +170,16 @@ def _is_plain(statement: Mention, entry: str, question: str) -> bool:
         if not expected.after and _unit(statement) not in asked_units:
             return False
         after = after[1:]
-    asked = {_singular(word) for word in WORD.findall(question[max(0, question.rfind("how many")) :])}
+    asked = {_stem(word) for word in WORD.findall(question[max(0, question.rfind("how many")) :])}
     words = [word for word in (*before, *after) if not _expected_number(word)]  # Other numbers are checked earlier.
-    is_known = all(PLAIN_WORDS.fullmatch(word) or _singular(word) in asked for word in words)
+    is_known = all(PLAIN_WORDS.fullmatch(word) or _stem(word) in asked for word in words)
     return is_known and not any(map(NEGATION.fullmatch, before))
 
 
-def _singular(word: str) -> str:
-    """A replica is a Pod."""
-    return "pod" if word in ("replica", "replicas") else word.removesuffix("s")
+def _stem(word: str) -> str:
+    """The same text for "create" and "created", and for "replicas" and "Pod"."""
+    stem = ENDING.sub("", word)
+    return SYNONYMS.get(stem, stem)
 
 
 # -- unclear answers ----------------------------------------------------------------------------------

@@ -47,7 +47,7 @@ spec:
           note: You choose the target, and a minimum and a maximum for the replicas.
           ask:
             question: The queue grows to 300 messages. How many workers does the HPA need to meet its target?
-            accept: [10, ten]
+            accept: [10, ten, 10 Pods, 10 replicas]
             answer: Ten, because 300 messages divided by 30 per worker is 10.
     - at: 2m
       kubectl: apply -f manifests/queue-300.yaml

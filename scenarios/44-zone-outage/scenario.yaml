@@ -44,7 +44,7 @@ spec:
           note: With `ScheduleAnyway`, as here, this is only a preference. `DoNotSchedule` would enforce it.
           ask:
             question: Zone b loses power. How many of the six Pods keep serving?
-            accept: [4, four]
+            accept: [4, four, 4 of 6]
             answer: Four. Each zone had two Pods.
     - at: 1m
       fault: {crash: b-1}

@@ -83,7 +83,7 @@ spec:
             rollout is stuck.
           ask:
             question: You roll back to version 2. How many Pods does that replace?
-            accept: [1, one, a single, the single]
+            accept: [1, one, a single, the single, 1 of 4]
             answer: One. The other three still run version 2.
     - at: 6m
       kubectl: rollout undo daemonset/agent

@@ -111,7 +111,7 @@ spec:
           say: You repeat the command, and {running} members commit the write.
           ask:
             question: How many failures could an etcd cluster with four members tolerate?
-            accept: [1, one]
+            accept: [1, one, 1 of 4, 1 node]
             answer: One, the same as with three members. The quorum of four members is three.
     - at: 3m
       fault:

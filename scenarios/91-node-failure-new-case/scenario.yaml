@@ -25,7 +25,7 @@ spec:
             requests 0.9 CPUs.
           ask:
             question: node-2 will be powered off. How many Pods of web are ready seven minutes later?
-            accept: [4, four]
+            accept: [4, four, 4 of 5]
             answer: >-
               Four Pods are ready. The Pods of node-2 are evicted and replaced after almost six minutes. But only two
               nodes remain, and each has room for two requests of 0.9 CPUs.
@@ -71,7 +71,7 @@ spec:
             {replicas:#Pod} of web are ready.
           ask:
             question: node-2 will return. How many Pods of web run on it a minute later?
-            accept: [1, one]
+            accept: [1, one, 1 of 5]
             answer: One, the Pod that is Pending now. Evicted Pods do not start again, and running Pods never move.
     # Just before the node controller's next check, which removes the NoExecute taint. A Pod that is bound while the
     # node still has that taint would show an eviction countdown for a few seconds.

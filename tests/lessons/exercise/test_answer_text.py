@@ -157,3 +157,8 @@ def test_a_file_that_equals_its_entry_is_right(entry: str) -> None:
 )
 def test_the_rules_for_a_typed_line_spare_output_remarks_and_passwords(entry: str, text: str, expected: str) -> None:
     assert verdict(text, entry) == expected
+
+
+def test_a_file_can_name_the_node_on_which_a_pod_cannot_run() -> None:
+    expected = {"It cannot run on node-2": "right", "not on node-2": "unclear"}
+    assert verdicts(list(expected), "node-2") == expected

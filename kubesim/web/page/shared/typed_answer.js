@@ -40,15 +40,21 @@ const CONTEXT = 60; // So many characters beside a word can change its meaning.
 // A number is stated in a clause that has only these words, and the words of the question.
 const PLAIN_WORDS = new Set(
   [
-    "a|an|the|all|only|just|exactly|about|around|maybe|probably|still|new|single|after|every|in|of|or|them|total",
-    "i|think|guess|say|answer|it|it's|that|that's|there|is|are|will|would|be|has|have|need|needs|left|remain|~|≈",
+    "a|an|the|only|just|exactly|about|around|maybe|probably|still|again|single|after|every|in|of|or|to|them|total",
+    "i|my|think|believe|guess|say|answer|it|it's|its|that|that's|there|is|are|will|would|should|can|be|has|have",
+    "need|needs|get|gets|go|goes|pick|picks|scale|scales|left|remain|remains|remaining|~|≈",
   ].flatMap((words) => words.split("|")),
 );
+const ENDING = /(?:(?<=n)ning|ing|e[ds]?|s)$/;
+const SYNONYMS = new Map(Object.entries({ replica: "pod", ready: "run" }));
 const CLAUSE_END = /[,.;:!?()=]|->| [-\u2013\u2014] |\b(?:because|since|so)\b/;
 const WORD = unicodePattern(/\w+(?:['-]\w+)*|[^\s"'`*]/g);
 const NEGATION = new RegExp(`^(?:no|${NEGATIONS}|.*n't)$`);
 const ASKED_UNIT = /\b(?:how many|in|what|which) (percent|[a-z]+)/g;
-const SHARE = unicodePattern(/(?<![\w.-])([\w-]+) (?:out )?of (?:the )?([\w-]+)(?![\w%]|\.\d)/g);
+const COUNT = `(\\d+|${[...SPELLED.keys()].join("|")})`;
+const SHARE = unicodePattern(
+  new RegExp(`(?<![\\w.-])${COUNT}(?: (?:out )?of (?:the )?|/)${COUNT}(?![\\w%-]|\\.\\d)`, "g"),
+);
 
 /**
  * Whether an answer states one of the accepted words or numbers. An unclear answer is asked again.
@@ -59,7 +65,12 @@ export function judgeAnswer(given, accepted, question = "") {
   const entries = accepted.map(normalizedAnswer);
   if (entries.includes(text)) return "right";
   const isNumeric = entries.some(expectedNumber);
-  if (isNumeric && !entries.some((entry) => entry.includes(" of "))) text = text.replace(SHARE, withoutTotal);
+  if (isNumeric) {
+    // "4 of 5" states the number 4, if an entry has that total.
+    const totals = entries.flatMap(totalsOf);
+    if (!totalsOf(text).every((total) => totals.includes(total))) return "unclear";
+    text = text.replace(SHARE, "$1");
+  }
   if (hasUnclearNumber(text, entries) || hasOtherName(text, entries) || hasAlternative(text, entries)) return "unclear";
   const isStated = (/** @type {string} */ entry) =>
     statementsOf(text, entry).some((each) => !isNumeric || isPlain(each, entry, normalizedAnswer(question)));
@@ -143,11 +154,8 @@ function unitOf({ after }) {
   return Object.entries(UNITS).find(([, spellings]) => spellings.test(word))?.[0] ?? word;
 }
 
-/** The answer "4 of 5" states the number 4. @param {string} share @param {string} first @param {string} second */
-function withoutTotal(share, first, second) {
-  const [part, total] = [first, second].map((each) => SPELLED.get(each) ?? each);
-  return /^\d+ \d+$/.test(`${part} ${total}`) && Number(part) <= Number(total) ? first : share;
-}
+/** @param {string} text */
+const totalsOf = (text) => [...text.matchAll(SHARE)].map(([, , total]) => SPELLED.get(total) ?? total);
 
 /**
  * Whether its clause has no word that could negate it, and no unit that was not asked for.
@@ -163,14 +171,17 @@ function isPlain(statement, entry, question) {
     if (!expected.after && !askedUnits.includes(unitOf(statement))) return false;
     after.shift();
   }
-  const asked = wordsOf(question.slice(Math.max(0, question.lastIndexOf("how many")))).map(singularOf);
+  const asked = wordsOf(question.slice(Math.max(0, question.lastIndexOf("how many")))).map(stemOf);
   const words = [...before, ...after].filter((word) => !expectedNumber(word)); // Other numbers are checked earlier.
-  const isKnown = words.every((word) => PLAIN_WORDS.has(word) || asked.includes(singularOf(word)));
+  const isKnown = words.every((word) => PLAIN_WORDS.has(word) || asked.includes(stemOf(word)));
   return isKnown && !before.some((word) => NEGATION.test(word));
 }
 
-/** A replica is a Pod. @param {string} word */
-const singularOf = (word) => (/^replicas?$/.test(word) ? "pod" : word.replace(/s$/, ""));
+/** The same text for "create" and "created", and for "replicas" and "Pod". @param {string} word */
+function stemOf(word) {
+  const stem = word.replace(ENDING, "");
+  return SYNONYMS.get(stem) ?? stem;
+}
 
 /** @param {string} text @param {string[]} entries */
 function hasUnclearNumber(text, entries) {
