@@ -19,7 +19,6 @@ from kubesim.why.past import History
 from kubesim.why.related import matching, pods_on
 
 EXISTS = "exists"
-COUNT_TERMINATING_PODS = ("StatefulSet", "DaemonSet")  # For their controllers, a terminating Pod can be ready.
 ADJECTIVES = ("Pending", "Running", "Completed", "Terminating", "Evicted", "Failed", "Succeeded", "SchedulingGated")
 
 
@@ -66,11 +65,14 @@ def _pod_statuses(pods: Sequence[Object], prefix: str = "") -> str:
 
 
 def _describe_pods(past: History, workload: Object, reported: int, desired: int, updated: str = "") -> str:
-    """Counts the ready Pods themselves, because a status lags behind them. `reported` is the count in the status."""
+    """Counts the ready Pods themselves, because a status lags behind them. `reported` is the count in the status.
+
+    A StatefulSet also counts terminating Pods. A DaemonSet's number is one of nodes, so it is taken from the status.
+    """
     pods = _pods_of(past, workload)
-    counted = pods if workload["kind"] in COUNT_TERMINATING_PODS else filter(is_active, pods)
+    counted = pods if workload["kind"] == "StatefulSet" else filter(is_active, pods)
     nodes = [pod["spec"].get("nodeName") for pod in counted if is_ready(pod)]
-    ready = len(nodes) if _has_all_pods(past, workload) else reported
+    ready = len(nodes) if _has_all_pods(past, workload) and workload["kind"] != "DaemonSet" else reported
     count = f"{ready} of {pluralize(desired, 'Pod')}"
     if ready > desired:
         state = f"has {pluralize(ready, 'Pod')} ready, with {desired} desired"

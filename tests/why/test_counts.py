@@ -91,6 +91,17 @@ async def test_a_terminating_pod_that_is_ready_counts_as_it_does_for_its_control
     assert ask(cluster, f"{kind}/web")["now"] == f"{kind} web has 2 of 2 Pods ready."
 
 
+async def test_a_daemon_set_with_a_surge_has_one_ready_pod_for_each_node(cluster):
+    labels = {"app": "web"}
+    container = {"name": "web", "image": "nginx", "lifecycle": {"preStop": {"sleep": {"seconds": 25}}}}
+    template = {"metadata": {"labels": labels}, "spec": {"containers": [container]}}
+    strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    spec = {"selector": {"matchLabels": labels}, "template": template, "updateStrategy": strategy}
+    await cluster.apply({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "web"}, "spec": spec})
+    await run_steps(cluster, 30, "set image ds/web web=nginx:1.27", 10)
+    assert ask(cluster, "ds/web")["now"] == "DaemonSet web has 2 of 2 Pods ready."
+
+
 async def test_a_job_says_that_its_status_is_behind_its_pods(cluster):
     await run_steps(cluster, "create job pi --image=busybox -- sleep 10", 5)
     await cluster.faults.stop("controller-manager")
