@@ -71,7 +71,7 @@ def judge_answer(given: str, accepted: Sequence[str], question: str = "") -> Ver
     if is_numeric:  # "4 of 5" states the number 4, if an entry has that total.
         if not _totals(text) <= _totals(", ".join(entries)):
             return "unclear"
-        text = SHARE.sub(r"\1", text)
+        text = SHARE.sub(lambda share: share[0] if share[0] in entries and share[1] not in entries else share[1], text)
     if _has_unclear_number(text, entries) or _has_other_name(text, entries) or _has_alternative(text, entries):
         return "unclear"
     for entry in entries:
@@ -106,7 +106,11 @@ def _normalized(text: str) -> str:
 
 
 def _statements(text: str, entry: str) -> list[Mention]:
-    return [each for each in _mentions(text, entry) if not NEGATED.search(QUESTION_FILLERS.sub("", each.before))]
+    return [each for each in _mentions(text, entry) if not _is_negated_in_answer(each)]
+
+
+def _is_negated_in_answer(mention: Mention) -> bool:
+    return NEGATED.search(QUESTION_FILLERS.sub("", mention.before)) is not None
 
 
 def _mentions(text: str, entry: str) -> list[Mention]:
@@ -193,7 +197,7 @@ def _has_unclear_number(text: str, entries: list[str]) -> bool:
     for word in words:
         text = text.replace(word, "_")
     numbers = list(_numbers(text))
-    if any(is_negated(each) or is_bound(each) for each in numbers):
+    if any(_is_negated_in_answer(each) or is_bound(each) for each in numbers):
         return True
     is_several = bool(words) or len({float(each.text) for each in numbers}) > 1
     return is_several and not all(any(_equals(number, each) for each in expected) for number in numbers)

@@ -69,7 +69,7 @@ export function judgeAnswer(given, accepted, question = "") {
     // "4 of 5" states the number 4, if an entry has that total.
     const totals = entries.flatMap(totalsOf);
     if (!totalsOf(text).every((total) => totals.includes(total))) return "unclear";
-    text = text.replace(SHARE, "$1");
+    text = text.replace(SHARE, (share, part) => (entries.includes(share) && !entries.includes(part) ? share : part));
   }
   if (hasUnclearNumber(text, entries) || hasOtherName(text, entries) || hasAlternative(text, entries)) return "unclear";
   const isStated = (/** @type {string} */ entry) =>
