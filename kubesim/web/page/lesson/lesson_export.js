@@ -4,7 +4,7 @@
 /** @import { Lesson } from "./lesson.js" */
 
 import { $, make } from "../shared/dom.js";
-import { pngOf, svgOfStop } from "./stop_picture.js";
+import { showError } from "../shared/message.js";
 
 const REVOKE_MILLISECONDS = 60_000;
 
@@ -24,8 +24,18 @@ export function offerExport(lesson, name) {
     dialog.showModal();
   };
   $("export-close").onclick = () => dialog.close();
-  $("export-svg").onclick = () => save(`${fileName()}.svg`, new Blob([svgOfStop()], { type: "image/svg+xml" }));
-  $("export-png").onclick = async () => save(`${fileName()}.png`, await pngOf(svgOfStop()));
+  const savePicture = async (/** @type {"svg" | "png"} */ format) => {
+    try {
+      const { pngOf, svgOfStop } = await import("./stop_picture.js"); // The first picture of a lesson does not wait for it.
+      const svg = svgOfStop();
+      save(`${fileName()}.${format}`, format === "png" ? await pngOf(svg) : new Blob([svg], { type: "image/svg+xml" }));
+    } catch (error) {
+      dialog.close();
+      showError(`The picture was not saved: ${/** @type {Error} */ (error).message}`);
+    }
+  };
+  $("export-svg").onclick = () => savePicture("svg");
+  $("export-png").onclick = () => savePicture("png");
   code.onfocus = () => code.select();
 }
 
