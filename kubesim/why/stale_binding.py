@@ -1,14 +1,13 @@
-"""Reports that the scheduler chose a node only because its cache lacked a change to that Node."""
+"""Reports that the scheduler chose a node only because its cache lacked a cordon or a taint of that Node."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from kubesim.api.meta import field
 from kubesim.api.scheduling import tolerates
 from kubesim.api.stored import Stored
-from kubesim.api.views import Node, Pod, PodSpec, Taint
-from kubesim.kubelet.admission import matches_node_affinity
+from kubesim.api.views import Node, Pod, Taint
 from kubesim.sim import subject_name
 from kubesim.why.past import History
 from kubesim.why.standing import latest_decisions
@@ -18,22 +17,24 @@ CORDON = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
 
 
 def stale_binding(past: History, pod: Stored) -> Iterator[Statement]:
-    """Compares the Node that the scheduler read with the one that was stored at that moment.
+    """Compares what the scheduler read of a Node with the Node that was stored at that moment.
 
     A change that was undone since is not reported, because the Pod may be on that node now.
     """
     node = field(pod.object, "spec.nodeName")
     for record in latest_decisions(past, subject_name(pod)):
-        if not record.values.get("node_revision") or record.values["node"] != node:
+        values = record.values
+        if "node_taints" not in values or values["node"] != node:
             continue
-        cached = past.get("Node", node, record.values["node_revision"])
         stored = past.get("Node", node, record.after)
         now = past.get("Node", node)
-        if cached is None or stored is None or now is None:
+        if stored is None or now is None:
             continue
-        spec = pod.view(Pod).spec
-        new = set(_obstacles(spec, now.view(Node))) - set(_obstacles(spec, cached.view(Node)))
-        if missed := next((each for each in _obstacles(spec, stored.view(Node)) if each in new), None):
+        then, remaining = (
+            list(_missed(pod, each, values["node_taints"], is_cordon_known=values["is_cordoned"]))
+            for each in (stored, now)
+        )
+        if missed := next((each for each in then if each in remaining), None):
             yield Statement(
                 f"Node {node} {missed} when the scheduler selected it for Pod {pod.name}, but the scheduler's cache "
                 "was stale and did not have that change yet.",
@@ -42,14 +43,16 @@ def stale_binding(past: History, pod: Stored) -> Iterator[Statement]:
             )
 
 
-def _obstacles(spec: PodSpec, node: Node) -> Iterator[str]:
-    def is_tolerated(taint: Taint) -> bool:
-        return any(tolerates(each, taint) for each in spec.tolerations)
+def _missed(pod: Stored, node: Stored, known_taints: Collection[str], *, is_cordon_known: bool) -> Iterator[str]:
+    """Describes what keeps a Pod off a node, without what the scheduler knew."""
 
-    if node.spec.unschedulable and not is_tolerated(CORDON):
+    def is_tolerated(taint: Taint) -> bool:
+        return any(tolerates(each, taint) for each in pod.view(Pod).spec.tolerations)
+
+    spec = node.view(Node).spec
+    if spec.unschedulable and not is_cordon_known and not is_tolerated(CORDON):
         yield "was already cordoned"
-    for taint in node.spec.taints:
-        if taint.effect != "PreferNoSchedule" and not is_tolerated(taint):
-            yield f"already had the taint {taint.key}:{taint.effect}"
-    if not matches_node_affinity(spec, node):
-        yield "no longer matched the nodeSelector or node affinity"
+    for taint in spec.taints:
+        name = f"{taint.key}:{taint.effect}"
+        if taint.effect != "PreferNoSchedule" and name not in known_taints and not is_tolerated(taint):
+            yield f"already had the taint {name}"

@@ -82,8 +82,9 @@ class DecisionRecorder:
         self._supersede_preemption(pod.stored)
         decision = placement.placement_decision(attempt, pod.nominated_node_name)
         if node is not None:
-            values = {**decision.values, "node_revision": int(node.metadata.resource_version or 0)}
-            decision = replace(decision, values=values)
+            taints = [f"{each.key}:{each.effect}" for each in node.spec.taints]
+            cached = {"is_cordoned": bool(node.spec.unschedulable), "node_taints": taints}
+            decision = replace(decision, values={**decision.values, **cached})
         return self.record(pod.stored, decision)
 
     def waits_for_permit(self, pod: PodInfo, node: str, plugins: list[str]) -> None:

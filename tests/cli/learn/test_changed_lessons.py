@@ -116,7 +116,7 @@ def test_a_changed_field_gets_automatic_stops_and_keeps_its_exit_code(run):
         ("rolling-update maxSurge=0 maxUnavailable=100%", "from 8 to 0.*creates Pods I"),
         (
             "autoscaler-load-wave cluster.extraConfig.controller-manager.horizontal-pod-autoscaler-sync-period=2m",
-            "from 8 to 10 replicas.*recommended 2, but a higher recommendation",
+            "from 8 to 10 replicas.*recommended 2, but an earlier recommendation",
         ),
     ],
 )
