@@ -46,7 +46,8 @@ async def test_a_replacement_pod_is_traced_back_to_the_stopped_node(cluster: Sim
     ]
     stated(answer, "replicaset.scale-up", desired=3, actual=2)
     assert stated(answer, "taint-eviction.toleration-expired")["object"] == f"Pod default/{lost}"
-    assert answer["said"][-1] == "45 s before that, node-2 was stopped."
+    assert answer["said"][-2] == "45 s before that, node-2 was stopped."
+    assert answer["said"][-1].startswith("`kubesim explain-schedule web-")
     assert [line["actor"] for line in answer["lines"]][:3] == ["kubectl", "deployment-controller", "fault"]
     old = await ask(cluster, lost)
     assert rules_of(old)[:3] == ["pod-gc.kubelet-unreachable", "deletion.awaits-kubelet", "node.heartbeat.unreachable"]
@@ -92,7 +93,8 @@ async def test_the_answer_says_if_a_pause_holds_the_writes_of_components(cluster
     assert (await ask(cluster, "web"))["notes"][-1].startswith("The clock is paused")
     cluster.gate.open()
     await cluster.run_for(10)
-    assert (await ask(cluster, "web"))["notes"] == []
+    (note,) = (await ask(cluster, "web"))["notes"]
+    assert note.startswith("`kubesim explain-schedule web ")
 
 
 async def test_an_object_can_be_explained_as_of_an_earlier_time(cluster: SimCluster) -> None:
@@ -117,7 +119,7 @@ async def test_the_answer_says_where_the_compacted_history_begins(cluster: SimCl
     (pod,) = cluster.all(PODS)
     answer = await ask(cluster, pod.name)
     assert answer["knownSince"].startswith("2024-01-13T09:00:")
-    assert answer["said"][-1] == f"Pod {pod.name} already existed at the start of the recorded history."
+    assert answer["said"][-2] == f"Pod {pod.name} already existed at the start of the recorded history."
 
 
 @pytest.mark.parametrize(
