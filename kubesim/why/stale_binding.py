@@ -8,12 +8,11 @@ from kubesim.api.meta import field
 from kubesim.api.scheduling import tolerates
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Pod, Taint
+from kubesim.scheduler.plugins.taints import UNSCHEDULABLE_TAINT
 from kubesim.sim import subject_name
 from kubesim.why.past import History
 from kubesim.why.standing import latest_decisions
 from kubesim.why.statement import Statement
-
-CORDON = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
 
 
 def stale_binding(past: History, pod: Stored) -> Iterator[Statement]:
@@ -50,7 +49,7 @@ def _missed(pod: Stored, node: Stored, known_taints: Collection[str], *, is_cord
         return any(tolerates(each, taint) for each in pod.view(Pod).spec.tolerations)
 
     spec = node.view(Node).spec
-    if spec.unschedulable and not is_cordon_known and not is_tolerated(CORDON):
+    if spec.unschedulable and not is_cordon_known and not is_tolerated(UNSCHEDULABLE_TAINT):
         yield "was already cordoned"
     for taint in spec.taints:
         name = f"{taint.key}:{taint.effect}"

@@ -135,7 +135,8 @@ def _workload_state(past: History, obj: Object) -> str:
     desired = (obj.get("spec") or {}).get("replicas", 1)
     updated = status.get("updatedReplicas", 0)
     is_rolling = obj["kind"] == "Deployment" and status.get("replicas", 0) > updated < desired
-    rollout = f"; {updated} of {desired} {'is' if updated == 1 else 'are'} up to date" if is_rolling else ""
+    verb = "is" if updated == 1 else "are"
+    rollout = f"; {updated} of {desired} {verb} up to date" if is_rolling else ""
     return _describe_pods(past, obj, status.get("readyReplicas", 0), desired, rollout)
 
 

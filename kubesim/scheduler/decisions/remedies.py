@@ -197,7 +197,9 @@ def _new_node(
         node = f"a node with more allocatable {join_names(exceeded)}" if exceeded else "a node"
         if labels:
             pairs = join_names((f"{key}={value}" for key, value in labels.items()), limit=None)
-            node += f" {'and' if exceeded else 'with'} the {'label' if len(labels) == 1 else 'labels'} {pairs}"
+            link = "and" if exceeded else "with"
+            noun = "label" if len(labels) == 1 else "labels"
+            node += f" {link} the {noun} {pairs}"
         if keys := hypothetical.avoided_keys():
             node += f" in a domain of {join_names(keys)} that the anti-affinity does not exclude"
         return f"You can also add {node}. "
