@@ -14,7 +14,7 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-PACKAGE, VERSION = "kubernetes_validate", "v1.36.0"
+PACKAGE, VERSION = "kubernetes_validate", "v1.37.0"
 FILE = "kubesim/api/types/descriptions.json.gz"
 NOTICE = "Descriptions of the Kubernetes API. Copyright The Kubernetes Authors. Licensed under the Apache License 2.0."
 

@@ -3,6 +3,8 @@
 Writes a file for each package that is there already, and for new versions of API groups. What the files hold is said in
 `kubesim/api/types/__init__.py`; only names, numbers and marks are taken, no comments. Afterwards `git diff
 kubesim/api/types` shows what the release has changed, and the tests name what else has to follow (CONTRIBUTING.md).
+
+A field that the release adds to the Pod template is marked `later`, so that it does not change the names of Pods.
 """
 
 from __future__ import annotations
@@ -12,14 +14,14 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from kubesim.api.types import FOLDER
+from kubesim.api.types import FOLDER, is_struct, struct
 
 # Packages that are no API group, or lie elsewhere: folder below the source, and the types that are taken (all if none).
 ELSEWHERE: dict[str, tuple[str, frozenset[str]]] = {
     "meta.v1": ("apimachinery/pkg/apis/meta/v1", frozenset()),
     "apiextensions.v1": ("apiextensions-apiserver/pkg/apis/apiextensions/v1", frozenset()),
     "apiregistration.v1": ("kube-aggregator/pkg/apis/apiregistration/v1", frozenset()),
-    "metrics.v1": ("metrics/pkg/apis/metrics/v1", frozenset()),  # Since Kubernetes 1.37.
+    "metrics.v1": ("metrics/pkg/apis/metrics/v1", frozenset()),
     "metrics.v1beta1": ("metrics/pkg/apis/metrics/v1beta1", frozenset()),
     "runtime": ("apimachinery/pkg/runtime", frozenset(("TypeMeta", "Unknown"))),
     "types": ("apimachinery/pkg/types", frozenset(("NodeName", "UID"))),
@@ -113,6 +115,12 @@ class Package:
 
         return re.sub(r"(\w+)\.(\w+)", full, type_)
 
+    def mark_later_fields(self, hashed: dict[str, set[str]]) -> None:
+        """Marks each field of the Pod template that is not among the `hashed` fields of its struct."""
+        for short, fields in self.structs.items():
+            if (known := hashed.get(f"{self.name}.{short}")) is not None:
+                fields[:] = [line if line.split(" ")[0] in known else f"{line} later" for line in fields]
+
     def text(self) -> str:
         """The package as its file has it."""
         named = [" ".join((f"{name} = {type_}", *self._words(name))) for name, type_ in sorted(self.named.items())]
@@ -190,11 +198,27 @@ def packages(source: Path) -> Iterator[Package]:
         yield Package(name, source / where, wanted)
 
 
+def hashed_fields() -> dict[str, set[str]]:
+    """The structs of the Pod template in the current table, each with the fields that are always hashed."""
+    found: dict[str, set[str]] = {}
+    pending = ["core.v1.PodTemplateSpec"]
+    while pending:
+        name = pending.pop()
+        if name not in found and is_struct(name):
+            found[name] = {field.name for field in struct(name) if "later" not in field.options}
+            pending += [re.split(r"[*\]]", field.type)[-1] for field in struct(name)]
+    return found
+
+
 def main() -> None:
     """Writes the files, and deletes those of API versions that the release has removed."""
     if len(sys.argv) != 2 or not (Path(sys.argv[1]) / "api/core/v1/types.go").is_file():
         sys.exit("usage: python -m tools.renew_types KUBERNETES/staging/src/k8s.io")
-    texts = {f"{package.name}.txt": package.text() for package in packages(Path(sys.argv[1]))}
+    hashed = hashed_fields()
+    texts = {}
+    for package in packages(Path(sys.argv[1])):
+        package.mark_later_fields(hashed)
+        texts[f"{package.name}.txt"] = package.text()
     for old in FOLDER.glob("*.v*.txt"):
         old.unlink()
     for name, text in texts.items():

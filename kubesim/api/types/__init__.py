@@ -1,7 +1,7 @@
 """The Go types of the API as data: each field's name in Go, JSON and protobuf, and its patch strategy.
 
 Much of Kubernetes' behavior follows from its Go structs: which zero values are written, how a template is hashed, how
-lists merge, and what protobuf sends. These are the structs of v1.36, one file per package. core.v1.txt has:
+lists merge, and what protobuf sends. There is one file per package. core.v1.txt has:
 
     Protocol = string enum=SCTP,TCP,UDP
 
@@ -11,9 +11,9 @@ lists merge, and what protobuf sends. These are the structs of v1.36, one file p
 A field line has the Go name, the type (`?` means omitempty), the protobuf number, and options. An unqualified type is
 in the same package. The JSON name is the Go name with a lowercase first letter, unless `json=` overrides it. An
 `inline` field has no name; its fields belong to the parent. `required` and `optional` appear only where they do not
-follow from omitempty. `atomic` after a struct's name means that server-side apply owns it as a whole. A file starts
-with named types such as `Protocol`, with their enum values if any. Types with custom marshaling (Time, Quantity …) are
-not listed.
+follow from omitempty. `later` marks a field of the Pod template that is hashed only if it is set. `atomic` after a
+struct's name means that server-side apply owns it as a whole. A file starts with named types such as `Protocol`, with
+their enum values if any. Types with custom marshaling (Time, Quantity …) are not listed.
 
 This is the single source for the schema, protobuf, patches, hashes and OpenAPI. Packages and structs are parsed on
 first use. `tools/renew_types.py` generates the files from the types.go of each group in k8s.io/api.

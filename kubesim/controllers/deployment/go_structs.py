@@ -1,7 +1,8 @@
 """Formats a Pod template like Go's spew package. Real controllers hash this text to name ReplicaSets.
 
 spew prints every field of a PodTemplateSpec in struct order and with its type, whether it is set or not. So a
-Kubernetes release that adds a field changes the hash of every template.
+Kubernetes release that adds a field changes the hash of every template. kubesim prints a field that is newer than v1.36
+only if it is set, because stored counterexamples and downloads refer to Pods by name.
 
 Left out: timestamps and quantities with very many digits, which raise `UnknownFieldError`.
 Upstream: k8s.io/apimachinery/pkg/util/dump, and core/v1/types.go in k8s.io/api.
@@ -64,7 +65,8 @@ def _format_struct(value: Object, name: str) -> str:
     parts = []
     for field in _fields(name):
         inner = value.get(field.json) if field.json else _embedded_fields(value, field.type)
-        parts.append(f"{field.name}:{dump(inner, field.type)}")
+        if inner is not None or "later" not in field.options:
+            parts.append(f"{field.name}:{dump(inner, field.type)}")
     return f"{{{' '.join(parts)}}}"
 
 

@@ -4,8 +4,8 @@ Each Pod template has one ReplicaSet, whose name ends in the hash of the templat
 template has the highest revision number. A rollback gives an old ReplicaSet a new number and records its previous
 number in an annotation.
 
-The hash is the same as on a real cluster (see `go_structs.py`). A template with an unknown field is hashed as JSON
-instead, which gives a different name.
+The hash is computed as upstream, but does not change with the Kubernetes release (see `go_structs.py`). A template with
+an unknown field is hashed as JSON instead.
 Upstream: util/deployment_util.go in pkg/controller/deployment, and pkg/util/hash.
 """
 

@@ -1,4 +1,4 @@
-"""Templates as Go prints them, and the hashes that a real control plane computed for them."""
+"""Templates as Go prints them, and their hashes on a real v1.36, which must not change with the release."""
 
 from __future__ import annotations
 
