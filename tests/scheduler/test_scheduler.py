@@ -142,7 +142,7 @@ async def test_an_unschedulable_pod_reports_why_and_is_scheduled_when_a_node_is_
     sim: Simulation, node: MakeObject, pod: MakeObject
 ) -> None:
     message = (
-        "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes are "
+        "0/1 nodes are available: 1 Insufficient cpu. preemption: 0/1 nodes are "
         "available: 1 Preemption is not helpful for scheduling."
     )
     async with bench(sim) as cluster:
