@@ -68,6 +68,8 @@ system:certificates.k8s.io:kubelet-serving-approver
  approve @ certificates.k8s.io : signers ; kubernetes.io/kubelet-serving
 system:certificates.k8s.io:legacy-unknown-approver
  approve @ certificates.k8s.io : signers ; kubernetes.io/legacy-unknown
+system:cluster-trust-bundle-discovery
+ R @ certificates.k8s.io : clustertrustbundles
 system:discovery
  get @ /livez,/readyz,/healthz,/version,/version/,/openapi,/openapi/*,/api,/api/*,/apis,/apis/*
 system:heapster
@@ -116,6 +118,7 @@ system:kube-scheduler
  update @ core : pods/finalizers
  R @ resource.k8s.io : resourceslices
  create,delete @ resource.k8s.io : resourceclaims
+ R @ resource.k8s.io : devicetaintrules
  update,patch @ resource.k8s.io : resourceclaims/binding
 system:kubelet-api-admin
  R @ core : nodes
@@ -150,7 +153,9 @@ system:node
  R @ node.k8s.io : runtimeclasses
  get @ resource.k8s.io : resourceclaims
  deletecollection @ resource.k8s.io : resourceslices
+ R @ certificates.k8s.io : clustertrustbundles
  get @ core : serviceaccounts
+ R,create @ certificates.k8s.io : podcertificaterequests
 system:node-bootstrapper
  create,get,list,watch @ certificates.k8s.io : certificatesigningrequests
 system:node-problem-detector
@@ -193,4 +198,5 @@ CLUSTER_ROLE_BINDINGS: dict[str, tuple[tuple[str, str], ...]] = {
     "system:volume-scheduler": (("User", "system:kube-scheduler"),),
     "system:node": (),  # Kubelets have the node authorizer.
     "system:service-account-issuer-discovery": (("Group", "system:serviceaccounts"),),
+    "system:cluster-trust-bundle-discovery": (("Group", "system:serviceaccounts"),),
 }
