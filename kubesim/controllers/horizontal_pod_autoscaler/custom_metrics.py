@@ -1,9 +1,9 @@
 """Calculates the replica count for the metric types Pods, Object and External.
 
 A `value` target is compared with the metric itself. An `averageValue` target is compared with the metric divided by the
-number of Pods.
+number of Pods. Object and External metrics exist without Pods, so only they can scale a target up from zero.
 
-Left out: the overflow of 32-bit and 64-bit integers, also for the average over 0 Pods.
+Left out: the overflow of 32-bit and 64-bit integers. Upstream's average over 0 Pods overflows; here it is the total.
 Upstream: GetMetricReplicas, GetObjectMetricReplicas and GetExternalMetricReplicas in replica_calculator.go, and
 computeStatusForPodsMetric and its siblings in horizontal.go, in pkg/controller/podautoscaler.
 """
@@ -155,6 +155,8 @@ class CustomMetricsReader:
             raise MetricsError(message, context=context) from error
 
     def _get_usage_ratio_replica_count(self, usage: int, target: int, *, context: str = "") -> Proposal:
+        if self._target.replicas == 0:
+            return _propose_from_zero(usage, target)
         ratio = usage / target
         current_usage = Usage(ratio, None, usage)
         if self._tolerances.is_within(ratio):
@@ -168,9 +170,16 @@ class CustomMetricsReader:
 
     def _get_per_pod_replica_count(self, usage: int, target: int) -> Proposal:
         replicas = self._target.status_replicas
-        ratio = usage / (target * replicas) if replicas else math.inf
-        average = math.ceil(usage / replicas) if replicas else usage
-        current_usage = Usage(ratio, None, average)
+        if replicas == 0:
+            return _propose_from_zero(usage, target)
+        ratio = usage / (target * replicas)
+        current_usage = Usage(ratio, None, math.ceil(usage / replicas))
         if self._tolerances.is_within(ratio):
             return Proposal(replicas, current_usage, Basis.TOLERANCE)
         return Proposal(math.ceil(usage / target), current_usage, Basis.FORMULA, replicas)
+
+
+def _propose_from_zero(usage: int, target: int) -> Proposal:
+    """Applies the formula as if there were one Pod. The tolerance does not apply."""
+    ratio = usage / target
+    return Proposal(math.ceil(ratio), Usage(ratio, None, usage), Basis.FORMULA, pods=1)

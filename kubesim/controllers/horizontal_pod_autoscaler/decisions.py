@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import re
 from typing import Any
 
@@ -37,20 +36,28 @@ def decide_replicas(
     """
     values = {"current": current, "replicas": normalized.replicas, **_metric_values(spec, metric, proposal)}
     hidden = _hidden_container(spec, metric, proposal, tolerances) if proposal.replicas <= current else ""
-    values |= {"busiest": hidden, "is_hidden": bool(hidden)}
+    values |= {"busiest": hidden, "is_hidden": bool(hidden), "is_zero": current == 0}
     if normalized.replicas != current:
         if normalized.replicas == proposal.replicas and proposal.basis is Basis.FORMULA:
             return rules.SCALE(**values)
         return _decide_limited(proposal, normalized, values)
+    if proposal.replicas <= current == 0:
+        return rules.AT_ZERO(**values)
     if proposal.replicas == current:
         return _decide_no_change(tolerances, proposal, values)
     if proposal.replicas > current == spec.max_replicas:
         return rules.AT_MAXIMUM(**values)
     if proposal.replicas < current == deref(spec.min_replicas, 1):
-        return rules.AT_MINIMUM(**values)
+        lowest = 0 if has_object_or_external_metrics(spec) else 1
+        return rules.AT_MINIMUM(lowest=lowest, can_lower=current > lowest, **values)
     if stabilized is not None:
         return rules.STABILIZED(window_seconds=stabilized[0], wait_seconds=stabilized[1], **values)
     return rules.RATE_LIMITED(direction="scaleUp" if proposal.replicas > current else "scaleDown", **values)
+
+
+def has_object_or_external_metrics(spec: HorizontalPodAutoscalerSpec) -> bool:
+    """Whether a metric can be read without Pods, which minReplicas 0 requires."""
+    return any(metric.object or metric.external for metric in spec.metrics)
 
 
 def decide_metrics_failure(failed: int, metrics: int, error: str) -> Decision:
@@ -103,7 +110,6 @@ def _metric_values(spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, propos
         if metric.object is not None and target.type == "Value":  # Other metrics ignore the target's type.
             quantity = target.value
         target_value = _format_value(name, milli(quantity or 0))
-    exact = usage.ratio * proposal.pods if math.isfinite(usage.ratio) else proposal.replicas
     containers = _describe_containers(metric, proposal)
     values = {
         "metric": name,
@@ -116,7 +122,7 @@ def _metric_values(spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, propos
         "containers": containers,
     }
     if proposal.basis is Basis.FORMULA:
-        values |= {"pods": proposal.pods, "exact": round(exact, 2)}
+        values |= {"pods": proposal.pods, "exact": round(usage.ratio * proposal.pods, 2)}
     return values
 
 

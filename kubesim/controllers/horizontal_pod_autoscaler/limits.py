@@ -214,6 +214,11 @@ def convert_desired_replicas_with_rules(
     return (upper, reason) if desired > upper else (desired, IN_RANGE)
 
 
+def raise_to_min_replicas(normalized: NormalizedReplicas, minimum: int) -> NormalizedReplicas:
+    """Overrides the stabilization window and the scaling policies, for a target at zero whose minReplicas is higher."""
+    return normalized._replace(replicas=minimum, scaling_limited=ConditionValue("True", *TOO_FEW))
+
+
 def longest_window_seconds(behavior: Behavior | None, downscale_seconds: float) -> float:
     """Returns how long a recommendation or a scale event can affect later syncs."""
     windows = [downscale_seconds]

@@ -17,7 +17,8 @@ ADJUSTED = "{is_adjusted:? Pods that are unready or have no metrics are counted 
 CONTAINERS = "{is_split:? The metric covers {containers:?only container|the containers} {containers:list}.|}"
 COVERAGE = CONTAINERS + ADJUSTED
 DETAILS = COVERAGE + SEVERAL
-FORMULA = ". For {metric}, the formula is Pods times usage divided by target: " + ARITHMETIC + "." + DETAILS
+FROM_ZERO = "{is_zero:? At 0 replicas, the formula counts one Pod.|}"
+FORMULA = ". For {metric}, the formula is Pods times usage divided by target: " + ARITHMETIC + "." + FROM_ZERO + DETAILS
 RECOMMENDS = ", although " + MEASURED + " and recommends {recommended}"
 OWNS_REPLICAS = "The HPA overwrites manual changes to the replicas; change its metrics or its replica range instead."
 ONE_CONTAINER = "To scale on the usage of container {busiest} alone, use a ContainerResource metric."
@@ -100,7 +101,7 @@ RATE_LIMITED = Rule(
     brief="the metric needs {recommended:#replica}, but the scaling policies allow no change yet",
     text=KEEPS + RECOMMENDS + ", because its {direction} policies allow no change now.",
     remedy="Wait for the policy's period to pass, or change the HPA's spec.behavior.{direction}. With selectPolicy "
-    "Disabled, the HPA never scales in that direction.",
+    "Disabled, the HPA never scales in that direction.{is_zero:? From 0 replicas, a Percent policy allows no Pod.|}",
     controlled_by="spec.behavior",
 )
 AT_MAXIMUM = Rule(
@@ -116,15 +117,27 @@ AT_MINIMUM = Rule(
     Effect.SETTLED,
     brief="the metric needs {recommended:#replica}, but minReplicas is {current}",
     text=KEEPS + RECOMMENDS + ", because minReplicas is {current}." + COVERAGE,
-    remedy="{current:?|Lower the HPA's spec.minReplicas; the minimum is 1.{is_hidden:? |}}"
+    remedy="{can_lower:?Lower the HPA's spec.minReplicas; with its metrics, the minimum is {lowest}.{is_hidden:? |}|}"
     "{is_hidden:?" + ONE_CONTAINER + "|}",
     controlled_by="spec.minReplicas",
+)
+AT_ZERO = Rule(
+    "hpa.at-zero",
+    Effect.SETTLED,
+    brief="the metric is at {usage}, which needs no replicas",
+    text=KEEPS
+    + ", because minReplicas is 0 and "
+    + MEASURED
+    + ". The HPA scaled the target to zero itself, so it scales up again when the metric rises above 0.",
+    remedy="To keep a Pod running, raise the HPA's spec.minReplicas.",
+    controlled_by="spec.minReplicas, spec.metrics",
 )
 DISABLED = Rule(
     "hpa.disabled",
     Effect.REFUSES,
     brief="autoscaling is off while the target has 0 replicas",
-    text=DOES_NOT_SCALE + "the target has 0 replicas, which disables autoscaling.",
+    text=DOES_NOT_SCALE + "the target has 0 replicas, which disables autoscaling. An HPA scales up from zero only if "
+    "it scaled the target to zero itself (the condition ScaledToZero).",
     remedy="Scale {target} to at least 1 replica.",
     controlled_by="the target's spec.replicas",
 )
@@ -173,6 +186,13 @@ SCALE_FAILED = Rule(
     remedy="Check the apiVersion, kind and name in spec.scaleTargetRef, and fix that error. The HPA retries at "
     "every sync.",
     controlled_by="spec.scaleTargetRef",
+)
+STALE_CACHE = Rule(
+    "hpa.stale-cache",
+    Effect.WAITS,
+    brief="the controller's cache is behind",
+    text=DOES_NOT_SCALE + "the controller's informer cache does not contain its last update of the HPA's status yet.",
+    remedy="Wait for the controller manager to receive its watch events. The HPA retries at every sync.",
 )
 RELEASED = Rule(
     "hpa.released",

@@ -26,7 +26,7 @@ AVERAGE = [{"type": "Resource", "resource": {"name": "cpu", "target": {"type": "
         ("54m", {}, "hpa.tolerance", {"ratio": 1.08, "tolerance": 0.1}),
         ("200m", {}, "hpa.scale-limited", {"recommended": 8, "replicas": 4, "limit": "the scaling rate limit"}),
         ("80m", {"maxReplicas": 2}, "hpa.max-replicas", {"recommended": 4, "current": 2}),
-        ("10m", {"minReplicas": 2}, "hpa.min-replicas", {"recommended": 1, "current": 2}),
+        ("10m", {"minReplicas": 2}, "hpa.min-replicas", {"recommended": 1, "current": 2, "lowest": 1}),
         ("80m", {"behavior": NO_SCALE_UP}, "hpa.rate-limited", {"direction": "scaleUp"}),
         ("10m", {"minReplicas": 3}, "hpa.out-of-range", {"current": 2, "replicas": 3}),
     ],
@@ -36,7 +36,7 @@ async def test_the_hpa_and_its_target_get_the_rule_and_its_numbers(sim, cpu, spe
         with_metrics(world, cpu)
         await world_with_pods(world, deployment)
         await world.client.create(HORIZONTAL_POD_AUTOSCALERS, autoscaler(**spec))
-        await world.run_for(16)
+        await world.run_for(1)
         deciding(sim, HPA, rule, target="Deployment web", **values)
         deciding(sim, TARGET, rule, hpa="web", **values)
 

@@ -60,15 +60,15 @@ async def world_with_pods(world: Any, make_deployment: Any) -> None:
         await world.client.update_status(PODS, {**pod.object, "status": status})
 
 
-async def test_cpu_usage_above_the_target_scales_up(sim: Simulation, make_world: Any, make_deployment: Any) -> None:
+async def test_cpu_usage_above_the_target_scales_up_at_once(
+    sim: Simulation, make_world: Any, make_deployment: Any
+) -> None:
     async with make_world(sim, CONTROLLERS) as world:
         with_metrics(world, "80m")
         await world_with_pods(world, make_deployment)
-        await world.client.create(HORIZONTAL_POD_AUTOSCALERS, autoscaler())
-        assert await status_of(world) == {"desiredReplicas": 0, "currentMetrics": None}
-        await world.run_for(14.9)
-        assert world.one(DEPLOYMENTS, "web")["spec"]["replicas"] == 2
-        await world.run_for(0.2)
+        created = await world.client.create(HORIZONTAL_POD_AUTOSCALERS, autoscaler())
+        assert created.object["status"] == {"desiredReplicas": 0, "currentMetrics": None}
+        await world.run_for(0.1)
         assert world.one(DEPLOYMENTS, "web")["spec"]["replicas"] == 4
         status = await status_of(world)
         assert (status["currentReplicas"], status["desiredReplicas"]) == (2, 4)
@@ -78,6 +78,7 @@ async def test_cpu_usage_above_the_target_scales_up(sim: Simulation, make_world:
             ("AbleToScale", "SucceededRescale"),
             ("ScalingActive", "ValidMetricFound"),
             ("ScalingLimited", "DesiredWithinRange"),
+            ("ScaledToZero", "NotScaledToZero"),
         ]
         words = "New size: 4; reason: cpu resource utilization (percentage of request) above target"
         assert world.events("SuccessfulRescale") == [words]

@@ -23,7 +23,14 @@ SPEC = {
 
 
 async def autoscale(cluster, size, queue, selector="app=web", **spec):
-    """Creates a Herd and, at 1 s, its HPA. The metric recommends `cluster.queue` replicas."""
+    """Creates a Herd and, at 1 s, its HPA."""
+    herds = await add_herd(cluster, size, queue, selector)
+    await create(cluster, HPAS, "web", spec=SPEC | spec)
+    return herds
+
+
+async def add_herd(cluster, size, queue, selector="app=web"):
+    """Returns at 1 s. The metric recommends `cluster.queue` replicas."""
     handle = cluster.handle
     cluster.queue = queue
 
@@ -36,7 +43,6 @@ async def autoscale(cluster, size, queue, selector="app=web", **spec):
     herds = await define_scalable_kind(cluster)
     await create(cluster, herds, "herd", spec={"size": size}, status={"size": 1, "pods": selector})
     await cluster.at(1)
-    await create(cluster, HPAS, "web", spec=SPEC | spec)
     return herds
 
 
@@ -56,20 +62,21 @@ async def status_of(cluster):
 async def test_a_custom_resource_is_scaled(sim, plane, size, replicas, reason):
     async with plane(sim, CONTROLLERS) as cluster:
         herds = await autoscale(cluster, size, 5)
-        await cluster.at(17)
+        await cluster.at(2)
         assert (await cluster.get(herds, "herd"))["spec"]["size"] == replicas
         assert await cluster.events() == [("web", "Normal", f"New size: {replicas}; reason: {reason}", 1)]
-        assert (await status_of(cluster))["lastScaleTime"] == "2024-01-13T09:00:16Z"
+        assert (await status_of(cluster))["lastScaleTime"] == "2024-01-13T09:00:01Z"
 
 
 async def test_a_conflict_is_retried_at_once_but_only_four_times(sim, plane):
     async with plane(sim, CONTROLLERS) as cluster:
-        herds = await autoscale(cluster, 3, 5)
+        herds = await add_herd(cluster, 3, 5)
         cluster.refuse("update", herds, 5, ConflictError("conflict"))
         cluster.before(
             "update", herds, lambda: cluster.client.merge_patch(herds, "herd", {"spec": {"x": 1}}, "default")
         )
-        await cluster.at(17)
+        await create(cluster, HPAS, "web", spec=SPEC)
+        await cluster.at(2)
         status = await status_of(cluster)
         assert (status["AbleToScale"], status["currentReplicas"], status["desiredReplicas"]) == (
             "FailedUpdateScale",
@@ -79,8 +86,8 @@ async def test_a_conflict_is_retried_at_once_but_only_four_times(sim, plane):
         assert status["currentMetrics"][0]["external"]["current"] == {"averageValue": "5"}
         assert len(await cluster.events("FailedRescale")) == 1
         deciding(sim, "HorizontalPodAutoscaler default/web", "hpa.scale-failed", verb="update")
-        await cluster.at(32)
-        assert cluster.sent("update", herds) == [16, 16.01, 16.02, 16.03, 16.04, 31.04, 31.05]
+        await cluster.at(17)
+        assert cluster.sent("update", herds) == [1, 1.01, 1.02, 1.03, 1.04, 16.04, 16.05]
         assert (await cluster.get(herds, "herd"))["spec"]["size"] == 5
 
 
@@ -95,7 +102,7 @@ async def test_a_conflict_is_retried_at_once_but_only_four_times(sim, plane):
 async def test_a_target_without_a_selector_or_replicas_is_not_scaled(sim, plane, size, selector, reason, events):
     async with plane(sim, CONTROLLERS) as cluster:
         herds = await autoscale(cluster, size, 5, selector)
-        await cluster.at(17)
+        await cluster.at(2)
         status = await status_of(cluster)
         assert (status["ScalingActive"], status.get("currentReplicas", 0)) == (reason, size)
         assert [len(await cluster.events(each)) for each in events] == [1] * len(events)
@@ -107,11 +114,11 @@ async def test_two_hpas_for_the_same_pods_stop_until_one_is_deleted(sim, plane):
         await cluster.pod("a")
         await autoscale(cluster, 5, 5)
         await create(cluster, HPAS, "second", spec=SPEC)
-        await cluster.at(32)
-        message = "pods by selector app=web are controlled by multiple HPAs: [default/second default/web]"
+        await cluster.at(17)
+        message = "pods by selector app=web are controlled by more than one HPA (e.g. [default/second default/web])"
         assert (await cluster.events("AmbiguousSelector"))[0][2] == message
         await delete(cluster, HPAS, "second")
-        await cluster.at(47)
+        await cluster.at(32)
         assert (await status_of(cluster))["ScalingActive"] == "ValidMetricFound"
         writes = cluster.sent("update", HPAS)
         await cluster.at(100)
@@ -121,21 +128,21 @@ async def test_two_hpas_for_the_same_pods_stop_until_one_is_deleted(sim, plane):
 async def test_an_earlier_recommendation_scales_up_without_a_reason(sim, plane):
     async with plane(sim, CONTROLLERS) as cluster:
         herds = await autoscale(cluster, 2, 9)
-        await cluster.at(17)
+        await cluster.at(2)
         cluster.queue = 4
-        await cluster.at(32)
+        await cluster.at(17)
         assert (await cluster.events())[-1][2] == "New size: 8; reason: "
         await patch(cluster, HPAS, "web", {"spec": {"behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}}})
-        await cluster.at(47)
+        await cluster.at(18)
         assert (await cluster.events())[-1][2] == "New size: 4; reason: All metrics below target"
-        assert cluster.sent("update", herds) == [16, 31, 46]
+        assert cluster.sent("update", herds) == [1, 16, 17]
 
 
-@pytest.mark.parametrize(("recreated_at", "size"), [(20, 4), (40, 2)])
+@pytest.mark.parametrize(("recreated_at", "size"), [(5, 4), (25, 2)])
 async def test_recommendations_are_forgotten_at_the_first_sync_without_the_hpa(sim, plane, recreated_at, size):
     async with plane(sim, CONTROLLERS) as cluster:
         herds = await autoscale(cluster, 4, 4)
-        await cluster.at(17)
+        await cluster.at(2)
         await delete(cluster, HPAS, "web")
         await patch(cluster, herds, "herd", {"spec": {"size": 2}})
         cluster.queue = 2
@@ -151,10 +158,11 @@ async def test_a_conflict_is_retried_even_if_the_scale_cannot_be_read_again(sim,
         await cluster.client.merge_patch(herds, "herd", {"spec": {"x": 1}}, "default")
 
     async with plane(sim, CONTROLLERS) as cluster:
-        herds = await autoscale(cluster, 3, 5)
+        herds = await add_herd(cluster, 3, 5)
         cluster.before("update", herds, conflict)
-        await cluster.at(17)
-        assert cluster.sent("update", herds) == [16, 16.01, 16.02]
+        await create(cluster, HPAS, "web", spec=SPEC)
+        await cluster.at(2)
+        assert cluster.sent("update", herds) == [1, 1.01, 1.02]
         assert (await cluster.get(herds, "herd"))["spec"]["size"] == 5
 
 
@@ -162,7 +170,7 @@ async def test_a_conflict_is_retried_even_if_the_scale_cannot_be_read_again(sim,
 async def test_the_kind_of_the_target_can_be_in_lower_case(sim, plane, kind, size):
     async with plane(sim, CONTROLLERS) as cluster:
         herds = await autoscale(cluster, 3, 5, scaleTargetRef=TARGET | {"kind": kind})
-        await cluster.at(17)
+        await cluster.at(2)
         assert (await cluster.get(herds, "herd"))["spec"]["size"] == size
 
 
@@ -171,7 +179,7 @@ async def test_an_unchanged_status_is_not_sent_again(sim, plane, size):
     async with plane(sim, CONTROLLERS) as cluster:
         await autoscale(cluster, size, 5)
         await cluster.at(50)
-        assert cluster.sent("update", HPAS) == [16]
+        assert cluster.sent("update", HPAS) == [1]
 
 
 async def test_an_hpa_that_is_deleted_during_its_sync_does_not_block_another(sim, plane):
@@ -182,5 +190,31 @@ async def test_an_hpa_that_is_deleted_during_its_sync_does_not_block_another(sim
         await cluster.at(20)
         cluster.queue = 5
         await create(cluster, HPAS, "second", spec=SPEC)
-        await cluster.at(36)
+        await cluster.at(21)
         assert (await cluster.get(herds, "herd"))["spec"]["size"] == 5
+
+
+async def test_a_change_to_the_spec_is_synced_at_once_and_a_change_to_the_labels_is_not(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        herds = await autoscale(cluster, 5, 5)
+        await cluster.at(5)
+        await patch(cluster, HPAS, "web", {"metadata": {"labels": {"a": "b"}}})
+        await cluster.at(8)
+        assert (await status_of(cluster))["observedGeneration"] == 1
+        await patch(cluster, HPAS, "web", {"spec": {"maxReplicas": 9}})
+        await cluster.at(32)
+        assert (await status_of(cluster))["observedGeneration"] == 2
+        assert cluster.sent("get", herds) == [1, 8, 16, 31]
+
+
+async def test_an_hpa_is_not_synced_until_the_cache_has_its_last_status(sim, plane):
+    async with plane(sim, CONTROLLERS) as cluster:
+        herds = await autoscale(cluster, 3, 3)
+        await cluster.at(10)
+        await cluster.freeze_caches(30)
+        cluster.queue = 5
+        await cluster.at(32)
+        deciding(sim, "HorizontalPodAutoscaler default/web", "hpa.stale-cache")
+        await cluster.at(47)
+        assert cluster.sent("get", herds) == [1, 16, 46]
+        assert await cluster.events("FailedUpdateStatus") == []
