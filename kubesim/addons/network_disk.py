@@ -159,17 +159,20 @@ class Resizer(Controller):
         self.recorder.event(claim, "Normal", "Resizing", words)
         now = self.sim.clock.timestamp()
         resizing = {"type": "Resizing", "status": "True", "lastTransitionTime": now}
-        await self._write(claim, {"conditions": [resizing]})
+        await self._write(claim, [resizing], {})
         await asyncio.sleep(RESIZE_SECONDS)
         if size(volume.object["spec"].get("capacity")) < size({"storage": wanted}):
             fresh = await self.client.get(PERSISTENT_VOLUMES, volume.name)
             capacity = {**fresh.object["spec"]["capacity"], "storage": wanted}
             await self.client.update(PERSISTENT_VOLUMES, with_fields(fresh.object, {"capacity": capacity}, "spec"))
-        await self._write(claim, {"conditions": None, "capacity": {"storage": wanted}})
+        await self._write(claim, [], {"capacity": {"storage": wanted}})
         self.recorder.event(claim, "Normal", "VolumeResizeSuccessful", "Resize volume succeeded")
 
-    async def _write(self, claim: Stored, fields: Object) -> None:
+    async def _write(self, claim: Stored, resizing: list[Object], fields: Object) -> None:
+        """Replaces the condition Resizing and other fields of the status. Other conditions, such as Unused, stay."""
         fresh = await self.client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace)
+        others = [each for each in fresh.object["status"].get("conditions") or () if each["type"] != "Resizing"]
+        fields = {**fields, "conditions": [*others, *resizing] or None}
         await self.client.update_status(PERSISTENT_VOLUME_CLAIMS, with_fields(fresh.object, fields, "status"))
 
     def _seen(self, claim: Stored) -> None:

@@ -31,7 +31,7 @@ UNINFORMATIVE = (
     "workqueue.recovered", ".superseded", "inactive", ".wait-ended", "post-start.ended", ".cleared",
     ".cancelled", ".not-waiting", ".not-blocking", "node.no-schedule.none", "kubelet.pod.start",
     "kubelet.container.started", "hpa.released", "job.finalizer.done", "node-ipam.allocate", "node-ttl.set",
-    "node.no-execute.recovered", "replicaset.availability.available",
+    "node.no-execute.recovered", "replicaset.availability.available", "pvc-usage.used", "pvc-usage.unused",
 )  # fmt: skip
 # Any other action or settled decision about the same object explains more.
 MINOR = ("daemonset.in-sync", "replicaset.in-sync", "kubelet.probe.liveness-failed", "kubelet.container.exited")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 
@@ -79,7 +80,7 @@ async def test_a_pvc_without_a_class_gets_a_volume_of_the_default_class(cluster:
     assert bound is not None
     name = f"pvc-{bound.uid}"
     assert bound.object["status"] == {
-        "phase": "Bound", "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"},
+        "phase": "Bound", "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}, "conditions": [ANY],
     }  # fmt: skip
     volume = only(await listed(cluster, PERSISTENT_VOLUMES))
     assert volume["metadata"]["name"] == name
@@ -205,13 +206,13 @@ async def test_a_pvc_is_expanded_if_its_class_allows_it(cluster: SimCluster) -> 
     grown = cluster.get(PERSISTENT_VOLUME_CLAIMS, "default/data")
     assert grown is not None
     assert grown.object["status"]["capacity"] == {"storage": "1Gi"}
-    assert [one["type"] for one in grown.object["status"]["conditions"]] == ["Resizing"]
+    assert [one["type"] for one in grown.object["status"]["conditions"]] == ["Unused", "Resizing"]
     deciding(cluster.sim, "PersistentVolumeClaim default/data", "volume-expansion.external-resizer", driver=DRIVER)
     await cluster.run_for(0.2)
     grown = cluster.get(PERSISTENT_VOLUME_CLAIMS, "default/data")
     assert grown is not None
     assert grown.object["status"]["capacity"] == {"storage": "2Gi"}
-    assert "conditions" not in grown.object["status"]
+    assert [one["type"] for one in grown.object["status"]["conditions"]] == ["Unused"]
     deciding(cluster.sim, "PersistentVolumeClaim default/data", "volume-expansion.done")
     name = grown.object["spec"]["volumeName"]
     told = [(reason, words) for _, reason, words in said(cluster, "data") if "rovision" not in reason]

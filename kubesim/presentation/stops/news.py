@@ -57,6 +57,7 @@ ROUTINE_RULES = (
     "root-ca.", "scheduler.first-feasible",
     "scheduler.highest-score", "scheduler.nominated-node", "scheduler.only-node", "scheduler.recorded-node",
     "scheduler.tie", "serviceaccount.", "statefulset.unavailable", "workqueue.back-off", "etcd.alarm.",
+    "pvc-usage.",
 )  # fmt: skip
 # A settled decision is news only if it ends work in progress. All others are reconciles that did nothing.
 OUTCOME_RULES = (

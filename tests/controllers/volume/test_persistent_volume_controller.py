@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 
@@ -59,7 +60,7 @@ async def test_the_smallest_volume_that_is_large_enough_is_bound(cluster: SimClu
     assert bound is not None
     assert bound.object["spec"]["volumeName"] == "middle"
     assert bound.object["status"] == {
-        "phase": "Bound", "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "2Gi"},
+        "phase": "Bound", "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "2Gi"}, "conditions": [ANY],
     }  # fmt: skip
     assert await phase(cluster, "middle") == "Bound"
     annotations = bound.object["metadata"]["annotations"]
