@@ -14,6 +14,11 @@ from pathlib import Path
 STORED = Path(__file__).parent / "golden" / "stored"
 STORED_HOME = "/home/student"  # It stands for the user's directory in the stored paths.
 STORED_PYTHON = f"{STORED_HOME}/.venv/bin/python"
+# The notes about a download of 0.7.0 or earlier. Its digest covers the Kubernetes release, so it always differs.
+EARLIER_DOWNLOAD = [
+    "recorded by another build of kubesim, so the result comes from replaying its commands",
+    "the download is from kubesim 0.7.0 or earlier, for Kubernetes v1.36",
+]
 
 
 def unpack_state(archive: str, directory: Path, user_directory: Path) -> None:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from importlib import metadata
-
 import click
 
-from kubesim import KUBERNETES_VERSION
+from kubesim import KUBERNETES_VERSION, __version__
 from kubesim.cli.shared.output import is_minikube, minikube_output_option, print_json
 
 MINIKUBE_VERSION = "v1.38.1"  # The version whose behavior was recorded.
@@ -22,13 +20,12 @@ def version(short: bool, output: str) -> None:
     Example:
       kubesim version
     """
-    ours = metadata.version("kubesim")
     if is_minikube():
-        data = {"commit": f"kubesim-{ours}", "minikubeVersion": MINIKUBE_VERSION}
+        data = {"commit": f"kubesim-{__version__}", "minikubeVersion": MINIKUBE_VERSION}
         text = MINIKUBE_VERSION if short else f"minikube version: {MINIKUBE_VERSION}\ncommit: {data['commit']}"
     else:
-        data = {"kubesim": ours, "kubernetes": KUBERNETES_VERSION}
-        text = ours if short else f"kubesim {ours} (Kubernetes {KUBERNETES_VERSION})"
+        data = {"kubesim": __version__, "kubernetes": KUBERNETES_VERSION}
+        text = __version__ if short else f"kubesim {__version__} (Kubernetes {KUBERNETES_VERSION})"
     if output == "json":
         print_json(data)
     else:

@@ -16,6 +16,7 @@ from kubesim.history.scenario_writer import Files
 from kubesim.importing.cluster.world import key_of
 from kubesim.importing.compose.objects.conversion import ManifestDumper
 from kubesim.kubectl.manifests import ManifestError
+from kubesim.origin import current_origin
 from kubesim.testing.applications.installing.assumptions import INSTALL_ORDER, PROGRAMS_WORK, plan_installation
 from kubesim.testing.applications.installing.nodes import ClusterShape, fit_nodes
 from kubesim.testing.applications.installing.webhooks import KINDS as WEBHOOK_KINDS
@@ -54,6 +55,7 @@ class Setup(NamedTuple):
         lines = [f"  seed: {self.seed}  # It decides which Pods share a node."] if self.seed != 1 else []
         lines += ["  cluster:", "    nodes:", *(f"      - {_flow(node)}" for node in self.nodes)]
         lines += [f"    addons: [{', '.join(self.addons)}]"] if self.addons else []
+        lines += [f"  origin: {_flow(current_origin('new').as_object())}"]
         scenario = HEAD.format(name=name) + introduction + "\n".join(lines) + "\n" + body
         objects = map(_without_default_namespace, self.objects)
         return {"scenario.yaml": scenario, MANIFEST: dump_all(objects, width=UNLIMITED_WIDTH, dumper=ManifestDumper)}
@@ -95,9 +97,9 @@ def _nodes_for(objects: Sequence[Object], count: int | None) -> list[Object]:
     return [node if node["labels"] else without(node, ("labels",)) for node in labelled]
 
 
-def _flow(node: Object) -> str:
-    """A node as one line of YAML. The values of labels are quoted, because they may look like numbers."""
-    fields = (f"{key}: {json.dumps(value) if isinstance(value, dict) else value}" for key, value in node.items())
+def _flow(mapping: Object) -> str:
+    """A mapping as one line of YAML. The values of labels are quoted, because they may look like numbers."""
+    fields = (f"{key}: {json.dumps(value) if isinstance(value, dict) else value}" for key, value in mapping.items())
     return "{" + ", ".join(fields) + "}"
 
 

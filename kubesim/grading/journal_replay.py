@@ -40,6 +40,7 @@ class ReplayResult(NamedTuple):
     is_other_build: bool  # Of kubesim or of the course, which explains a different state.
     replaced_names: Mapping[str, str]
     has_other_files: bool = False  # The teacher has edited this step of a course.
+    other_release: str = ""  # Names the release that recorded it, unless that is the current one.
 
     def notes(self) -> list[str]:
         """What a teacher should know about a replay that was not exact."""
@@ -48,6 +49,8 @@ class ReplayResult(NamedTuple):
             return [OTHER_FILES] if self.has_other_files and not is_solved else []
         reason = OTHER_FILES if self.has_other_files else OTHER_BUILD
         notes = [reason if self.is_other_build else EDITED]
+        if self.other_release:
+            notes.append(f"the download is from {self.other_release}")
         notes += [f"{typed} is called {name} in the replay" for typed, name in self.replaced_names.items()]
         if self.is_other_build and not is_solved:
             notes.append("generated names, Pod placement and timing may differ from what the student saw")
@@ -123,6 +126,7 @@ def replay(journal: Journal, exercise_file: Path | None = None) -> ReplayResult:
         is_other_build=bool(ended.differing) and (has_other_files or segment.build != build_id()),
         replaced_names=replaced_names,
         has_other_files=has_other_files,
+        other_release=segment.origin.other_release(),
     )
 
 

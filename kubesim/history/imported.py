@@ -6,7 +6,6 @@ from enum import StrEnum
 
 IMPORTED = "imported"  # The key in the `meta` row of a recording. Its value is a `Source`.
 CONTEXT = "context"  # Another key there: the context of the kubeconfig from which a snapshot was just read.
-IMPORTED_ABOUT = "Imported by `kubesim import`"  # The start of `spec.about` in an imported scenario.
 # The steps of an imported scenario.
 IMPORT_COMMANDS = ("kubectl create -f manifests/", "kubectl cordon ", "kubectl patch node ")
 SNAPSHOT_FILE = "snapshot.json"  # In the scenario's directory: the real objects, with their status.

@@ -24,6 +24,7 @@ from kubesim.api.services import RESTARTED_AT
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED, DELETED
 from kubesim.history.recording import Change
+from kubesim.origin import current_origin
 from kubesim.phrases import pluralize
 from kubesim.system.files import write_private_files
 
@@ -147,8 +148,9 @@ def one_or_list(commands: list[str]) -> str | list[str]:
     return commands if len(commands) > 1 else commands[0]
 
 
-def scenario_named(name: str, spec: Object) -> Object:
-    """Builds the Scenario document."""
+def scenario_named(name: str, spec: Object, command: str) -> Object:
+    """Builds the Scenario document that `command` writes."""
+    spec = spec | {"origin": current_origin(command).as_object()}
     return {"apiVersion": "kubesim.dev/v1alpha1", "kind": "Scenario", "metadata": {"name": name}, "spec": spec}
 
 

@@ -18,10 +18,10 @@ from kubesim.api.stored import Object
 from kubesim.client.observer import Change, Observer
 from kubesim.presentation.stops.counterexample.reads import Reads
 from kubesim.presentation.stops.sentences import code_span, escape_markdown
+from kubesim.scenario.counterexample_spec import Counterexample
 from kubesim.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.scenario.fingerprint import fingerprint_of
 from kubesim.scenario.loaded import Loaded
-from kubesim.scenario.schema import Counterexample
 from kubesim.scenario.state_facts import Facts, differences, facts_of
 from kubesim.scenario.state_text import describe_state
 from kubesim.sim.doubts import Doubt

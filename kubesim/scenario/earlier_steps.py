@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from kubesim.kubectl.earlier_rules import ALL_EARLIER_RULES, EarlierRule
 from kubesim.scenario.defaults import has_earlier_defaults
+from kubesim.scenario.origin import SAVE
 from kubesim.scenario.schema import Spec
-
-SAVED_TITLE = "Saved actions on the cluster"  # The start of `spec.title` after `kubesim scenarios save`.
 
 
 def earlier_rules_of(spec: Spec) -> EarlierRule:
     """A stored counterexample has its test's commands. A saved scenario may have all objects in one file."""
     if has_earlier_defaults(spec):
         return ALL_EARLIER_RULES
-    return EarlierRule.DEFINITION_IN_SAME_FILE if spec.title.startswith(SAVED_TITLE) else EarlierRule.NONE
+    return EarlierRule.DEFINITION_IN_SAME_FILE if spec.command == SAVE else EarlierRule.NONE

@@ -37,6 +37,7 @@ from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.location import library_folder
 from kubesim.scenario.model import Model
 from kubesim.scenario.nodes import node_names, scheduler_of
+from kubesim.scenario.origin import origin_in
 from kubesim.scenario.overrides import FLAGS, SPEC_FIELDS, OverrideError, parse_override, with_fields_overridden
 from kubesim.scenario.parameter_spelling import misread_parameters
 from kubesim.scenario.parameters import CASE, Parameter, as_text, is_declaration
@@ -126,6 +127,8 @@ def _scenario_in(document: Manifest, problems: list[str]) -> tuple[Scenario, str
         data = data | {"spec": {name: value for name, value in data["spec"].items() if name != "experiment"}}
     if has_only_functions(data.get("spec")):
         data = data | {"spec": WITHOUT_STEPS | data["spec"]}
+    if isinstance(data.get("spec"), dict):
+        data = data | {"spec": data["spec"] | {"origin": origin_in(data["spec"])}}
     try:
         return Scenario.model_validate(data), ""
     except ValidationError as error:

@@ -14,11 +14,11 @@ from kubesim.cluster.earlier_rules import use_earlier_rules
 from kubesim.containers.profile import PROFILES
 from kubesim.defaults import DEFAULTS, Defaults
 from kubesim.flags.extra_config import ExtraConfig
-from kubesim.history.imported import IMPORTED_ABOUT
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.scenario.containers import behaviour
 from kubesim.scenario.defaults import has_earlier_defaults, settings_of
 from kubesim.scenario.kubelets import configuration
+from kubesim.scenario.origin import IMPORT
 from kubesim.scenario.registries import act
 from kubesim.scenario.schema import ClusterSpec, NodeSpec, Scenario
 from kubesim.scheduler import ConfigurationError, SchedulerConfiguration
@@ -34,7 +34,7 @@ def nodes_of(scenario: Scenario, folder: Path | None = None) -> tuple[NodeConfig
             for node in default_nodes(spec.nodes)
         )
     nodes = [node_config(node, spec, folder) for node in spec.nodes]
-    if scenario.spec.about.startswith(IMPORTED_ABOUT):
+    if scenario.spec.command == IMPORT:
         nodes = [msgspec.structs.replace(node, is_imported=True) for node in nodes]
     return with_own_addresses(nodes)
 

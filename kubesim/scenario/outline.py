@@ -9,9 +9,10 @@ from pydantic import Field
 from kubesim.api.masking import MASK, masked_command, masked_step, masked_where
 from kubesim.api.stored import Object
 from kubesim.phrases import pluralize
+from kubesim.scenario.counterexample_spec import Counterexample
 from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.model import Model
-from kubesim.scenario.schema import Check, Counterexample, Expectation, Spec
+from kubesim.scenario.schema import Check, Expectation, Spec
 from kubesim.scenario.traffic import describe_expectations
 
 NO_REQUESTS = "a replay sends no requests to Pods"

@@ -18,10 +18,12 @@ from kubesim.api.validation.metadata import validate_labels
 from kubesim.defaults import DEFAULTS
 from kubesim.flags.extra_config import ExtraConfig
 from kubesim.scenario.containers import ContainerBehavior
+from kubesim.scenario.counterexample_spec import Counterexample
 from kubesim.scenario.kubelets import KubeletSettings
 from kubesim.scenario.layout import HiddenComponent, OpenComponent
 from kubesim.scenario.levels import Level
 from kubesim.scenario.model import DEPRECATED, Model
+from kubesim.scenario.origin import OriginSpec
 from kubesim.scenario.packets import PacketStep
 from kubesim.scenario.questions import Question, Questions
 from kubesim.scenario.registries import RegistryActions
@@ -510,33 +512,6 @@ class Traffic(Model):
 EXPECTATIONS = ("eventually", "always", "never", "stays", "inTheEnd")
 
 
-class Counterexample(Model):
-    """The state in which [a property test](property-tests.md#counterexamples) failed. A run that ends in it fails."""
-
-    property: str = Field(min_length=1, description="The name of the broken property.")
-    message: str = Field("", description="What the test reported.")
-    state: dict[str, dict[str, Any]] = Field(
-        min_length=1,
-        description="Facts by object, such as `Deployment/web: {ready: 3, podsPerNode: [2, 1, 0]}`. Only the listed "
-        "facts are compared, so you can delete those that do not matter. With a misspelled one, the run passes.",
-    )
-    test: str = Field(default="", description="The test's node ID for pytest, relative to the directory of `.kubesim`.")
-    fingerprint: str = Field(
-        default="", description="A hash of the steps, manifests, cluster and seed of the test's run."
-    )
-    revision: int = Field(default=0, description="The revision of the last write that the test could read.")
-    read_objects: list[str] = Field(
-        default=[], description="What the test read last, such as `Pod` or `Job default/work`. It selects the stops."
-    )
-    read_fields: list[str] = Field(default=[], description="The fields that the test read, such as `nodeName`.")
-    delays: list[str] = Field(
-        default=[], description="The `lateEvents` that the search for races has injected, such as `scheduler pods`."
-    )
-    format: Literal[1, 2] = Field(
-        default=1, description="With 1, `strictImages`, `rateLimits` and `defaultStorage` are false by default."
-    )
-
-
 class Spec(Model):
     """The scenario itself. It can also have [parameters](#parameter) and an [experiment](#experiment)."""
 
@@ -559,6 +534,12 @@ class Spec(Model):
         "[built-in lesson](#changed-lessons).",
     )
     counterexample: Counterexample | None = Field(default=None, description="A failing property test writes this.")
+    origin: OriginSpec | None = Field(default=None, description="A command that creates a scenario writes this.")
+
+    @property
+    def command(self) -> str:
+        """The command that wrote the file; "" if a person did."""
+        return self.origin.command if self.origin else ""
 
     @property
     def has_stops(self) -> bool:

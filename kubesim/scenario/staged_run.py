@@ -23,7 +23,7 @@ from kubesim.api.stored import Object
 from kubesim.api.traffic import SERVICE_TRAFFIC
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.cluster import NotReachedError
-from kubesim.history.imported import IMPORTED, IMPORTED_ABOUT, Source
+from kubesim.history.imported import IMPORTED, Source
 from kubesim.history.narration.events import REFUSED, Line, What
 from kubesim.history.narration.narrator import Narrator
 from kubesim.history.recording import ATTEMPT, Change, Lines, RecordingWriter
@@ -41,6 +41,7 @@ from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict, track_expectations
 from kubesim.scenario.load import RejectedError
 from kubesim.scenario.loaded import Loaded
+from kubesim.scenario.origin import IMPORT
 from kubesim.scenario.packets import PacketStep
 from kubesim.scenario.questions import Question
 from kubesim.scenario.registries import RegistryAction
@@ -84,7 +85,7 @@ class StagedRun:
     ) -> None:
         self.loaded = loaded
         self.scenario = loaded.scenario
-        self._is_imported = self.scenario.spec.about.startswith(IMPORTED_ABOUT)
+        self._is_imported = self.scenario.spec.command == IMPORT
         self._is_real = seed is None
         self.seed = NO_SEED if seed is None else seed
         self.stage = stage
@@ -118,9 +119,7 @@ class StagedRun:
         self._counted: list[TrafficExpectation] = []
         self._advice = ""
         self._doubts: list[Doubt] = []
-        self._verdicts = Verdicts(
-            self.narrator, self._keep_last_lines, is_changed_lesson=loaded.variation.is_changed_lesson
-        )
+        self._verdicts = Verdicts(self.narrator, self._keep_last_lines, loaded)
         self.recording_meta: Object = {}  # More entries for the first line of the recording.
         self.viewer: Viewer | None = None
         self._meter: Meter | None = None
@@ -177,6 +176,11 @@ class StagedRun:
                 end = self._conclude(await counterexample.conclude(self.now))
             if not in_vain:
                 self._weigh_doubts()
+            if in_vain or (counterexample is None and self._result().has_failed):
+                self._verdicts.report_origin()
+        except ScenarioError:
+            self._verdicts.report_origin()
+            raise
         finally:
             for look_away in looking_on:
                 look_away()
@@ -193,6 +197,7 @@ class StagedRun:
         """Reports what the run says about its counterexample. Returns the last row of the recording."""
         self._advice = conclusion.advice
         if isinstance(conclusion.outcome, Doubt):
+            self._verdicts.report_origin()
             self.stage.sim.trace.doubts.add(conclusion.outcome)
         else:
             self._counted.append(conclusion.outcome)
@@ -538,6 +543,8 @@ class StagedRun:
             meta["simulated"] = True
         if self._is_imported:
             meta[IMPORTED] = Source.COPY
+        if spec.origin is not None:
+            meta["origin"] = spec.origin.model_dump()
         self._writer = RecordingWriter(
             self._trace_to, self.stage.sim.trace, meta | self.recording_meta, show if viewers else None
         )

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 
 from kubesim.history.narration.narrator import Narrator
 from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
+from kubesim.scenario.loaded import Loaded
 from kubesim.sim.doubts import SHOWN_MAX, Doubt
 
 DIFFERS = "≠ differs from the lesson"
@@ -17,10 +18,11 @@ class Verdicts:
     A changed lesson gets only its differences: a check can pass there although its description is false.
     """
 
-    def __init__(self, narrator: Narrator, before_failure: Callable[[], None], *, is_changed_lesson: bool) -> None:
+    def __init__(self, narrator: Narrator, before_failure: Callable[[], None], loaded: Loaded) -> None:
         self._narrator = narrator
         self._before_failure = before_failure
-        self._is_changed_lesson = is_changed_lesson
+        self._is_changed_lesson = loaded.variation.is_changed_lesson
+        self._unreported_origin = loaded.scenario.spec.origin
         self._ticked: set[int] = set()  # Expectations that have been reported as met.
 
     def report(self, entry: TrackedExpectation) -> None:
@@ -61,6 +63,13 @@ class Verdicts:
             self._narrator.verdict(f"? No verdict: {doubt}", "warning")
         if len(doubts) > SHOWN_MAX:
             self._narrator.verdict(f"? and {len(doubts) - SHOWN_MAX} more", "warning")
+
+    def report_origin(self) -> None:
+        """Names the release of a stored run whose result differs, if that is another one. It does so only once."""
+        origin = self._unreported_origin
+        self._unreported_origin = None
+        if origin is not None and (text := origin.as_origin().explain_difference()):
+            self._narrator.verdict(text, "warning")
 
     def report_difference(self, text: str) -> None:
         """Narrates how a step of a changed lesson differs from the original."""

@@ -148,7 +148,7 @@ def modes(*paths: Path) -> set[int]:
 
 
 def write_scenario(**spec: object) -> None:
-    scenario = scenario_named("secrets", {"title": "Secrets", "until": "1m", **spec})
+    scenario = scenario_named("secrets", {"title": "Secrets", "until": "1m", **spec}, "record")
     Path("scenario.yaml").write_text(yaml_writer.dump(scenario), "utf-8")
 
 

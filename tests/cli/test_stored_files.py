@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 
 from kubesim.defaults import Defaults
-from kubesim.grading.journal_replay import OTHER_BUILD
 from kubesim.history.recording import read_recording
 from kubesim.history.recording.outages import OutageReader
 from kubesim.presentation.picture.entries import clock_of
@@ -25,7 +24,7 @@ from kubesim.testing.sweep_results import read_results
 from kubesim.web import data_of
 from kubesim.web.rule_sources import rule_modules, rule_sources
 from tests.cli.conftest import Call
-from tests.stored import STORED
+from tests.stored import EARLIER_DOWNLOAD, STORED
 
 RECORDING = str(STORED / "run.jsonl.gz")
 
@@ -251,7 +250,7 @@ def test_a_stored_download_of_a_built_in_exercise_keeps_its_points(call: Call, t
     result = json.loads(call("grade", "image-that-is-not-there", "--students", str(tmp_path), "-o", "json").out)
     assert (result["solved"], result["points"], result["possible"]) == (True, 2, 2)
     assert (result["problem"], result["ignored"]) == ("", [])
-    assert result["notes"] in ([], [OTHER_BUILD])
+    assert result["notes"] == [f"image-that-is-not-there.tab.json: {note}" for note in EARLIER_DOWNLOAD]
 
 
 def test_a_stored_sweep_of_an_experiment_is_resumed_without_a_run(call: Call, tmp_path: Path) -> None:

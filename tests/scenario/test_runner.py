@@ -15,7 +15,6 @@ from kubesim.history.compare.recorded_run import read_run
 from kubesim.history.narration.events import Line
 from kubesim.scenario import RunResult, ScenarioError, load_scenario, run_scenario
 from kubesim.scenario.check import parse_check
-from kubesim.scenario.defaults import FINDING_ABOUT
 from kubesim.scenario.result import StepTimeoutError
 from kubesim.scenario.runner import ScenarioRun
 from kubesim.scenario.schema import Check
@@ -255,7 +254,8 @@ def test_a_stuck_rollout_fails_the_run_with_the_line_of_its_step(tmp_path):
 
 
 def test_a_stored_finding_keeps_the_earlier_rules_for_steps(tmp_path):
-    spec = f"  about: {FINDING_ABOUT}\n  steps: [{{kubectl: rollout status deployment/missing}}]\n"
+    spec = "  about: 'Found by `kubesim test app`. The sequence is: drain.'\n"
+    spec += "  steps: [{kubectl: rollout status deployment/missing}]\n"
     assert played(tmp_path, spec)[0].ok
 
 

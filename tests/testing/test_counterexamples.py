@@ -25,9 +25,9 @@ from kubesim.presentation.stops.counterexample.reads import Reads, format_value
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario, run_scenario
 from kubesim.scenario.counterexample import pytest_command
+from kubesim.scenario.counterexample_spec import Counterexample
 from kubesim.scenario.fingerprint import fingerprint_of
 from kubesim.scenario.outline import Outline
-from kubesim.scenario.schema import Counterexample
 from kubesim.scenario.state_text import describe_state, describe_workload, ranked_workloads
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, always, checked_cluster, never

@@ -5,12 +5,12 @@ from __future__ import annotations
 import inspect
 from collections.abc import Awaitable, Callable
 from functools import wraps
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
 import click
 
+from kubesim import __version__
 from kubesim.cli.shared.service_options import profile_options
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles.profile import existing_profile
@@ -42,7 +42,7 @@ def mcp(tools: str | None, config: bool, profile_name: str, home: Path) -> None:
     from mcp.server.mcpserver import MCPServer
     from mcp.types import ToolAnnotations
 
-    server = MCPServer("kubesim", version=version("kubesim"), log_level="WARNING")
+    server = MCPServer("kubesim", version=__version__, log_level="WARNING")
     offered = AgentTools(profile)
     for name in names:
         tool = getattr(offered, name)

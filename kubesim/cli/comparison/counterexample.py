@@ -6,7 +6,7 @@ import shlex
 
 from kubesim.compare.scenarios.request import RealRuns
 from kubesim.scenario.counterexample import pytest_command
-from kubesim.scenario.schema import Counterexample
+from kubesim.scenario.counterexample_spec import Counterexample
 
 UNDECIDED = "The state alone does not decide the property, whether a run reaches it or not."
 TRANSIENT = (

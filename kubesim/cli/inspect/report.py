@@ -101,11 +101,12 @@ def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
 def is_of_a_users_cluster(rows: list[dict[str, Any]]) -> bool:
     """Whether a recording shows a real, imported or saved cluster. Other reports are meant to be published."""
     from kubesim.history.imported import IMPORTED
-    from kubesim.scenario.earlier_steps import SAVED_TITLE
+    from kubesim.scenario.origin import SAVE, command_in
 
     meta: dict[str, Any] = next((row["meta"] for row in rows if "meta" in row), {})
     is_real = meta.get("seed", -1) == -1 and not meta.get("simulated")
-    return is_real or IMPORTED in meta or meta.get("scenario", {}).get("about", "").startswith(SAVED_TITLE)
+    title = meta.get("scenario", {}).get("about")
+    return is_real or IMPORTED in meta or command_in(meta | {"title": title}) == SAVE
 
 
 def write_page(path: Path, text: str, *, is_private: bool = False) -> None:

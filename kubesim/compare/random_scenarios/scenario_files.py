@@ -106,6 +106,7 @@ def _window(from_seconds: float, by_seconds: float) -> Object:
 
 
 def _write(case: Case, nodes: Sequence[Object], folder: Path, spec: Object) -> Path:
-    scenario = scenario_named(folder.name, {"title": "", "replayable": True, "cluster": {"nodes": list(nodes)}} | spec)
+    common = {"title": "", "replayable": True, "cluster": {"nodes": list(nodes)}}
+    scenario = scenario_named(folder.name, common | spec, "compare random")
     manifests = {workload.file: manifests_of(workload) for workload in case.workloads}
     return write_files(files_of(scenario, manifests), folder)

@@ -79,7 +79,7 @@ def draft(name: str, lines: list[Object]) -> Draft:
     ready = [each for (kind, _), each in reader.roots.items() if (each.object.get("status") or {}).get(READY.get(kind))]
     if ready:
         spec["expect"] = [writer.expectation(each) | {"from": writer.at(steps[-1][0]), "by": until} for each in ready]
-    return Draft(scenario_named(name, spec), writer.manifests, with_steps(lines, steps))
+    return Draft(scenario_named(name, spec, "record"), writer.manifests, with_steps(lines, steps))
 
 
 class ActionDetector:

@@ -21,9 +21,10 @@ from kubesim.history.compare.recorded_run import LESSON
 from kubesim.history.compare.settled_state import State, settled_state
 from kubesim.history.recording.scope import APPENDIX, with_appendix
 from kubesim.scenario.check import describe_count, parse_check
+from kubesim.scenario.counterexample_spec import Counterexample
 from kubesim.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
 from kubesim.scenario.outline import Outline
-from kubesim.scenario.schema import Check, Counterexample, Timing
+from kubesim.scenario.schema import Check, Timing
 from kubesim.scenario.state_facts import differences, facts_of
 from kubesim.sim.clock import VIRTUAL_EPOCH, parse_timestamp
 

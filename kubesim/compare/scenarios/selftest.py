@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import json
 import os
-from importlib import metadata
 from io import BytesIO
 from pathlib import Path
 from typing import Any
 from zipfile import ZIP_DEFLATED, ZipFile
 
+from kubesim import __version__
 from kubesim.compare.real_cluster.drivers.minikube import machines_of
 from kubesim.compare.scenarios.errors import ComparisonError, NoRegistryError
 from kubesim.compare.scenarios.lessons import Progress, ShowTable, lesson_results
@@ -63,7 +63,7 @@ def environment(request: RealRuns) -> dict[str, Any]:
     """The test environment: versions, and the node driver."""
     return {
         "apiVersion": VERSION,
-        "kubesim": metadata.version("kubesim"),
+        "kubesim": __version__,
         "driver": request.driver,
         "minikubeDriver": machines_of(request.context, os.environ),
     }

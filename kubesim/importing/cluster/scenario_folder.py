@@ -9,7 +9,7 @@ from typing import Any
 
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
-from kubesim.history.imported import IMPORTED_ABOUT, SNAPSHOT_FILE
+from kubesim.history.imported import SNAPSHOT_FILE
 from kubesim.history.scenario_writer import (
     files_of,
     scenario_named,
@@ -18,6 +18,7 @@ from kubesim.history.scenario_writer import (
 from kubesim.importing.cluster.errors import ImportingError
 from kubesim.importing.cluster.world import World
 from kubesim.phrases import pluralize
+from kubesim.scenario.origin import IMPORT
 
 MANIFESTS = "manifests"
 STATIC = "static-pods"
@@ -67,12 +68,12 @@ def scenario_of(world: World, name: str) -> dict[str, Any]:
         cluster["defaultStorage"] = True
     spec = {
         "title": f"An imported cluster: {counts}",
-        "about": "\n\n".join([f"{IMPORTED_ABOUT}; Secrets are placeholders.", *world.notes]),
+        "about": "\n\n".join(["Imported by `kubesim import`; Secrets are placeholders.", *world.notes]),
         "cluster": cluster,
         "until": f"{seconds + REST_SECONDS}s",
         "steps": steps,
     }
-    return scenario_named(re.sub(r"^\d+-", "", clean) or "imported", spec)
+    return scenario_named(re.sub(r"^\d+-", "", clean) or "imported", spec, IMPORT)
 
 
 def conditions_patch(node: str, conditions: dict[str, str]) -> str:

@@ -16,12 +16,12 @@ import logging
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from importlib import metadata
 from threading import Thread
 from typing import Any
 
 import aiomqtt
 
+from kubesim import __version__
 from kubesim.serve.bridge.address import BrokerAddress
 from kubesim.serve.bridge.publisher import Outbox
 from kubesim.serve.bridge.topics import Message, Topics, encode_payload
@@ -248,7 +248,7 @@ class Connection:
         fields: dict[str, Any] = {
             "state": state,
             "cluster": self._topics.cluster,
-            "kubesim": metadata.version("kubesim"),
+            "kubesim": __version__,
             "instance": self._instance,
             "commands": self._takes_commands,
             "dropped": self.outbox.dropped,

@@ -49,7 +49,7 @@ from kubesim.runtime import Registries
 from kubesim.runtime.well_known_tags import absence_of, is_local_image
 from kubesim.scenario import Loaded
 from kubesim.scenario.defaults import settings_of
-from kubesim.scenario.earlier_steps import SAVED_TITLE
+from kubesim.scenario.origin import SAVE
 from kubesim.scenario.schema import Fault
 from kubesim.serve.control.images import IMAGE_LOADED
 from kubesim.serve.profiles.profile import Settings
@@ -96,7 +96,7 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     nodes = nodes_of(cluster, made_of.get("nodes", []), gone, sorted(images))
     until = writer.at(math.ceil((past.now_ns - cluster.booted_ns) / 1e8) / 10)
     spec: Object = {
-        "title": f"{SAVED_TITLE} {name}",
+        "title": f"Saved actions on the cluster {name}",
         "seed": cluster.sim.chance.seed,
         "cluster": {**made_of, "nodes": nodes, **({"registries": changes} if changes else {})},
         "until": until,
@@ -104,7 +104,7 @@ async def saved_scenario(cluster: SimCluster, name: str, made_of: Object, files:
     }
     if expected:
         spec["expect"] = [each | {"from": until} for each in expected]
-    files = await off_loop(lambda: files_of(scenario_named(name, spec), writer.manifests) | files)
+    files = await off_loop(lambda: files_of(scenario_named(name, spec, SAVE), writer.manifests) | files)
     return with_secrets_notice(files, spec, chain.from_iterable(writer.manifests.values()))
 
 

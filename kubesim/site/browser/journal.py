@@ -13,9 +13,12 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.etcd.snapshot import StoreState
+from kubesim.origin import Origin, unstated_origin
 from kubesim.serve.checkpoint.state import Checkpoint, SavedExercise
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim.idle import Skip
+
+COMMAND = "browser version"
 
 
 class OpeningError(Exception):
@@ -59,6 +62,7 @@ class Segment(msgspec.Struct):
     end_ns: int = 0
     digest: str = ""
     build: str = ""  # The `build_id` of the kubesim that computed the digest. Older journals have none.
+    origin: Origin = unstated_origin(COMMAND)  # Of that kubesim.
     skips: list[Skip] = []  # The idle time that steps have skipped.
     files: str = ""  # The `files_id` of a course's step, unless it is built in.
     has_kube_proxy: bool = False  # Whether a sandbox is created with that DaemonSet. Older journals replay without it.
@@ -88,7 +92,7 @@ class Snapshot(msgspec.Struct, frozen=True):
     is_paused: bool
     checkpoint: Checkpoint | None = None
     initial_state: bytes = b""  # Release 0.3.0 stored this part of the checkpoint, and earlier releases none.
-    terminal: str = ""  # The shell's output so far, if the snapshot comes from the replay of a download.
+    terminal: str = ""  # The shell's output so far, if it comes from a replay.
 
     def to_checkpoint(self) -> Checkpoint:
         """The state outside etcd, as far as it was stored."""

@@ -70,7 +70,7 @@ def _replay(journal: Journal, name: str) -> Opened:
     if journal.start.course and segment.files != files_id(journal.start.shared):
         notes.append(OTHER_FILES)
     if notes and ended.differing:
-        notes.append(OTHER_STATE)
+        notes += filter(None, (OTHER_STATE, segment.origin.explain_difference()))
         ended = replay_segments(journal, None, GeneratedValues())
     elif notes:
         notes.append(SAME_STATE)

@@ -22,6 +22,7 @@ from kubesim.api.errors import ApiError
 from kubesim.api.stored import Object
 from kubesim.history.recording import Change
 from kubesim.kubectl.shell.bash import describe_error
+from kubesim.origin import current_origin
 from kubesim.scenario import ScenarioError
 from kubesim.serve.build import build_id
 from kubesim.serve.checkpoint.state import encode
@@ -33,7 +34,7 @@ from kubesim.serve.dashboard.live_figures import FigureReader
 from kubesim.serve.workspace.instructions import instructions
 from kubesim.serve.workspace.problems import problems_in
 from kubesim.sim.simulation import ALLOCATIONS_BETWEEN_COLLECTIONS
-from kubesim.site.browser.journal import Journal, OpeningError, Segment, Snapshot, Start, StoredState
+from kubesim.site.browser.journal import COMMAND, Journal, OpeningError, Segment, Snapshot, Start, StoredState
 from kubesim.site.browser.links import files_id
 from kubesim.site.browser.tab_cluster import TabCluster, file_for
 from kubesim.site.browser.terminal import CommandLine, Post
@@ -47,6 +48,8 @@ RESTARTED = (
     "The cluster continues from its snapshot. Objects and your home directory are unchanged; "
     "running commands have ended."
 )
+REPLAYED = "The output above is from a replay, and may differ from what you saw. "
+NEW_LINE = "\r\n"
 UPDATED = (
     "This step has been updated since you started it. Your cluster continues with the earlier version. "
     'Any grading uses the new version. To get it, press "Reset", which deletes your work in this cluster.'
@@ -112,6 +115,7 @@ class Tab:
         segment.skips = self.running.skips()
         segment.digest = self.running.digest()
         segment.build = build_id()
+        segment.origin = current_origin(COMMAND)
         return self._journal
 
     def kept(self) -> bytes:
@@ -144,9 +148,18 @@ class Tab:
         self._journal = kept.journal
         if again := self._replay(kept):
             return again
-        self._messages[:] = [{"out": f"{kept.last.terminal}{RESTARTED}\r\n"}]
+        return self._restart(kept.last)
+
+    def _restart(self, last: Snapshot) -> TabCluster:
+        """Continues from a snapshot. The terminal keeps the output of the replay that has missed it."""
+        terminal = last.terminal or "".join(each.get("out", "") for each in self._messages)[-SHOWN_LETTERS_MAX:]
+        notice = RESTARTED
+        if release := self._journal.segments[-1].origin.other_release():
+            notice = f"This work is from {release}. {REPLAYED if terminal else ''}{RESTARTED}"
+        terminal = terminal and f"{terminal.removesuffix(NEW_LINE)}{NEW_LINE}"
+        self._messages[:] = [{"out": f"{terminal}{notice}{NEW_LINE}"}]
         self._journal.segments.append(Segment(has_earlier_defaults=False))
-        return self._boot(kept.last)
+        return self._boot(msgspec.structs.replace(last, terminal=terminal))
 
     def _replay_on(self, files: str, kept: StoredState) -> TabCluster | None:
         """Moves the student's work to the edited files of a step, if they lead to the same cluster."""
@@ -160,6 +173,7 @@ class Tab:
 
     def _replay(self, kept: StoredState) -> TabCluster | None:
         """Replays the last segment; None if that would take too long, or does not reach the stored state."""
+        self._messages.clear()
         if kept.last.etcd.revision - (kept.first.etcd.revision if kept.first else 0) > REPLAYED_REVISIONS_MAX:
             return None
         if kept.first is not None and kept.first.terminal:
@@ -168,7 +182,6 @@ class Tab:
         if again.digest() == again.segment.digest and again.workspace.shell.save() == kept.last.shell:
             return again
         again.close()
-        self._messages.clear()
         return None
 
     # -- requests -------------------------------------------------------------------------------------

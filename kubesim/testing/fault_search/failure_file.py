@@ -12,13 +12,13 @@ import textwrap
 import zlib
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
 import msgspec
 
 from kubesim.api.files import read_file
+from kubesim.origin import Origin, unstated_origin
 from kubesim.system.files import write_private_files
 from kubesim.system.processes import quote_path
 from kubesim.testing.fault import TEXTS, Fault
@@ -40,7 +40,7 @@ class FailureFile(msgspec.Struct, frozen=True, kw_only=True):
     faults: tuple[Fault, ...]
     arguments: dict[str, Any]
     reason: str
-    kubesim: str = msgspec.field(default_factory=lambda: version("kubesim"))
+    origin: Origin = unstated_origin("")
     format: int = 3  # Before format 3, a difference has no namespaces. Format 1 also has the wording of kubesim 0.1.
     has_earlier_defaults: bool = True  # Older files lack this field, and replay with `EARLIER_DEFAULTS`.
 
@@ -127,6 +127,8 @@ def not_reproduced(recorded: FailureFile, steps: Sequence[str]) -> str:
         for fault in recorded.faults
         if not any(step == str(fault) or step.startswith(f"{fault}:") for step in steps)
     ]
+    if difference := recorded.origin.explain_difference():
+        lines.append(difference)
     return "\n".join(lines)
 
 

@@ -7,8 +7,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from kubesim.origin import current_origin
 from kubesim.system.processes import quote_path
-from kubesim.testing.fault_search.failure_file import DIFFERENCE, FailureFile
+from kubesim.testing.fault_search.failure_file import COMMAND, DIFFERENCE, FailureFile
 from kubesim.testing.fault_search.findings import Failure
 from kubesim.testing.fault_search.life_cycle import LIFE
 from kubesim.testing.story import as_text, last_lines
@@ -79,6 +80,7 @@ def write_failure_file(name: str, failure: Failure, file_suffix: str) -> Path | 
         faults=failure.faults,
         arguments=dict(failure.arguments),
         reason=reason,
+        origin=current_origin("test operator" if name.startswith(COMMAND) else "pytest"),
         has_earlier_defaults=failure.run.has_earlier_defaults,
     )
     return recorded.write(file_suffix)

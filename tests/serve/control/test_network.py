@@ -68,7 +68,7 @@ async def test_invalid_requests_for_rules_and_packet_traces_are_rejected(
 def trace_after(folder: Path, command: str, addons: list[str]) -> Object:
     steps = [{"at": "0s", "kubectl": command}]
     spec = {"title": "x", "until": "20s", "cluster": {"nodes": 1, "addons": addons}, "steps": steps}
-    loaded = load_scenario(write_files(files_of(scenario_named("x", spec), {}), folder))
+    loaded = load_scenario(write_files(files_of(scenario_named("x", spec, "record"), {}), folder))
     return trace_in_run(loaded, 20, {"from": "node-1", "to": "pod/web"})
 
 

@@ -19,6 +19,7 @@ from kubesim.site.browser.generated_values import GeneratedValues
 from kubesim.site.browser.links import pack_directory
 from tests.cli.learn.test_exercise_solutions import SUCCEEDED, UNKNOWN, exercise
 from tests.site.browser.page import Page
+from tests.stored import EARLIER_DOWNLOAD
 
 Visit = Callable[..., Page]
 STORED = Path(__file__).parent / "stored"
@@ -49,7 +50,7 @@ def test_a_saved_session_of_an_older_build_reopens_and_its_download_is_graded(vi
     page.type("kubectl delete service api; kubectl expose deployment api --port=80")
     replayed = replay(decode_journal(page.ask("journal").encode(), ""), EXERCISE / "exercise.yaml")
     assert replayed.sheet["solved"]
-    assert replayed.notes() in ([], [OTHER_BUILD])
+    assert replayed.notes() == EARLIER_DOWNLOAD
 
 
 def test_pod_names_and_edited_manifests_are_adapted_to_the_replay(visit: Visit, tmp_path: Path) -> None:

@@ -7,10 +7,10 @@ import re
 
 import pytest
 
-from kubesim.grading.journal_replay import OTHER_BUILD, read_journal, replay
+from kubesim.grading.journal_replay import read_journal, replay
 from kubesim.site.browser.links import pack_step
 from tests.site.browser.test_replay import Visit
-from tests.stored import STORED
+from tests.stored import EARLIER_DOWNLOAD, STORED
 
 
 @pytest.mark.parametrize("from_snapshot", [False, True])
@@ -31,13 +31,17 @@ def test_the_stored_download_of_a_sandbox_replays_with_the_pods_of_kube_proxy() 
     replayed = replay(read_journal(STORED / "0.5.0/sandbox.tab.json", None))
     assert len(re.findall("pod/kube-proxy-", replayed.terminal)) == 3
     assert "configmap/mine created" in replayed.terminal
-    assert replayed.notes() in ([], [OTHER_BUILD])
+    assert replayed.notes() == EARLIER_DOWNLOAD
 
 
-def test_a_stored_download_with_storage_an_egress_policy_and_many_pods_reaches_the_same_state() -> None:
+def test_a_stored_download_with_storage_an_egress_policy_and_many_pods_has_the_same_objects() -> None:
     replayed = replay(read_journal(STORED / "0.6.0/claim-without-a-volume.tab.json", None))
     assert "standard (default)" in replayed.terminal
-    assert replayed.is_same
+    assert 'deployment "many" successfully rolled out' in replayed.terminal
+    assert re.search(r"persistentvolumeclaim/zdata +Bound +pvc-a85735dd-", replayed.terminal)
+    assert re.search(r"unpushed +1/1 +Running", replayed.terminal)
+    assert "<!DOCTYPE html>" in replayed.terminal  # The egress policy does not block DNS under the earlier rules.
+    assert not replayed.sheet["solved"]
 
 
 def test_a_stored_download_replays_with_its_rate_limits_and_strict_images() -> None:
@@ -45,7 +49,7 @@ def test_a_stored_download_replays_with_its_rate_limits_and_strict_images() -> N
     replayed = replay(read_journal(STORED / "0.7.0/sandbox.tab.json", None))
     assert "Pods: 41" in replayed.terminal
     assert "ImagePullBackOff" in replayed.terminal
-    assert replayed.is_same
+    assert replayed.notes() == EARLIER_DOWNLOAD
 
 
 def test_a_stored_exercise_keeps_the_terminal_of_the_download_that_it_was_opened_from(visit: Visit) -> None:
@@ -56,3 +60,13 @@ def test_a_stored_exercise_keeps_the_terminal_of_the_download_that_it_was_opened
     assert "configmap/first created" in page.screen
     assert page.type("kubectl get configmap first second -o name") == "configmap/first\nconfigmap/second"
     assert "502 Bad Gateway" in page.type("kubectl exec client -- wget -qO- http://api")
+
+
+def test_a_tab_of_an_earlier_release_keeps_its_terminal_and_its_files_at_every_reload(visit: Visit) -> None:
+    page = visit(kept=gzip.decompress((STORED / "0.5.0/sandbox.kept.gz").read_bytes()))
+    assert "configmap/mine created" in page.screen
+    assert "This work is from kubesim 0.7.0 or earlier, for Kubernetes v1.36." in page.screen
+    again = visit(kept=page.tab.kept())
+    assert again.screen.count("configmap/mine created") == 1
+    assert "This work is from" not in again.screen
+    assert "kube-proxy" in again.type("cat proxies")

@@ -247,7 +247,7 @@ def test_only_baselines_and_saved_findings_are_left_out_of_a_directory(tmp_path)
         "ci/web.yaml": "version: 1",
         "findings/outage/application.yaml": CONFIG_MAP % "stale",
         "findings/outage/new/a.yaml": CONFIG_MAP % "stale",
-        "findings/outage/scenario.yaml": "# Found by `kubesim test app`.",
+        "findings/outage/scenario.yaml": "spec: {origin: {command: test app}}",
     }.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
@@ -277,7 +277,7 @@ def test_the_application_does_not_overwrite_a_file_of_the_clusters_scenario(tmp_
         "cluster": {"nodes": 1},
         "steps": [{"at": 0, "kubectl": f"apply {flag}application.yaml"}],
     }
-    files = files_of(scenario_named("a", spec), {"application.yaml": objects_of(CONFIG_MAP % "a")})
+    files = files_of(scenario_named("a", spec, "record"), {"application.yaml": objects_of(CONFIG_MAP % "a")})
     environment = Environment(objects_of(CONFIG_MAP % "b"), load_scenario(write_files(files, tmp_path)), tmp_path / "b")
 
     async def names():

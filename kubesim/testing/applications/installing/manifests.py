@@ -8,7 +8,9 @@ from pathlib import Path
 
 from kubesim.api.stored import Object
 from kubesim.kubectl.manifests import ManifestError, parse_manifests, read_text
-from kubesim.scenario.defaults import FINDING_ABOUT
+from kubesim.scenario import origin
+from kubesim.scenario.documents import read_document
+from kubesim.scenario.errors import ScenarioError
 from kubesim.system.processes import quote_path
 
 TEST_APP = "| kubesim test app -"
@@ -68,7 +70,13 @@ def manifest_files(path: Path, piped_to: str) -> list[Path]:
 
 
 def _is_saved_finding(file: Path) -> bool:
-    return file.name == "scenario.yaml" and FINDING_ABOUT in read_text(file)
+    if file.name != "scenario.yaml":
+        return False
+    try:
+        spec = read_document(file, "scenario").object.get("spec")
+    except ScenarioError:  # A manifest can have the same name.
+        return False
+    return isinstance(spec, dict) and origin.command_in(spec) == origin.TEST_APP
 
 
 def _is_baseline(file: Path, baseline: Path | None) -> bool:

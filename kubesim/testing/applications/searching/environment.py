@@ -25,7 +25,8 @@ from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.scenario.defaults import FINDING_ABOUT, settings_of
+from kubesim.scenario.defaults import settings_of
+from kubesim.scenario.origin import TEST_APP
 from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 from kubesim.system.files import make_private_directory, write_private_files
@@ -122,7 +123,7 @@ class Environment:
         if finding.kind is FindingKind.UPGRADE_REJECTED and finding.replay.shows_finding:
             scope = REJECTED
         paragraphs = (
-            f"{FINDING_ABOUT} The sequence is: {describe_sequence(finding.sequence)}. {scope}",
+            f"Found by `kubesim test app`. The sequence is: {describe_sequence(finding.sequence)}. {scope}",
             f"Change {fix.field} of {fix.object}. {fix.advice}",
         )
         self._write(directory, {"title": finding.summary, "about": "\n\n".join(paragraphs)}, finding.replay)
@@ -168,7 +169,8 @@ class Environment:
         spec |= {name: list(items) for name, items in (("traffic", replay.traffic), ("expect", replay.expect)) if items}
         if self._source is not None:
             _copy_files(self._source, directory)
-        return write_files(files_of(scenario_named(directory.name, spec), {**manifests, **replay.files}), directory)
+        scenario = scenario_named(directory.name, spec, TEST_APP)
+        return write_files(files_of(scenario, {**manifests, **replay.files}), directory)
 
 
 def format_time(seconds: float) -> str:

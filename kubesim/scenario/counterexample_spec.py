@@ -1,0 +1,36 @@
+"""The field `counterexample` of a scenario, which a failing property test writes."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from pydantic import Field
+
+from kubesim.scenario.model import Model
+
+
+class Counterexample(Model):
+    """The state in which [a property test](property-tests.md#counterexamples) failed. A run that ends in it fails."""
+
+    property: str = Field(min_length=1, description="The name of the broken property.")
+    message: str = Field("", description="What the test reported.")
+    state: dict[str, dict[str, Any]] = Field(
+        min_length=1,
+        description="Facts by object, such as `Deployment/web: {ready: 3, podsPerNode: [2, 1, 0]}`. Only the listed "
+        "facts are compared, so you can delete those that do not matter. With a misspelled one, the run passes.",
+    )
+    test: str = Field(default="", description="The test's node ID for pytest, relative to the directory of `.kubesim`.")
+    fingerprint: str = Field(
+        default="", description="A hash of the steps, manifests, cluster and seed of the test's run."
+    )
+    revision: int = Field(default=0, description="The revision of the last write that the test could read.")
+    read_objects: list[str] = Field(
+        default=[], description="What the test read last, such as `Pod` or `Job default/work`. It selects the stops."
+    )
+    read_fields: list[str] = Field(default=[], description="The fields that the test read, such as `nodeName`.")
+    delays: list[str] = Field(
+        default=[], description="The `lateEvents` that the search for races has injected, such as `scheduler pods`."
+    )
+    format: Literal[1, 2] = Field(
+        default=1, description="With 1, `strictImages`, `rateLimits` and `defaultStorage` are false by default."
+    )
