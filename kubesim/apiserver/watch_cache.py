@@ -31,10 +31,12 @@ from kubesim.api.stored import Stored
 from kubesim.api.wire import ADDED, BOOKMARK, DELETED, MODIFIED, WatchEvent
 from kubesim.apiserver.request_progress import REQUEST
 from kubesim.apiserver.storage import CorruptObjectError, Storage
+from kubesim.apiserver.watch_history import WatchHistory
 from kubesim.apiserver.watcher import Change, Watcher
 from kubesim.etcd.client import EtcdClient, Watch
 from kubesim.etcd.errors import EtcdError
 from kubesim.etcd.messages import Event, EventType, RangeRequest, WatchRequest, WatchResponse, prefix_end
+from kubesim.sim import Clock
 from kubesim.sim.tasks import settle
 
 WINDOW_CHANGES_MAX = 1024
@@ -62,7 +64,7 @@ class WatchTracer(Protocol):
 class WatchCache:
     """The state of one resource, complete up to `revision`."""
 
-    def __init__(self, resource: Resource, storage: Storage, etcd: EtcdClient) -> None:
+    def __init__(self, resource: Resource, storage: Storage, etcd: EtcdClient, clock: Clock) -> None:
         self.resource = resource
         self.storage = storage
         self.revision = 0
@@ -70,12 +72,14 @@ class WatchCache:
         self.corrupt: dict[str, str] = {}  # The error for each key whose current value cannot be decoded.
         self.window: deque[Change] = deque(maxlen=WINDOW_CHANGES_MAX)
         self.window_start_revision = 0  # The window holds every change after this revision.
+        self.history = WatchHistory()
         self.tracer: WatchTracer | None = None
         self._watchers = IndexedWatchers(resource.indexed_fields)
         self._keys: list[str] | None = []  # The sorted keys of `state`; None after an add or delete.
         self._lists: dict[str, list[Stored]] = {}  # The results of `ordered` by namespace, until the next change.
         self._fields: dict[str, FieldIndex] = {}  # By field path; built for the first list that selects on it.
         self._etcd = etcd
+        self._clock = clock
         self._watch: Watch | None = None
         self._on_change: tuple[OnChange, ...] = ()
         self._on_fill: tuple[Callable[[], None], ...] = ()
@@ -110,6 +114,7 @@ class WatchCache:
             listener()
         self.revision = self.window_start_revision = response.revision
         self.window.clear()
+        self.history = WatchHistory(response.revision)
         # Start right after the list's revision, so that a write between the two requests is seen exactly once.
         self._watch = self._etcd.watch(
             WatchRequest(prefix, prefix_end(prefix), start_revision=response.revision + 1, progress_notify=True)
@@ -287,6 +292,7 @@ class WatchCache:
         if len(self.window) == WINDOW_CHANGES_MAX:  # The append drops the oldest change.
             self.window_start_revision = self.window[0].stored.revision
         self.window.append(change)
+        self.history.add(self.revision, self._clock.now())
 
         if self.tracer is not None and REQUEST in self.tracer.details:
             self._dispatch_traced(change, self.tracer)

@@ -417,7 +417,7 @@ async def _deleted_for(cluster: ObservedCluster, namespace: str, name: str, revi
     """How long ago a Pod was deleted; None if the history since `revision` does not show it."""
     options = Options(resource_version=str(revision), field_selector=f"metadata.name={name}")
     try:
-        stream = await cluster.client.watch(PODS, namespace, options)
+        stream = await cluster.observer.client.watch(PODS, namespace, options)
         try:
             async with asyncio.timeout(0):
                 while events := await stream.next():

@@ -5,8 +5,11 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import pytest
+
+from kubesim.api.errors import ExpiredError
 from kubesim.api.resources import CONFIG_MAPS
-from kubesim.api.wire import ADDED, WatchStream
+from kubesim.api.wire import WatchStream
 from kubesim.etcd import Member
 from kubesim.etcd.member import MemberWatch
 from kubesim.etcd.messages import RangeRequest, RangeResponse, WatchRequest, prefix_end
@@ -56,9 +59,7 @@ async def test_a_watch_ends_as_soon_as_the_cache_loses_its_watch_of_etcd(sim: Si
         assert sim.clock.now() == interrupted
 
 
-async def test_a_watch_that_starts_during_a_relist_ends_and_resumes_without_a_gap(
-    sim: Simulation, boot: Any, events_of: Any
-) -> None:
+async def test_a_watch_that_starts_during_a_relist_ends_and_cannot_resume(sim: Simulation, boot: Any) -> None:
     etcd = InterruptedMember(sim)
     async with boot(sim, etcd) as api:
         seen = await api.create(CONFIG_MAPS, {"metadata": {"name": "seen"}})
@@ -72,4 +73,5 @@ async def test_a_watch_that_starts_during_a_relist_ends_and_resumes_without_a_ga
         assert await next_names(stream) == []
 
         resumed = await api.watch(CONFIG_MAPS, resource_version=str(seen.revision))
-        assert await events_of(resumed) == [(ADDED, "missed"), (ADDED, "later")]
+        with pytest.raises(ExpiredError):
+            await resumed.next()

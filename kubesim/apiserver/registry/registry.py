@@ -108,7 +108,7 @@ class Registry:
         self.tracker = FieldTracker(self.resource, lambda: decoder.node, reset=strategy.reset_fields)
         if shares is None:
             self.storage = Storage(sim, etcd, self.resource, decoder.decode_stored, strategy.lifetime_seconds)
-            self.cache = WatchCache(self.resource, self.storage, etcd)
+            self.cache = WatchCache(self.resource, self.storage, etcd, sim.clock)
         else:
             self.storage = shares.storage
             self.cache = shares.cache

@@ -1,11 +1,13 @@
 """Starts a watch, and finds the events that the client has missed.
 
 Without a resourceVersion, or with "0", the watch starts with a synthetic ADDED event for every existing object, unless
-sendInitialEvents is false. With a resourceVersion, it starts with the changes since then. They come from the watch
-cache's window if possible, and otherwise from etcd's history. If that has been compacted, the client gets 410 Gone and
-has to relist.
+sendInitialEvents is false. With a resourceVersion, it starts with the changes since then. If the watch cache no
+longer has them all, the client gets 410 Gone and has to relist.
 
-Upstream: Watch in k8s.io/apiserver/pkg/storage/cacher, which returns 410 as soon as its window is exceeded.
+Events have no watch cache upstream, so their changes come from etcd's history until it is compacted. Unlike upstream,
+the same holds for the watches of built-in components.
+
+Upstream: Watch in k8s.io/apiserver/pkg/storage/cacher.
 """
 
 from __future__ import annotations
@@ -15,7 +17,7 @@ from collections.abc import Sequence
 from typing import overload
 
 from kubesim.api.errors import ApiError, ExpiredError, invalid
-from kubesim.api.resources import LEASES, NODES
+from kubesim.api.resources import EVENTS, LEASES, NODES
 from kubesim.api.selection import SelectionPredicate
 from kubesim.api.stored import Stored
 from kubesim.api.validation.field import forbidden, not_supported
@@ -71,6 +73,7 @@ async def watch(registry: Registry, context: RequestContext, etcd: EtcdClient) -
     watcher.selector = ", ".join(filter(None, (in_namespace, options.field_selector, options.label_selector)))
     try:
         if version and not options.send_initial_events:
+            _check_not_expired(registry, context, version)
             await _resume(registry, watcher, version, etcd)
         else:
             await wait_until_fresh(registry, options.resource_version)
@@ -136,6 +139,13 @@ def _initial_events(registry: Registry, selection: SelectionPredicate, options: 
         objects = [stored for stored in objects if matches(stored.object)]
     end = registry.cache.bookmark(INITIAL_EVENTS_END) if options.allow_watch_bookmarks else None
     return InitialEvents(objects, end)
+
+
+def _check_not_expired(registry: Registry, context: RequestContext, version: int) -> None:
+    oldest = registry.cache.history.oldest_revision
+    is_served_from_etcd = registry.cache.resource == EVENTS or context.request.is_from_built_in
+    if version < oldest and not is_served_from_etcd:
+        raise ExpiredError(f"too old resource version: {version} ({oldest})")
 
 
 async def _resume(registry: Registry, watcher: Watcher, version: int, etcd: EtcdClient) -> None:

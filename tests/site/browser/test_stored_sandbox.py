@@ -40,7 +40,7 @@ def test_a_stored_download_with_storage_an_egress_policy_and_many_pods_has_the_s
     assert 'deployment "many" successfully rolled out' in replayed.terminal
     assert re.search(r"persistentvolumeclaim/zdata +Bound +pvc-a85735dd-", replayed.terminal)
     assert re.search(r"unpushed +1/1 +Running", replayed.terminal)
-    assert "<!DOCTYPE html>" in replayed.terminal  # The egress policy does not block DNS under the earlier rules.
+    assert "<!DOCTYPE html>" in replayed.terminal
     assert not replayed.sheet["solved"]
 
 
