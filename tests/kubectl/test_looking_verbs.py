@@ -110,7 +110,7 @@ async def test_a_context_with_a_token_is_another_user(cluster: SimCluster) -> No
 
 
 async def test_version_completion_top_and_cluster_info_query_the_server(cluster: SimCluster) -> None:
-    assert (await cluster.kubectl("version")).endswith("Server Version: v1.36.2\n")
+    assert (await cluster.kubectl("version")).endswith("Server Version: v1.37.0\n")
     assert await cluster.kubectl("__complete drain node-") == "node-1\nnode-2\nnode-3\n:4\n"
     assert (await cluster.kubectl("top nodes", check=False)).stderr == "error: Metrics API not available\n"
     shell = StudentShell(cluster.kubectl)

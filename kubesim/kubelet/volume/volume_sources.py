@@ -54,7 +54,7 @@ MISSING_KEY = {
 NO_GIT_REPO = (
     "git-repo volume plugin has been disabled; if necessary, it may be re-enabled by enabling the feature-gate "
     "`GitRepoVolumeDriver`"
-)  # Upstream's wording, although v1.36 has locked the gate.
+)  # Upstream's wording, although the feature gate is locked.
 # The type of the paths that every node has, in addition to those in `node_files.py`.
 PATH_TYPES = {
     **dict.fromkeys(DIRECTORIES, "Directory"),

@@ -92,7 +92,7 @@ def test_a_write_to_an_unknown_resource_is_not_found(served: Any) -> None:
 
 def test_version_and_metrics_have_their_real_names(served: Any) -> None:
     async def test(http: Any) -> None:
-        assert (await http.get("/version"))["gitVersion"] == "v1.36.2"
+        assert (await http.get("/version"))["gitVersion"] == "v1.37.0"
         await http.get("/api/v1/pods")
         _, text = await http.call("GET", "/metrics")
         assert 'apiserver_storage_objects{resource="namespaces"} 4.0' in text

@@ -115,7 +115,7 @@ def test_memory_is_written_as_for_minikube(text: str, quantity: str) -> None:
         (("--memory", "4"), "4 is too small for a node; the minimum is 512m"),
         (("--addons", "dns,nope"), 'unknown addon "nope"; available: metrics-server'),
         (("--driver", "docker", "--speed", "0"), "--driver docker has no effect: the nodes are simulated"),
-        (("--kubernetes-version", "v1.30.1", "--speed", "0"), "v1.30.1 has no effect: kubesim emulates v1.36.2"),
+        (("--kubernetes-version", "v1.30.1", "--speed", "0"), "v1.30.1 has no effect: kubesim emulates v1.37.0"),
     ],
 )
 def test_minikube_start_options_are_validated_or_explained(
@@ -126,7 +126,7 @@ def test_minikube_start_options_are_validated_or_explained(
     assert not home.exists()
 
 
-@pytest.mark.parametrize("version", ["stable", "latest", "v1.36.0", "1.36.2", "v1.36"])
+@pytest.mark.parametrize("version", ["stable", "latest", "v1.37.0", "1.37.2", "v1.37"])
 def test_requesting_the_emulated_version_prints_no_warning(call: Call, home: Path, version: str) -> None:
     assert "has no effect" not in call("start", "--kubernetes-version", version, "--speed", "0").err
 

@@ -254,15 +254,15 @@ async def test_lease_writes_are_not_reported() -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("v1.36.2", ""),
-        ("v1.36.0+k3s1", ""),
+        ("v1.37.2", ""),
+        ("v1.37.0+k3s1", ""),
         (
             "v1.35.9",
             "^the cluster is v1.35.9, older than the version that kubesim emulates .*: "
             "some messages and behavior may differ$",
         ),
-        ("v1.33.1", "^the cluster is v1.33.1, older "),
-        ("v1.37.0-alpha.1", "^the cluster is v1.37.0-alpha.1, newer than the version that kubesim emulates "),
+        ("v1.34.1", "^the cluster is v1.34.1, older "),
+        ("v1.38.0-alpha.1", "^the cluster is v1.38.0-alpha.1, newer than the version that kubesim emulates "),
     ],
 )
 def test_a_small_version_skew_causes_a_warning(text: str, words: str) -> None:
@@ -270,7 +270,7 @@ def test_a_small_version_skew_causes_a_warning(text: str, words: str) -> None:
     assert re.search(words, warning) if words else not warning
 
 
-@pytest.mark.parametrize("text", ["v1.32.0", "v1.40.0", "v2.0.0"])
+@pytest.mark.parametrize("text", ["v1.33.0", "v1.41.0", "v2.0.0"])
 def test_a_large_version_skew_is_rejected_unless_allowed(text: str) -> None:
     version = version_of({"gitVersion": text}, "x")
     with pytest.raises(RealClusterError, match=r"by more than 3 minor releases; use --any-version to continue anyway$"):
@@ -280,7 +280,7 @@ def test_a_large_version_skew_is_rejected_unless_allowed(text: str) -> None:
 
 def test_the_server_must_be_reachable_and_report_its_version(served: Any) -> None:
     async def test(sim: Simulation, transport: HttpTransport) -> None:
-        assert await get_server_version(transport) == ServerVersion("v1.36.2", 1, 36, is_kubesim=True)
+        assert await get_server_version(transport) == ServerVersion("v1.37.0", 1, 37, is_kubesim=True)
 
     served(test)
     with pytest.raises(RealClusterError, match=r"^x does not report its version$"):

@@ -437,7 +437,7 @@ async def test_a_node_that_another_run_has_changed_is_refused(target) -> None:
 
 @pytest.mark.parametrize("commit", ["kubesim", "df11db1c"])
 async def test_only_the_server_decides_whether_it_is_a_kubesim(target, capsys, tmp_path, commit) -> None:
-    target.read.return_value = b'{"gitVersion": "v1.36.2", "gitCommit": "%s"}' % commit.encode()
+    target.read.return_value = b'{"gitVersion": "v1.37.0", "gitCommit": "%s"}' % commit.encode()
     given = target.cluster.sim, target.scenario({"say": "hello"}), target.access, target.options
     await replay.play(*given, tmp_path / "run.jsonl", dry_run=False, quiet=True)
     out, err = capsys.readouterr()

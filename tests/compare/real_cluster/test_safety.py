@@ -88,7 +88,7 @@ class Target:
         self.cluster = cluster
         self.directory = directory
         self.messages = []
-        self.read = AsyncMock(return_value=b'{"gitVersion": "v1.36.2"}')
+        self.read = AsyncMock(return_value=b'{"gitVersion": "v1.37.0"}')
         self.close = AsyncMock()
 
     async def request(self, request):

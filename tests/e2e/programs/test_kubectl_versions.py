@@ -19,7 +19,7 @@ CONFIG = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: cfg}\ndata: {a: '1'}
 CHANGED = CONFIG.replace("'1'", "'2'")
 # What is typed, how it ends, what it says among other things, what it reads.
 EVERY_DAY: tuple[tuple[str, int, str, str], ...] = (
-    ("version", 0, "Server Version: v1.36.2", ""),
+    ("version", 0, "Server Version: v1.37.0", ""),
     ("cluster-info", 0, "control plane", ""),
     ("api-resources --api-group=apps -o name", 0, "deployments.apps", ""),
     ("api-versions", 0, "autoscaling/v2", ""),

@@ -69,7 +69,7 @@ def shell(tmp_path: Path) -> Iterator[Shell]:
 
 def test_the_first_commands_of_a_kubernetes_course_work(shell: Shell) -> None:
     started = shell.kubesim("start", "--nodes", "3")
-    assert '"kubesim" is up: Kubernetes v1.36.2, 3 nodes, https://127.0.0.1:' in started
+    assert '"kubesim" is up: Kubernetes v1.37.0, 3 nodes, https://127.0.0.1:' in started
     assert "Kubernetes control plane is running at https://127.0.0.1:" in shell.kubectl("cluster-info")
     nodes = shell.kubectl("get", "nodes", "--no-headers").splitlines()
     assert [line.split()[:2] for line in nodes] == [["node-1", "Ready"], ["node-2", "Ready"], ["node-3", "Ready"]]

@@ -3,7 +3,7 @@
 import kr8s
 from kr8s.objects import ConfigMap, Deployment, Pod
 
-assert kr8s.version()["gitVersion"] == "v1.36.2"
+assert kr8s.version()["gitVersion"] == "v1.37.0"
 assert [node.name for node in kr8s.get("nodes")] == ["node-1", "node-2", "node-3"]
 
 pod = Pod({"metadata": {"name": "kr"}, "spec": {"containers": [{"name": "c", "image": "nginx"}]}})
