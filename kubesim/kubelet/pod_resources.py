@@ -100,7 +100,8 @@ def _request_and_limit(container: Container, name: str) -> tuple[int, int]:
 
 def qos_class(spec: PodSpec) -> str:
     """The Pod's QoS class, from its Pod-level resources if it has any, or else from those of its containers."""
-    holders = (spec,) if spec.resources is not None else (*spec.containers, *spec.init_containers)
+    has_pod_level = spec.resources is not None and (spec.resources.requests or spec.resources.limits)
+    holders = (spec,) if has_pod_level else (*spec.containers, *spec.init_containers)
     has_resources = False
     is_guaranteed = True
     for holder in holders:

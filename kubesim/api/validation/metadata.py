@@ -172,20 +172,25 @@ def _validate_owners(owners: list[dict[str, Any]]) -> list[FieldError]:
     field = "metadata.ownerReferences"
     problems = []
     controller = ""
-    for owner in owners:
-        api_version = owner.get("apiVersion", "")
-        if api_version.count("/") > 1 or not api_version.rpartition("/")[2]:
-            problems.append(invalid(f"{field}.apiVersion", api_version, "version must not be empty"))
-        empty = [name for name in ("kind", "name", "uid") if not owner.get(name)]
-        problems += [invalid(f"{field}.{name}", "", "must not be empty") for name in empty]
-        if api_version in ("v1", "/v1") and owner.get("kind") == "Event":
-            problems.append(invalid(field, _owner_in_go(owner), "/v1, Kind=Event is disallowed from being an owner"))
+    for index, owner in enumerate(owners):
+        problems += _validate_owner(owner, f"{field}[{index}]")
         if owner.get("controller"):
             this = f"{owner.get('kind', '')}/{owner.get('name', '')}"
             if controller:
                 words = f'{ONE_CONTROLLER} Found "true" in references for {controller} and {this}'
                 problems.append(invalid(field, [_owner_in_go(each) for each in owners], words))
             controller = controller or this
+    return problems
+
+
+def _validate_owner(owner: dict[str, Any], field: str) -> list[FieldError]:
+    problems = []
+    api_version = owner.get("apiVersion") or ""
+    if api_version.count("/") > 1 or api_version.endswith("/"):
+        problems.append(invalid(f"{field}.apiVersion", api_version, "must be <group>/<version> or <version>"))
+    problems += [required(f"{field}.{name}", "must not be empty") for name in OWNER_FIELDS[:4] if not owner.get(name)]
+    if api_version in ("v1", "/v1") and owner.get("kind") == "Event":
+        problems.append(invalid(field, _owner_in_go(owner), "/v1, Kind=Event is disallowed from being an owner"))
     return problems
 
 

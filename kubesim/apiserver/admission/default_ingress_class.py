@@ -10,8 +10,8 @@ from kubesim.api.resources import INGRESS_CLASSES, INGRESSES
 from kubesim.api.services import INGRESS_CLASS_ANNOTATION
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import CREATE, AdmissionPlugin, Attributes, Target
-from kubesim.apiserver.admission.storage import newest_default
 from kubesim.apiserver.kinds.networking.ingress import IS_DEFAULT
+from kubesim.apiserver.kinds.storage import newest_default
 
 
 class DefaultIngressClass(AdmissionPlugin):

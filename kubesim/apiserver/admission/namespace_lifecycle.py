@@ -2,7 +2,7 @@
 
 Without the second rule a namespace would never become empty, because controllers would recreate its objects. The plugin
 also prevents the deletion of default, kube-system and kube-public.
-Upstream: k8s.io/apiserver/pkg/admission/plugin/namespace/lifecycle. Left out: updates in a missing namespace.
+Upstream: k8s.io/apiserver/pkg/admission/plugin/namespace/lifecycle.
 """
 
 from __future__ import annotations

@@ -7,8 +7,6 @@ Upstream: plugin/pkg/admission/storage.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import parse
 from kubesim.api.resources import (
@@ -18,11 +16,11 @@ from kubesim.api.resources import (
     VOLUME_ATTRIBUTES_CLASSES,
 )
 from kubesim.api.services import STORAGE_CLASS_ANNOTATION
-from kubesim.api.stored import Object, Stored
+from kubesim.api.stored import Object
 from kubesim.api.volume_match import class_of
 from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Attributes, Target
 from kubesim.apiserver.explanation import Explanation
-from kubesim.apiserver.kinds.storage import IS_DEFAULT
+from kubesim.apiserver.kinds.storage import IS_DEFAULT, newest_default
 from kubesim.sim import Effect, Rule
 
 FINALIZERS = {
@@ -101,17 +99,6 @@ class PersistentVolumeClaimResize(AdmissionPlugin):
             if found is not None:
                 explanation = Explanation(NOT_EXPANDABLE(storage_class=found.name), (f"StorageClass {found.name}",))
             raise attributes.refuse(CANNOT_GROW, explanation)
-
-
-def newest_default(classes: Iterable[Stored], annotations: tuple[str, ...]) -> Stored | None:
-    """Returns the newest class that is marked as default. Ties are broken by name."""
-    marked = [
-        stored
-        for stored in classes
-        if any((stored.object["metadata"].get("annotations") or {}).get(name) == "true" for name in annotations)
-    ]
-    marked.sort(key=lambda stored: stored.name)
-    return max(marked, key=lambda stored: stored.object["metadata"].get("creationTimestamp", ""), default=None)
 
 
 DEFAULT_CLASS = Rule(

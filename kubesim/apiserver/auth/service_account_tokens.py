@@ -2,7 +2,7 @@
 
 A bound token is a JWT with an expiry, audiences, its ServiceAccount, and optionally a Pod, Secret or Node; deleting
 that object invalidates the token. A legacy token is stored in a Secret and is valid as long as the Secret contains it.
-Left out: the labels that track the use of legacy tokens.
+Left out: the labels that track the use of legacy tokens; validating a request for a webhook token before it is refused.
 Upstream: pkg/registry/core/serviceaccount/storage/token.go, pkg/serviceaccount/{claims,legacy,jwt}.go.
 """
 
@@ -36,6 +36,8 @@ PROJECTED_SECONDS = 3607
 YEAR_SECONDS = 365 * 24 * 3600
 TOKEN_REQUESTS = Resource("authentication.k8s.io", "v1", "TokenRequest", "tokenrequests")
 BINDABLE_KINDS = {"Pod": PODS, "Secret": SECRETS, "Node": NODES}
+WEBHOOK_KINDS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
+WEBHOOK_TOKENS_DISABLED = " (feature gate APIServerWebhookAuthenticationToken is disabled)"
 EXTRA = "authentication.kubernetes.io/"
 LEEWAY_SECONDS = 60  # For clock skew. It applies to the expiry, and to the deletionTimestamp of a bound object.
 TOKENS_MAX = 4096
@@ -75,7 +77,7 @@ class ServiceAccountTokens:
         head = {"kind": TOKEN_REQUESTS.kind, "apiVersion": TOKEN_REQUESTS.api_version}
         requested = {**head, "metadata": {**given, "name": name}, "spec": _spec_with_defaults(body)}
         spec = _spec_with_defaults(await registry.admission.admit_unstored(context, requested))
-        if problems := validate_expiration(spec["expirationSeconds"]):
+        if problems := validate_token_request(spec):
             raise invalid(TOKEN_REQUESTS, "", problems)
         bound = self._bound_object_claims(name, namespace, spec.get("boundObjectRef"))
         now = self._sim.clock.unix_ns() // NANOSECONDS_PER_SECOND
@@ -99,7 +101,8 @@ class ServiceAccountTokens:
         resource = BINDABLE_KINDS.get(kind) if reference.get("apiVersion", "v1") in ("v1", "") else None
         if resource is None:
             group, _, version = reference.get("apiVersion", "").rpartition("/")
-            raise BadRequestError(f"cannot bind token to object of type {group}/{version}, Kind={kind}")
+            why = WEBHOOK_TOKENS_DISABLED if _is_webhook_reference(reference) else ""
+            raise BadRequestError(f"cannot bind token to object of type {group}/{version}, Kind={kind}{why}")
         stored = self._latest(resource, name, namespace if resource.namespaced else "")
         if stored is None:
             raise not_found(resource, name)
@@ -250,6 +253,19 @@ def _spec_with_defaults(token_request: Object) -> Object:
 def invalid_token_error(why: str) -> BadTokenError:
     """The error for an invalid token."""
     return BadTokenError(f"[invalid bearer token, {why}]" if why else "invalid bearer token")
+
+
+def validate_token_request(spec: Object) -> list[FieldError]:
+    """Validates a TokenRequest. Only a token for a webhook can have attestations, and none is issued."""
+    attestations = spec.get("attestations")
+    if attestations and not _is_webhook_reference(spec.get("boundObjectRef") or {}):
+        message = "attestations may only be specified with a webhook bound object reference"
+        return [invalid_field("spec.attestations", attestations, message)]
+    return validate_expiration(spec["expirationSeconds"])
+
+
+def _is_webhook_reference(reference: Object) -> bool:
+    return reference.get("apiVersion") == "admissionregistration.k8s.io/v1" and reference.get("kind") in WEBHOOK_KINDS
 
 
 def validate_expiration(seconds: int) -> list[FieldError]:

@@ -78,6 +78,12 @@ def unrecognized_formats(schema: Object) -> list[str]:
     return [part["format"] for part in _all_schemas(schema) if part.get("format") and not recognized_format(part)]
 
 
+def non_scalar_set_item_types(schema: Object) -> list[str]:
+    """The item types of the sets in a schema whose items are objects or lists."""
+    items = [part.get("items") for part in _all_schemas(schema) if part.get("x-kubernetes-list-type") == "set"]
+    return [item["type"] for item in items if isinstance(item, dict) and item.get("type") in ("array", "object")]
+
+
 def has_defaults(schema: Object) -> bool:
     """Whether a schema has a default at any depth."""
     return any(_is_set(part, "default") for part in _all_schemas(schema))

@@ -181,7 +181,7 @@ class ResourceHandler:
         if form.as_ == TABLE:
             if resource == FLOW_SCHEMAS:
                 items = tuple(sorted(items, key=matching_order))
-            printer = self.printer(resource)
+            printer = self.printer(resource).for_list(items)
             now = self._server.sim.clock.unix_ns()
             metadata = encoding.list_head("", "", response)["metadata"]
             to_table = functools.partial(table, printer, now=now, metadata=metadata, include=call.include)

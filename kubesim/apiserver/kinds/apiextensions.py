@@ -8,7 +8,7 @@ k8s.io/apiextensions-apiserver.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from kubesim.api.custom_resources import ESTABLISHED, TERMINATING, is_true, storage_version
 from kubesim.api.errors import FieldError
@@ -17,15 +17,17 @@ from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.conditions import validate_api_approval, with_condition
 from kubesim.apiserver.crd.definition_rules import validate_definition, validate_definition_update, validate_names
-from kubesim.apiserver.crd.schema_rules import unrecognized_formats
+from kubesim.apiserver.crd.schema_rules import non_scalar_set_item_types, unrecognized_formats
 from kubesim.apiserver.crd.version import schema_of
 from kubesim.apiserver.defaulting import fill_defaults, map_field
+from kubesim.apiserver.kinds.columns import CREATED_AT, NAME, Column, Moment, Printer, wide
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion
 from kubesim.apiserver.registry.strategy import Strategy, reset_field
 from kubesim.sim import Clock
 
 CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
+UNSUPPORTED_SET = "is not supported by server-side apply or CEL validation rules"
 
 
 def default_definition(obj: Object) -> Object:
@@ -93,12 +95,17 @@ class DefinitionStrategy(Strategy):
         return validate_names((obj.get("status") or {}).get("acceptedNames") or {}, "status.acceptedNames")
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Warns about the formats that validation ignores."""
-        names = [name for version in obj["spec"]["versions"] for name in unrecognized_formats(schema_of(version))]
-        return [f"unrecognized format {go_quote(name)}" for name in dict.fromkeys(names)]
+        """Warns about the formats that validation ignores, and about sets of objects or lists."""
+        schemas = [schema_of(version) for version in obj["spec"]["versions"]]
+        formats = dict.fromkeys(name for schema in schemas for name in unrecognized_formats(schema))
+        item_types = sorted({name for schema in schemas for name in non_scalar_set_item_types(schema)})
+        return [
+            *(f"unrecognized format {go_quote(name)}" for name in formats),
+            *(f'x-kubernetes-list-type: set for items of type "{name}" {UNSUPPORTED_SET}' for name in item_types),
+        ]
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """Warns about new formats that validation ignores."""
+        """Returns the warnings that did not apply to the old CRD."""
         known = self.warnings_on_create(old)
         return [warning for warning in self.warnings_on_create(obj) if warning not in known]
 
@@ -126,4 +133,34 @@ def _record_storage_version(obj: Object) -> None:
         obj["status"] = {**status, "storedVersions": [*stored, name]}
 
 
-CUSTOM_RESOURCE_DEFINITION = Kind(default_definition, DefinitionStrategy)
+def _cells(definition: Object, _now: Moment) -> list[Any]:
+    spec = definition["spec"]
+    served = [version for version in spec["versions"] if version.get("served")]
+    versions = [version["name"] + ("(storage)" if version.get("storage") else "") for version in served]
+    return [
+        spec["scope"],
+        ",".join(sorted(versions)),
+        spec["group"],
+        spec["names"].get("kind", ""),
+        ",".join(spec["names"].get("shortNames") or ()),
+        is_true(definition, ESTABLISHED),
+    ]
+
+
+CUSTOM_RESOURCE_DEFINITION = Kind(
+    default_definition,
+    DefinitionStrategy,
+    Printer(
+        (
+            NAME,
+            Column("Scope", description="Cluster/Namespaced"),
+            Column("Versions", description="Served versions"),
+            CREATED_AT,
+            wide("Group", description="API group"),
+            wide("Kind", description="CustomResource kind"),
+            wide("ShortNames", description="Short names"),
+            wide("Established", "boolean", description="Established status"),
+        ),
+        _cells,
+    ),
+)

@@ -33,6 +33,7 @@ from kubesim.apiserver.defaulting import always_serialized, fill_defaults
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import ClockedStrategy, reset_field
+from kubesim.apiserver.validation import declarative
 
 SECONDS_MIN = 600
 DOMAIN_LENGTH_MAX = 253
@@ -155,9 +156,10 @@ def validate_conditions(conditions: list[Object]) -> list[FieldError]:
             problems.append(not_supported(f"{path}.status", condition["status"], allowed))
         if kind in seen:
             problems.append(duplicate(f"{path}.type", kind))
-        elif kind in DECISIONS and any(other in seen for other in DECISIONS):
-            problems.append(invalid(CONDITIONS, kind, "Approved and Denied conditions are mutually exclusive"))
         seen.append(kind)
+    if all(kind in seen for kind in DECISIONS):
+        members = [f'conditions[{{"type": "{kind}"}}]' for kind in DECISIONS]
+        problems.append(declarative.union_error(CONDITIONS, members, members, "at most one"))
     return problems
 
 

@@ -7,7 +7,7 @@ Upstream: metav1.TableColumnDefinition, pkg/printers/internalversion/printers.go
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -17,7 +17,7 @@ from kubesim.api.durations import since
 from kubesim.api.meta import field as value_at
 from kubesim.api.schema.definitions import descriptions
 from kubesim.api.selectors import label_selector
-from kubesim.api.stored import Object
+from kubesim.api.stored import Object, Stored
 from kubesim.api.types import is_struct, shown
 
 NONE = "<none>"
@@ -52,6 +52,20 @@ class Printer(msgspec.Struct, frozen=True):
     columns: tuple[Column, ...]
     own_cells: Cells = lambda _obj, _now: []  # The cells of the columns that have no `cell` function.
     conditions: Callable[[Object], list[Object]] | None = None
+    # Selects the object of a list whose name gets the suffix "(default)".
+    marked_default: Callable[[Sequence[Stored]], Stored | None] | None = None
+
+    def for_list(self, items: Sequence[Stored]) -> Printer:
+        """Returns the printer for a list of objects, in which a row can depend on the other objects."""
+        default = None if self.marked_default is None else self.marked_default(items)
+        if default is None:
+            return self
+
+        def cell(obj: Object, _now: Moment) -> str:
+            name: str = obj["metadata"]["name"]
+            return f"{name} (default)" if name == default.name else name
+
+        return msgspec.structs.replace(self, columns=(NAME._replace(cell=cell), *self.columns[1:]))
 
     def cells(self, obj: Object, now: Moment) -> list[Any]:
         """Returns the table row of an object."""

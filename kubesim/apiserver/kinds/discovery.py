@@ -17,10 +17,10 @@ from kubesim.apiserver.defaulting import add_missing_fields, fill_unset, map_fie
 from kubesim.apiserver.kinds.columns import AGE, NAME, UNSET, Column, Moment, Printer, list_with_more_string
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
+from kubesim.apiserver.validation import declarative
 from kubesim.apiserver.validation.addresses import validate_ip, validate_ip_address_name, validate_non_special_ip
 from kubesim.apiserver.validation.common import (
     validate_enum,
-    validate_immutable,
     validate_max_items,
     validate_optional_enum,
     validate_optional_name,
@@ -71,7 +71,7 @@ class EndpointSliceStrategy(Strategy):
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The address type is immutable. Unchanged endpoints are skipped: an update usually changes one of many."""
         problems = validate_endpoint_slice(obj, old.get("endpoints") or ())
-        return problems + validate_immutable("addressType", obj.get("addressType") or "", old.get("addressType"))
+        return problems + declarative.immutable("addressType", obj.get("addressType") or "", old.get("addressType"))
 
 
 def _drop_deprecated_topology(obj: Object) -> None:
@@ -110,7 +110,7 @@ def _validate_endpoint(endpoint: Object, address_type: str, path: str) -> list[F
     at = f"{path}.addresses"
     problems = validate_max_items(at, addresses, ADDRESSES_MAX)
     if not addresses:
-        problems.append(required(at, "must contain at least 1 address"))
+        problems.append(required(at))
     for index, address in enumerate(addresses):
         if address_type == "FQDN":
             problems += _validate_domain_name(address, f"{at}[{index}]")

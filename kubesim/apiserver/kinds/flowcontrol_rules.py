@@ -12,7 +12,8 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_label, dns_subdomain
-from kubesim.apiserver.validation.common import validate_required_fields, validate_required_name
+from kubesim.apiserver.validation import declarative
+from kubesim.apiserver.validation.common import validate_enum, validate_required_fields, validate_required_name
 
 PRECEDENCE_MAX = 10_000
 QUEUES_MAX = 10_000_000
@@ -149,18 +150,14 @@ def validate_priority_level(name: str, spec: Object) -> list[FieldError]:
     level_type, limited, exempt = spec.get("type", ""), spec.get("limited"), spec.get("exempt")
     if (name == "exempt") != (level_type == "Exempt"):
         problems.append(invalid("spec.type", level_type, "must be 'Exempt' if and only if `name` is 'exempt'"))
+    problems += validate_enum("spec.type", level_type, ("Exempt", "Limited"))
     if level_type == "Exempt":
-        if limited is not None:
-            problems.append(forbidden("spec.limited", "must be nil if the type is not Limited"))
-        return problems + _validate_shares(exempt or {}, "spec.exempt", [])
-    if level_type != "Limited":
-        return [*problems, not_supported("spec.type", level_type, ("Exempt", "Limited"))]
-    if exempt is not None:
-        problems.append(forbidden("spec.exempt", "must be nil if the type is Limited"))
-    if limited is None:
-        return [*problems, required("spec.limited", "must not be empty when type is Limited")]
-    response = _validate_limit_response(limited.get("limitResponse") or {}, "spec.limited.limitResponse")
-    return problems + _validate_shares(limited, "spec.limited", response)
+        problems += _validate_shares(exempt or {}, "spec.exempt", [])
+    elif level_type == "Limited" and limited is not None:
+        response = _validate_limit_response(limited.get("limitResponse") or {}, "spec.limited.limitResponse")
+        problems += _validate_shares(limited, "spec.limited", response)
+    problems += declarative.discriminated(spec, "spec", "exempt", "Exempt", is_required=False)
+    return problems + declarative.discriminated(spec, "spec", "limited", "Limited", is_required=True)
 
 
 def _validate_shares(part: Object, path: str, response_problems: list[FieldError]) -> list[FieldError]:
@@ -177,16 +174,10 @@ def _validate_shares(part: Object, path: str, response_problems: list[FieldError
 
 
 def _validate_limit_response(response: Object, path: str) -> list[FieldError]:
-    response_type = response.get("type", "")
-    queuing = response.get("queuing")
-    if response_type == "Reject":
-        detail = "must be nil if limited.limitResponse.type is not Limited"
-        return [] if queuing is None else [forbidden(f"{path}.queuing", detail)]
-    if response_type != "Queue":
-        return [not_supported(f"{path}.type", response_type, ("Queue", "Reject"))]
-    if queuing is None:
-        return [required(f"{path}.queuing", "must not be empty if limited.limitResponse.type is Limited")]
-    return _validate_queuing(queuing, f"{path}.queuing")
+    problems = validate_enum(f"{path}.type", response.get("type"), ("Queue", "Reject"))
+    if response.get("type") == "Queue" and response.get("queuing") is not None:
+        problems += _validate_queuing(response["queuing"], f"{path}.queuing")
+    return problems + declarative.discriminated(response, path, "queuing", "Queue", is_required=True)
 
 
 def _validate_queuing(queuing: Object, path: str) -> list[FieldError]:

@@ -9,7 +9,7 @@ from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import Problems, each, invalid, not_supported, required
+from kubesim.api.validation.field import IMMUTABLE, Problems, each, invalid, not_supported, required
 from kubesim.api.validation.metadata import dns_subdomain, path_segment
 from kubesim.apiserver.defaulting import always_serialized, fill_defaults, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, wide
@@ -55,7 +55,7 @@ class RoleStrategy(RbacStrategy):
         for index, rule in enumerate(obj.get("rules") or ()):
             path = f"rules[{index}]"
             if not rule.get("verbs"):
-                problems.append(required(f"{path}.verbs", "verbs must contain at least one value"))
+                problems.append(required(f"{path}.verbs"))
             if rule.get("nonResourceURLs"):
                 if self.resource.namespaced:
                     message = "namespaced rules cannot apply to non-resource URLs"
@@ -105,7 +105,7 @@ class RoleBindingStrategy(RbacStrategy):
             # The internal type has no JSON tags, so the message shows the Go field names.
             printed = {"APIGroup": "apiGroup", "Kind": "kind", "Name": "name"}
             value = {name: reference.get(field, "") for name, field in printed.items()}
-            problems.append(invalid("roleRef", value, "cannot change roleRef"))
+            problems.append(invalid("roleRef", value, IMMUTABLE))
         return problems
 
 

@@ -28,9 +28,16 @@ from kubesim.apiserver.kinds.resource_rules import (
     validate_resource_slice,
 )
 from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, reset_object_meta_for_status
+from kubesim.apiserver.validation import declarative
 from kubesim.apiserver.validation.common import validate_immutable
 from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.volume_claim import validate_template_metadata
+
+# The feature gate DRADerivedAttributes is off.
+DISABLED_CLAIM_FIELDS = (
+    "devices.requests.[].exactly.derivedAttributes",
+    "devices.requests.[].firstAvailable.[].derivedAttributes",
+)
 
 
 class DeviceClassStrategy(ReturnDeletedStrategy):
@@ -44,6 +51,10 @@ class DeviceClassStrategy(ReturnDeletedStrategy):
 class ResourceClaimStrategy(ReturnDeletedStrategy):
     """The strategy for ResourceClaims."""
 
+    disabled_fields: ClassVar[tuple[str, ...]] = (
+        *(f"spec.{field}" for field in DISABLED_CLAIM_FIELDS),
+        "status.allocation.devices.results.[].skipNodeOperations",  # DRAOptionalNodeOperations
+    )
     reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
 
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
@@ -57,13 +68,13 @@ class ResourceClaimStrategy(ReturnDeletedStrategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The spec is immutable."""
-        if spec_of(obj) == spec_of(old):
-            return []
-        return [invalid("spec", internal_value(spec_of(obj), f"resource.v1.{self.resource.kind}Spec"), IMMUTABLE)]
+        return declarative.immutable("spec", spec_of(obj), spec_of(old))
 
 
-class ResourceClaimTemplateStrategy(ResourceClaimStrategy):
+class ResourceClaimTemplateStrategy(ReturnDeletedStrategy):
     """The strategy for ResourceClaimTemplates."""
+
+    disabled_fields: ClassVar[tuple[str, ...]] = tuple(f"spec.spec.{field}" for field in DISABLED_CLAIM_FIELDS)
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the metadata and the spec of the template."""
@@ -72,15 +83,22 @@ class ResourceClaimTemplateStrategy(ResourceClaimStrategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The spec is immutable. Unlike for a ResourceClaim, a changed spec is also validated."""
-        problems = super().validate_update(obj, old)
-        return problems and problems + self.validate(obj)
+        if spec_of(obj) == spec_of(old):
+            return []
+        printed = internal_value(spec_of(obj), "resource.v1.ResourceClaimTemplateSpec")
+        return [invalid("spec", printed, IMMUTABLE), *self.validate(obj)]
 
 
 class ResourceSliceStrategy(ReturnDeletedStrategy):
     """The strategy for ResourceSlices."""
 
     field_label_error: ClassVar[str] = "field label not supported for resource.k8s.io/v1, Kind=ResourceSlice: {}"
-    disabled_fields: ClassVar[tuple[str, ...]] = ("spec.devices.[].nodeAllocatableResourceMappings",)
+    disabled_fields: ClassVar[tuple[str, ...]] = (
+        "spec.devices.[].consumesCounters.[].compatibilityGroups",  # DRADeviceCompatibilityGroups
+        "spec.devices.[].nodeAllocatableResources",  # DRANodeAllocatableResources
+        "spec.partitionTypeAttribute",  # DRAPartitionableDevicesType
+        "spec.skipNodeOperations",  # DRAOptionalNodeOperations
+    )
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the driver, the pool, the nodes and the devices."""

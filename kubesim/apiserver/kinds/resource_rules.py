@@ -18,6 +18,7 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid, not_supported, required, too_long
 from kubesim.api.validation.metadata import dns_label, dns_subdomain, label_value, qualified_name
 from kubesim.apiserver import cel
+from kubesim.apiserver.validation import declarative
 from kubesim.apiserver.validation.common import (
     validate_enum,
     validate_max_items,
@@ -27,7 +28,6 @@ from kubesim.apiserver.validation.common import (
     validate_unique,
 )
 from kubesim.apiserver.validation.go_pod import internal_value
-from kubesim.apiserver.validation.resource_names import is_extended_resource
 from kubesim.apiserver.validation.selectors import validate_node_selector
 from kubesim.apiserver.validation.volumes import validate_csi_driver_name
 
@@ -56,6 +56,7 @@ POOL_NAME_LENGTH_MAX = 253
 IDENTIFIER_LENGTH_MAX = 32
 VALUE_LENGTH_MAX = 64
 EFFECTS = ("NoExecute", "NoSchedule", "None")
+ATTRIBUTE_TYPES = ("int", "bool", "string", "version", "ints", "bools", "strings", "versions")
 ONE_FORM = "exactly one of `exactly` or `firstAvailable` is required"
 UNKNOWN_REQUEST = (
     "must be the name of a request in the claim or the name of a request and a subrequest separated by '/'"
@@ -82,9 +83,7 @@ def validate_device_class(spec: Object) -> list[FieldError]:
     problems = _validate_list(spec, "selectors", "spec", ITEMS_MAX, _validate_selector)
     problems += _validate_list(spec, "config", "spec", ITEMS_MAX, _validate_configuration)
     name = spec.get("extendedResourceName")
-    if name is not None and not is_extended_resource(name):
-        problems.append(invalid("spec.extendedResourceName", name, "must be a valid extended resource name"))
-    return problems
+    return problems + validate_optional_name("spec.extendedResourceName", name, declarative.extended_resource_name)
 
 
 def validate_resource_claim_spec(spec: Object, path: str) -> list[FieldError]:
@@ -224,7 +223,7 @@ def _validate_configuration(configuration: Object, path: str) -> list[FieldError
     opaque = configuration.get("opaque")
     if opaque is None:
         return [required(f"{path}.opaque")]
-    problems = validate_csi_driver_name(opaque.get("driver") or "", f"{path}.opaque.driver")
+    problems = declarative.driver_name(f"{path}.opaque.driver", opaque.get("driver"))
     at = f"{path}.opaque.parameters"
     if opaque.get("parameters") is None:
         problems.append(required(at))
@@ -327,10 +326,9 @@ def _validate_attribute(attribute: Object, path: str) -> list[FieldError]:
         problems.append(invalid(f"{path}.version", version, "must be a string compatible with semver.org spec 2.0.0"))
     texts = [name for name in ("string", "version") if len(attribute.get(name) or "") > VALUE_LENGTH_MAX]
     problems += [too_long(f"{path}.{name}", VALUE_LENGTH_MAX) for name in texts]
-    given = [name for name in ("bool", "int", "string", "version") if attribute.get(name) is not None]
+    given = [name for name in ATTRIBUTE_TYPES if attribute.get(name) is not None]
     if len(given) != 1:
-        printed = internal_value(attribute, "resource.v1.DeviceAttribute") if given else ""
-        problems.append(invalid(path, printed, "exactly one value must be specified"))
+        problems.append(declarative.union_error(path, given, ATTRIBUTE_TYPES, "exactly one" if given else "one"))
     return problems
 
 
@@ -343,7 +341,7 @@ def _validate_taint(taint: Object, path: str) -> list[FieldError]:
 def _validate_counters(holder: Object, path: str, *, name_field: str) -> list[FieldError]:
     counters = holder.get("counters") or {}
     at = f"{path}.counters"
-    problems = validate_required_name(f"{path}.{name_field}", holder.get(name_field), dns_label)
+    problems = validate_required_name(f"{path}.{name_field}", holder.get(name_field), declarative.short_name)
     problems += validate_max_items(at, counters, ITEMS_MAX) if counters else [required(at)]
     return problems + [problem for name in counters for problem in _validate_label(name, at)]
 

@@ -13,11 +13,12 @@ from kubesim.api.errors import FieldError
 from kubesim.api.meta import field, with_fields
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate
-from kubesim.api.validation.metadata import dns_label, validate_labels
+from kubesim.api.validation.metadata import validate_labels
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy
-from kubesim.apiserver.validation.common import validate_immutable, validate_required_name
+from kubesim.apiserver.validation import declarative
+from kubesim.apiserver.validation.common import validate_required_name
 from kubesim.apiserver.validation.container_resources import validate_resource_requirements
 from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.pod_warnings import NODE_LABELS
@@ -32,7 +33,7 @@ class RuntimeClassStrategy(Strategy):
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the handler, the overhead and the scheduling constraints."""
-        problems = validate_required_name("handler", obj.get("handler"), dns_label)
+        problems = validate_required_name("handler", obj.get("handler"), declarative.short_name)
         problems += validate_resource_requirements({"limits": field(obj, "overhead.podFixed")}, "overhead")
         problems += validate_labels(field(obj, "scheduling.nodeSelector") or {}, "scheduling.nodeSelector")
         tolerations = field(obj, "scheduling.tolerations") or []
@@ -46,7 +47,7 @@ class RuntimeClassStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The handler is immutable."""
-        return self.validate(obj) + validate_immutable("handler", obj.get("handler"), old.get("handler"))
+        return self.validate(obj) + declarative.immutable("handler", obj.get("handler"), old.get("handler"))
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Warns about deprecated node labels."""

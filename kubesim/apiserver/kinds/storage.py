@@ -5,18 +5,20 @@ Upstream: pkg/apis/storage/{v1/defaults.go,validation}, printStorageClass, print
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
-from kubesim.api.stored import Object
-from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
+from kubesim.api.stored import Object, Stored
+from kubesim.api.validation.field import forbidden
+from kubesim.apiserver.decoding import Decoder
 from kubesim.apiserver.defaulting import add_missing_fields, fill_unset, map_field, map_field_or_empty
 from kubesim.apiserver.kinds import storage_rules
-from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, class_name, spec_of, status_of
+from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.core.pod_defaults import default_volume_sources
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import ReturnDeletedStrategy, Strategy, reset_object_meta_for_status
+from kubesim.apiserver.validation import declarative
 from kubesim.apiserver.validation.common import validate_immutable
 from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.pod_warnings import NODE_LABELS
@@ -30,8 +32,9 @@ _DRIVER: Object = {
     "volumeLifecycleModes": ["Persistent"],
     "requiresRepublish": False,
     "seLinuxMount": False,
+    "preventPodSchedulingIfMissing": False,
 }
-CLASS_FIELDS = ("parameters", "provisioner", "reclaimPolicy", "volumeBindingMode")
+CLASS_FIELDS = ("provisioner", "parameters", "reclaimPolicy", "volumeBindingMode")
 TOKEN_IN_SECRETS_UNSET = (
     "spec.serviceAccountTokenInSecrets is unset; if supported by this CSI driver, set to true to prevent possible "
     "logging of tokens in volume attributes"
@@ -75,7 +78,7 @@ class StorageClassStrategy(ReturnDeletedStrategy):
         """The fields that determine how volumes are provisioned are immutable."""
         problems = self.validate(obj)
         for name in CLASS_FIELDS:
-            problems += validate_immutable(name, obj.get(name), old.get(name))
+            problems += declarative.immutable(name, obj.get(name), old.get(name))
         return problems
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
@@ -124,10 +127,16 @@ class VolumeAttachmentStrategy(ReturnDeletedStrategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The spec is immutable."""
-        if spec_of(obj) == spec_of(old):
-            return []
-        printed = internal_value(spec_of(obj), "storage.v1.VolumeAttachmentSpec")
-        return [*self.validate(obj), invalid("spec", printed, IMMUTABLE)]
+        problems = declarative.immutable("spec", spec_of(obj), spec_of(old))
+        return self.validate(obj) + problems if problems else []
+
+
+class CSIDriverDecoder(Decoder):
+    """The decoder for CSIDrivers."""
+
+    def decode_stored(self, obj: Object) -> Object:
+        """Also sets the defaults, so that they do not count as a change at the next update."""
+        return default_csi_driver(super().decode_stored(obj))
 
 
 class CSIDriverStrategy(Strategy):
@@ -135,7 +144,6 @@ class CSIDriverStrategy(Strategy):
 
     allow_unconditional_update: ClassVar[bool] = False
     returns_deleted: ClassVar[bool] = True
-    disabled_fields: ClassVar[tuple[str, ...]] = ("spec.preventPodSchedulingIfMissing",)  # VolumeLimitScaling
 
     def prepare_for_update(self, obj: Object, old: Object) -> None:
         """Increments the generation if the spec changed. A new CSIDriver has no generation."""
@@ -224,6 +232,17 @@ class CSIStorageCapacityStrategy(Strategy):
         return self.warnings_on_create(obj)
 
 
+def newest_default(classes: Iterable[Stored], annotations: tuple[str, ...]) -> Stored | None:
+    """Returns the newest class that is marked as default. Ties are broken by name."""
+    marked = [
+        stored
+        for stored in classes
+        if any((stored.object["metadata"].get("annotations") or {}).get(name) == "true" for name in annotations)
+    ]
+    marked.sort(key=lambda stored: stored.name)
+    return max(marked, key=lambda stored: stored.object["metadata"].get("creationTimestamp", ""), default=None)
+
+
 def _storage_class_cells(storage_class: Object, _now: Moment) -> list[Any]:
     return [
         storage_class.get("provisioner", ""),
@@ -269,7 +288,7 @@ STORAGE_CLASS = Kind(
     StorageClassStrategy,
     Printer(
         (
-            class_name(*IS_DEFAULT),
+            NAME,
             Column("Provisioner", field="StorageClass.provisioner"),
             Column("ReclaimPolicy", field="StorageClass.reclaimPolicy"),
             Column("VolumeBindingMode", field="StorageClass.volumeBindingMode"),
@@ -277,6 +296,7 @@ STORAGE_CLASS = Kind(
             AGE,
         ),
         _storage_class_cells,
+        marked_default=lambda classes: newest_default(classes, IS_DEFAULT),
     ),
 )
 VOLUME_ATTACHMENT = Kind(
@@ -306,6 +326,7 @@ CSI_DRIVER = Kind(
         ),
         _driver_cells,
     ),
+    CSIDriverDecoder,
 )
 CSI_NODE = Kind(strategy=CSINodeStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node_cells))
 CSI_STORAGE_CAPACITY = Kind(strategy=CSIStorageCapacityStrategy)

@@ -12,6 +12,7 @@ from kubesim.api.stored import Object
 from kubesim.api.validation.field import duplicate, each, forbidden, invalid, not_negative, required, too_long
 from kubesim.api.validation.metadata import dns_subdomain, qualified_name
 from kubesim.apiserver.kinds.core.persistent_volume import validate_persistent_volume_source
+from kubesim.apiserver.validation import declarative
 from kubesim.apiserver.validation.common import (
     validate_nonnegative_quantity,
     validate_optional_enum,
@@ -89,7 +90,7 @@ def validate_volume_attachment(spec: Object) -> list[FieldError]:
     source: Object = spec.get("source") or {}
     name = source.get("persistentVolumeName")
     inline = source.get("inlineVolumeSpec")
-    problems = validate_csi_driver_name(spec.get("attacher") or "", "spec.attacher")
+    problems = declarative.driver_name("spec.attacher", spec.get("attacher"))
     if name is None and inline is None:
         problems.append(required("spec.source", ONE_SOURCE))
     elif name is not None and inline is not None:

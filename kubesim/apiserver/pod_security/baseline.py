@@ -37,6 +37,7 @@ SYSCTLS_29 = (
     "net.ipv4.tcp_keepalive_probes",
 )  # fmt: skip
 SYSCTLS_32 = (*SYSCTLS_29, "net.ipv4.tcp_rmem", "net.ipv4.tcp_wmem")
+SYSCTLS_37 = (*SYSCTLS_32, "net.ipv4.tcp_slow_start_after_idle", "net.ipv4.tcp_notsent_lowat")
 
 
 def app_armor_profile(metadata: Object, spec: Object) -> Violation | None:
@@ -241,6 +242,11 @@ def sysctls_29(_: Object, spec: Object) -> Violation | None:
 def sysctls_32(_: Object, spec: Object) -> Violation | None:
     """Allows the safe sysctls of 1.32."""
     return _check_sysctls(spec, SYSCTLS_32)
+
+
+def sysctls_37(_: Object, spec: Object) -> Violation | None:
+    """Allows the safe sysctls of 1.37."""
+    return _check_sysctls(spec, SYSCTLS_37)
 
 
 def windows_host_process(_: Object, spec: Object) -> Violation | None:

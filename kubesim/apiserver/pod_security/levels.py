@@ -57,7 +57,13 @@ BASELINE_CHECKS: tuple[tuple[str, Versions], ...] = (
     ("seccompProfile_baseline", ((19, baseline.seccomp_profile),)),
     (
         "sysctls",
-        ((0, baseline.sysctls), (27, baseline.sysctls_27), (29, baseline.sysctls_29), (32, baseline.sysctls_32)),
+        (
+            (0, baseline.sysctls),
+            (27, baseline.sysctls_27),
+            (29, baseline.sysctls_29),
+            (32, baseline.sysctls_32),
+            (37, baseline.sysctls_37),
+        ),
     ),
     ("windowsHostProcess", ((0, baseline.windows_host_process),)),
 )

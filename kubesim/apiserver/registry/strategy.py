@@ -84,8 +84,12 @@ class Strategy:
         return disabled_field_paths(self.pod_spec, self.disabled_fields)
 
     @cached_property
+    def _disabled_in_status(self) -> tuple[Path, ...]:
+        return tuple(path for path in self._disabled if path[0] == "status")
+
+    @cached_property
     def _disabled_tree(self) -> Tree:
-        return path_tree(self._disabled)
+        return path_tree(path for path in self._disabled if path[0] != "status")
 
     @classmethod
     def for_server(cls, resource: Resource, sim: Simulation) -> Self:  # noqa: ARG003
@@ -101,14 +105,14 @@ class Strategy:
 
     def prepare_for_create(self, obj: Object) -> None:
         """Sets the fields that the server owns. The status has already been dropped if it is a subresource."""
-        if has_any_field(obj, self._disabled_tree):
+        if self.has_disabled_fields(obj):
             drop_disabled_fields(obj, None, self._disabled)
         if self.resource.has_generation:
             obj["metadata"]["generation"] = 1
 
     def prepare_for_update(self, obj: Object, old: Object) -> None:
         """Resets the fields that cannot be changed through the main resource, and increments the generation."""
-        if obj.get("spec") is not old.get("spec") and has_any_field(obj, self._disabled_tree):
+        if obj.get("spec") is not old.get("spec") and self.has_disabled_fields(obj):
             drop_disabled_fields(obj, old, self._disabled)
         if self.has_status:
             reset_field(obj, old, "status")
@@ -116,10 +120,15 @@ class Strategy:
             obj["metadata"]["generation"] = old["metadata"].get("generation", 0) + 1
 
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
-        """Resets everything except status and metadata."""
+        """Resets everything except status and metadata, and drops the disabled fields of the status."""
+        drop_disabled_fields(obj, old, self._disabled_in_status)
         for name in (*obj, *old):
             if name not in ("status", "metadata") and obj.get(name) is not old.get(name):
                 reset_field(obj, old, name)
+
+    def has_disabled_fields(self, obj: Object) -> bool:
+        """Whether the object sets a feature-gated field outside its status."""
+        return has_any_field(obj, self._disabled_tree)
 
     def is_new_generation(self, obj: Object, old: Object) -> bool:
         """Whether the desired state has changed, which is what `metadata.generation` counts."""

@@ -16,7 +16,8 @@ import msgspec
 from kubesim.api.errors import ApiError, BadRequestError, conflict, invalid
 from kubesim.api.resources import BINDINGS, PODS, Resource
 from kubesim.api.stored import Object, Stored
-from kubesim.api.validation.field import not_supported, required
+from kubesim.api.validation.field import each, not_supported, required
+from kubesim.api.validation.metadata import dns_subdomain
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.admission.chain import AdmissionChain
@@ -58,6 +59,8 @@ async def _apply_binding(
         raise invalid(BINDINGS, name, [not_supported("target.kind", target["kind"], ("Node", "<empty>"))])
     if not target.get("name"):
         raise invalid(BINDINGS, name, [required("target.name")])
+    if problems := dns_subdomain(target["name"]):
+        raise invalid(BINDINGS, name, each("target.name", target["name"], problems))
     metadata = binding.get("metadata") or {}
 
     def compute(current: Stored) -> Object:

@@ -23,6 +23,7 @@ from kubesim.sim import Decision, Effect, Rule
 PHASES_IGNORING_PDB = ("Succeeded", "Failed", "Pending")
 DISRUPTED_PODS_MAX = 2000
 TOO_MANY_BUDGETS = "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support."
+NEGATIVE_DISRUPTIONS = "pdb disruptions allowed is negative"
 WOULD_VIOLATE = "Cannot evict pod as it would violate the pod's disruption budget."
 BUDGET = Resource(POD_DISRUPTION_BUDGETS.group, "v1", "PodDisruptionBudget", "poddisruptionbudget")
 
@@ -87,7 +88,7 @@ def check_budget(budget: Object, pod: Object) -> EvictionPlan:
         return EvictionPlan(NOT_OBSERVED(budget=name, waits_for=waits_for), still_processing_error(name), budget)
     if problem := _status_problem(status):
         decision = BROKEN_BUDGET(budget=name, problem=problem, waits_for=waits_for)
-        return EvictionPlan(decision, forbidden(BUDGET, name, problem), budget)
+        return EvictionPlan(decision, _broken_status_error(name, problem), budget)
     counts = _counts(budget)
     if allowed > 0:
         return EvictionPlan(ALLOWED(allowed=allowed, **counts), budget=budget, takes_disruption=True)
@@ -106,10 +107,18 @@ def check_budget(budget: Object, pod: Object) -> EvictionPlan:
 
 def _status_problem(status: Object) -> str:
     if status.get("disruptionsAllowed", 0) < 0:
-        return "pdb disruptions allowed is negative"
+        return NEGATIVE_DISRUPTIONS
     if len(status.get("disruptedPods") or {}) > DISRUPTED_PODS_MAX:
         return "DisruptedPods map too big - too many evictions not confirmed by PDB controller"
     return ""
+
+
+def _broken_status_error(name: str, problem: str) -> ApiError:
+    error = forbidden(BUDGET, name, problem)
+    why = problem if problem == NEGATIVE_DISRUPTIONS else "too many pending evictions not confirmed by PDB controller"
+    message = f"The disruption budget {name} does not allow evicting pods currently: {why}"
+    error.details = {**(error.details or {}), "causes": [{"reason": "DisruptionBudget", "message": message}]}
+    return error
 
 
 def _counts(budget: Object) -> dict[str, Any]:

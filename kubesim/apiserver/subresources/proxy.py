@@ -3,8 +3,7 @@
 The options are `method`, `path` (the part after `proxy`), `headers` and `body`. The result is a session whose `head`
 has the status code and headers.
 
-Left out: connection upgrades, the scheme in the URL, and ports of a node other than the kubelet's. A Service
-without an Endpoints object gets 503 instead of 404.
+Left out: connection upgrades, the scheme in the URL, and ports of a node other than the kubelet's.
 Upstream: pkg/registry/core/{pod,service,node}/rest, and ResourceLocation in their strategies.
 """
 

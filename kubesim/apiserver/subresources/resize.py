@@ -16,6 +16,7 @@ from kubesim.api.validation.field import forbidden, invalid
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.kinds.core.pod import compute_pod_qos
+from kubesim.apiserver.kinds.core.pod_level_resources import default_pod_level_resources
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import guaranteed_update, replace_with, request_object
@@ -45,14 +46,14 @@ def drop_non_resize_updates(requested: Object, old: Object) -> Object:
     """Returns the old spec with the requested resources. Added, removed or moved containers are left to validation."""
     if any(len(requested.get(name) or ()) != len(old.get(name) or ()) for name in ("containers", "initContainers")):
         return requested
-    spec = {name: value for name, value in old.items() if name != "resources"}
+    spec = dict(old)
     if requested.get("resources") is not None:
         spec["resources"] = requested["resources"]
     for name in ("containers", "initContainers"):
         if old.get(name):
             pairs = zip(requested[name], old[name], strict=True)
             spec[name] = [_resize_container(container, before) for container, before in pairs]
-    return spec
+    return default_pod_level_resources(spec)
 
 
 def _resize_container(requested: Object, old: Object) -> Object:
@@ -98,8 +99,6 @@ def _validate_pod_level_resize(spec: Object, old: Object) -> list[FieldError]:
     """Validates a change of the Pod-level resources."""
     own = spec.get("resources")
     before = old.get("resources")
-    if before is not None and own is None:
-        return [forbidden("spec.resources", "pod-level resources cannot be removed")]
     problems = _validate_no_removals(spec, old, "spec.resources", "pod-level resource")
     if _without_resizable(own) != _without_resizable(before):
         problems.append(forbidden("spec", "only cpu and memory resources are mutable at pod-level"))

@@ -22,34 +22,14 @@ from kubesim.api.validation.field import Struct
 
 # The fields of internal types in order. Fields that are not listed do not exist there.
 ORDERS = {
-    "core.v1.PodSpec": """
-Volumes InitContainers Containers EphemeralContainers RestartPolicy TerminationGracePeriodSeconds
-ActiveDeadlineSeconds DNSPolicy NodeSelector ServiceAccountName AutomountServiceAccountToken NodeName SecurityContext
-ImagePullSecrets Hostname Subdomain SetHostnameAsFQDN Affinity SchedulerName Tolerations HostAliases PriorityClassName
-Priority PreemptionPolicy DNSConfig ReadinessGates RuntimeClassName Overhead EnableServiceLinks
-TopologySpreadConstraints OS SchedulingGates ResourceClaims Resources HostnameOverride SchedulingGroup""",
-    "core.v1.PodSecurityContext": """
-HostNetwork HostPID HostIPC ShareProcessNamespace HostUsers SELinuxOptions WindowsOptions RunAsUser RunAsGroup
-RunAsNonRoot SupplementalGroups SupplementalGroupsPolicy FSGroup FSGroupChangePolicy Sysctls SeccompProfile
-AppArmorProfile SELinuxChangePolicy""",
-    "core.v1.Volume": """
-Name HostPath EmptyDir GCEPersistentDisk AWSElasticBlockStore GitRepo Secret NFS ISCSI Glusterfs PersistentVolumeClaim
-RBD Quobyte FlexVolume Cinder CephFS Flocker DownwardAPI FC AzureFile ConfigMap VsphereVolume AzureDisk
-PhotonPersistentDisk Projected PortworxVolume ScaleIO StorageOS CSI Ephemeral Image""",
-    "core.v1.PersistentVolumeSource": """
-GCEPersistentDisk AWSElasticBlockStore HostPath Glusterfs NFS RBD Quobyte ISCSI FlexVolume Cinder CephFS FC Flocker
-AzureFile VsphereVolume AzureDisk PhotonPersistentDisk PortworxVolume ScaleIO Local StorageOS CSI""",
     "autoscaling.v2.ContainerResourceMetricSource": "Name Container Target",
 }
 # Pointers in the versioned type that are plain values in the internal type.
 NO_POINTERS = {
-    "core.v1.ServiceAccountTokenProjection": ("ExpirationSeconds",),
     "apps.v1.RollingUpdateStatefulSetStrategy": ("Partition",),
     "apps.v1.RollingUpdateDaemonSet": ("MaxUnavailable", "MaxSurge"),
     "apps.v1.RollingUpdateDeployment": ("MaxUnavailable", "MaxSurge"),
 }
-# These are fields of the spec in v1, but of the security context in the internal type.
-HOST_FIELDS = ("hostNetwork", "hostPID", "hostIPC", "shareProcessNamespace", "hostUsers")
 ZEROS: dict[str, Any] = {
     "string": "", "bool": False, "int32": 0, "int64": 0, "resource.Quantity": "0", "intstr.IntOrString": 0,
 }  # fmt: skip
@@ -102,8 +82,6 @@ def internal_value(value: Any, type_: str) -> Any:
 def _struct(value: Object, type_: str) -> Struct:
     if type_.startswith("meta."):
         return _struct_with_tags(value, type_)
-    if type_ == "core.v1.PodSpec":
-        value = _with_host_fields_moved(value)
     result = Struct()
     for field in fields_of(type_):
         converted = internal_value(value.get(field.json), field.type)
@@ -120,16 +98,10 @@ def _struct_with_tags(value: Object, type_: str) -> Struct:
     )
 
 
-def _with_host_fields_moved(spec: Object) -> Object:
-    host = {name: spec[name] for name in HOST_FIELDS if name in spec}
-    return {**spec, "securityContext": {**(spec.get("securityContext") or {}), **host}} if host else spec
-
-
 @cache
 def fields_of(type_: str) -> tuple[Field, ...]:
     """The fields of a struct, those of embedded ones included, in the internal order."""
-    beside = _versioned_fields("core.v1.PodSpec") if type_ == "core.v1.PodSecurityContext" else []
-    found = {field.name: field for field in (*beside, *_versioned_fields(type_))}
+    found = {field.name: field for field in _versioned_fields(type_)}
     names = ORDERS[type_].split() if type_ in ORDERS else found
     return tuple(found[name] for name in names)
 
@@ -138,7 +110,7 @@ def _versioned_fields(type_: str) -> list[Field]:
     fields: list[Field] = []
     for field in struct(type_):
         if field.inline:
-            fields += fields_of(field.type)
+            fields += () if field.name == "TypeMeta" else fields_of(field.type)  # Internal objects have no kind.
         else:
             is_value = field.name in NO_POINTERS.get(type_, ())
             simple = underlying(field.type.removeprefix("*") if is_value else field.type)

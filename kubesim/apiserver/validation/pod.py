@@ -57,6 +57,7 @@ DEADLINE_MAX = 2**31 - 1
 HOSTNAME_MAX = 64
 DEADLINE_RULE = f"must be between 1 and {DEADLINE_MAX}, inclusive"
 ACCOUNT_UNSET = "must not be specified when serviceAccountName is not set"
+SHARED_AND_HOST_PID = "ShareProcessNamespace and HostPID cannot both be enabled"
 SAME_PORT = "must match `containerPort` when `hostNetwork` is true"
 
 
@@ -123,8 +124,10 @@ def validate_pod_spec(spec: Object, path: str, pod_name: str = "") -> list[Field
     problems += _validate_policies(spec, path)
     if spec.get("nodeSelector"):
         problems += validate_labels(spec["nodeSelector"], f"{path}.nodeSelector")
-    if spec.get("securityContext") or spec.get("shareProcessNamespace"):
+    if spec.get("securityContext"):
         problems += validate_pod_spec_security_context(spec, path)
+    if spec.get("shareProcessNamespace") and spec.get("hostPID"):
+        problems.append(invalid(f"{path}.shareProcessNamespace", True, SHARED_AND_HOST_PID))
     if spec.get("affinity"):
         problems += validate_affinity(spec["affinity"], f"{path}.affinity")
     problems += _validate_pod_dns_config(spec, f"{path}.dnsConfig")

@@ -1,6 +1,6 @@
 """Validation of the security contexts of a Pod and its containers.
 
-Left out: upstream allows `seLinuxChangePolicy: MountOption` in an update of a template that has `Recursive`.
+Left out: upstream allows `allowPrivilegeEscalation: false` in an update of a template that already adds CAP_SYS_ADMIN.
 Upstream: ValidateSecurityContext and validatePodSpecSecurityContext in pkg/apis/core/validation.
 """
 
@@ -31,7 +31,7 @@ PROFILE_TYPES = ("Localhost", "RuntimeDefault", "Unconfined")
 PROC_MOUNTS = ("Default", "Unmasked")
 CHANGE_POLICIES = ("Always", "OnRootMismatch")
 GROUPS_POLICIES = ("Merge", "Strict")
-SELINUX_POLICIES = ("Recursive",)  # MountOption needs the feature gate SELinuxMount.
+SELINUX_POLICIES = ("MountOption", "Recursive")
 PROFILE_LENGTH_MAX = 4095
 SYSCTL = "([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?"
 SYSCTL_LENGTH_MAX = 253
@@ -52,9 +52,6 @@ def validate_pod_spec_security_context(spec: Object, path: str) -> list[FieldErr
     problems = _validate_ids(context, at, ("fsGroup", "runAsUser", "runAsGroup"))
     for index, group in enumerate(context.get("supplementalGroups") or ()):
         problems += [] if 0 <= group <= ID_MAX else [invalid(f"{at}.supplementalGroups[{index}]", group, ID_RULE)]
-    if spec.get("shareProcessNamespace") and spec.get("hostPID"):
-        message = "ShareProcessNamespace and HostPID cannot both be enabled"
-        problems.append(invalid(f"{at}.shareProcessNamespace", True, message))
     problems += _validate_sysctls(context.get("sysctls") or (), spec, f"{at}.sysctls")
     problems += validate_optional_enum(f"{at}.fsGroupChangePolicy", context.get("fsGroupChangePolicy"), CHANGE_POLICIES)
     problems += _validate_seccomp(context, at)

@@ -105,7 +105,7 @@ def _validate_single_source(volume: Object, at: str, pod_name: str) -> list[Fiel
         problems = RULES[kind](volume[kind], f"{at}.{kind}")
     else:
         problems = validate_plugin_source(kind, volume[kind], at, persistent=False)
-    if kind == "image" and pod_name:  # In a template, a controller may fill in the reference later.
+    if kind == "image":
         problems = validate_required_fields(volume[kind], f"{at}.image", "reference") + problems
     if kind == "ephemeral" and pod_name and name:
         claim = f"{pod_name}-{name}"

@@ -82,7 +82,7 @@ class ValidatingPolicyBindingStrategy(PolicyBindingStrategy):
         if "Deny" in actions and "Warn" in actions:
             problems.append(invalid(path, actions, DENY_AND_WARN))
         if not actions:
-            problems.append(required(path, "at least one validation action is required"))
+            problems.append(required(path))
         return problems
 
 

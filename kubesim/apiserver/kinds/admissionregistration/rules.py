@@ -26,6 +26,10 @@ MATCH_POLICIES = ("Equivalent", "Exact")
 FAILURE_POLICIES = ("Fail", "Ignore")
 CONDITIONS_MAX = 64
 STATIC_SUFFIX = ".static.k8s.io"
+RESERVED_NAME = (
+    f'names ending with "{STATIC_SUFFIX}" are reserved for static manifest-based configurations and cannot be managed '
+    "via the API"
+)
 Problems = list[FieldError]
 
 
@@ -34,17 +38,17 @@ class RegistrationStrategy(Strategy):
 
     allow_unconditional_update: ClassVar[bool] = False
 
-    def warnings_on_create(self, obj: Object) -> Sequence[str]:
-        """Warns about a reserved name."""
-        if not obj["metadata"]["name"].endswith(STATIC_SUFFIX):
-            return ()
-        reserved = "are reserved for static manifest-based configurations and cannot be managed via the API"
-        return [f'metadata.name: names ending with "{STATIC_SUFFIX}" {reserved}']
+    def validate_create(self, obj: Object) -> Problems:
+        """Rejects a reserved name."""
+        name = obj["metadata"].get("name") or ""
+        return [invalid("metadata.name", name, RESERVED_NAME)] if name.endswith(STATIC_SUFFIX) else []
 
     def warnings_on_update(self, obj: Object, old: Object) -> Sequence[str]:
-        """The same as on create."""
+        """Warns about a reserved name, and returns the same warnings as on create."""
         del old
-        return self.warnings_on_create(obj)
+        is_reserved = obj["metadata"]["name"].endswith(STATIC_SUFFIX)
+        found = [f"metadata.name: {RESERVED_NAME}"] if is_reserved else []
+        return [*found, *self.warnings_on_create(obj)]
 
 
 def validate_rule(rule: Object, path: str) -> Problems:

@@ -15,6 +15,7 @@ from kubesim.api.validation.field import duplicate, invalid, not_supported, requ
 from kubesim.api.validation.metadata import dns_1035_label, dns_subdomain
 from kubesim.apiserver.defaulting import add_missing_fields, fill_unset, map_field, map_field_items
 from kubesim.apiserver.kinds.admissionregistration.rules import (
+    ANY,
     FAILURE_POLICIES,
     MATCH_POLICIES,
     Problems,
@@ -36,6 +37,15 @@ SEGMENTS_MIN = 3
 TIMEOUT_MIN = 1
 TIMEOUT_MAX = 30
 PORT_MAX = 65535
+EXCLUDED = "is excluded from admission webhooks; this rule will have no effect"
+EXCLUDED_RESOURCES = (
+    "selfsubjectreviews.authentication.k8s.io",
+    "tokenreviews.authentication.k8s.io",
+    "localsubjectaccessreviews.authorization.k8s.io",
+    "selfsubjectaccessreviews.authorization.k8s.io",
+    "selfsubjectrulesreviews.authorization.k8s.io",
+    "subjectaccessreviews.authorization.k8s.io",
+)
 FORM = "; desired format: https://host[/path]"
 
 
@@ -85,6 +95,15 @@ class WebhookConfigurationStrategy(RegistrationStrategy):
         """Validates the webhooks only if they changed."""
         return [] if obj.get("webhooks") == old.get("webhooks") else self.validate(obj)
 
+    def warnings_on_create(self, obj: Object) -> Sequence[str]:
+        """Warns about the rules that name a review API, for which no webhook is called."""
+        return [
+            f"webhooks[{index}].rules[{number}]: {resource} {EXCLUDED}"
+            for index, hook in enumerate(obj.get("webhooks") or ())
+            for number, rule in enumerate(hook.get("rules") or ())
+            for resource in _excluded_resources_named_by_rule(rule)
+        ]
+
     def is_new_generation(self, obj: Object, old: Object) -> bool:
         """Whether the webhooks changed. This kind has no spec."""
         return bool(obj.get("webhooks") != old.get("webhooks"))
@@ -115,6 +134,13 @@ class WebhookConfigurationStrategy(RegistrationStrategy):
 def _validate_choice(hook: Object, name: str, choices: Sequence[str], path: str) -> Problems:
     value = hook.get(name)
     return [] if value is None or value in choices else [not_supported(f"{path}.{name}", value, choices)]
+
+
+def _excluded_resources_named_by_rule(rule: Object) -> list[str]:
+    if ANY in rule["resources"]:
+        return []
+    named = dict.fromkeys(f"{resource}.{group}" for group in rule["apiGroups"] for resource in rule["resources"])
+    return [resource for resource in named if resource in EXCLUDED_RESOURCES]
 
 
 def _validate_name(name: str, path: str) -> Problems:

@@ -64,6 +64,7 @@ class CronJobStrategy(Strategy):
     """The strategy for CronJobs."""
 
     pod_spec: ClassVar[str] = "spec.jobTemplate.spec.template.spec"
+    disabled_fields: ClassVar[tuple[str, ...]] = ("spec.jobTemplate.spec.scheduling",)  # WorkloadWithJob
 
     def warnings_on_create(self, obj: Object) -> Sequence[str]:
         """Returns warnings about the name and the Job template."""

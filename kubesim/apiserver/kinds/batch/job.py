@@ -28,6 +28,7 @@ from kubesim.apiserver.kinds.batch.job_rules import (
     UID_LABEL,
     generated_labels,
     job_spec_warnings,
+    validate_generated_selector,
     validate_job,
     validate_job_spec_update,
 )
@@ -90,6 +91,7 @@ class JobStrategy(Strategy):
     """The strategy for Jobs."""
 
     pod_spec: ClassVar[str] = "spec.template.spec"
+    disabled_fields: ClassVar[tuple[str, ...]] = ("spec.scheduling",)  # WorkloadWithJob
     field_label_error: ClassVar[str] = 'field label "{}" not supported for Job'
     orphans_by_default: ClassVar[bool] = True  # kubectl is not affected: it always sends a propagation policy.
     orphan_warning: ClassVar[str] = (
@@ -135,14 +137,14 @@ class JobStrategy(Strategy):
         return job_spec_warnings(obj["spec"], "spec")
 
     def validate(self, obj: Object) -> list[FieldError]:
-        """Validates the spec."""
-        return validate_job(obj)
+        """Validates the generated selector and the spec."""
+        return validate_generated_selector(obj) + validate_job(obj)
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """The template cannot change, except for scheduling fields of a suspended Job."""
         if obj.get("spec") is old.get("spec"):
             return []
-        return validate_job(obj, old) + validate_job_spec_update(
+        return validate_job(obj) + validate_job_spec_update(
             obj.get("spec") or {}, old.get("spec") or {}, suspended=is_suspended_and_inactive(old)
         )
 

@@ -81,15 +81,12 @@ def generated_labels(job: Object) -> dict[str, str]:
     return {UID_LABEL: uid, "controller-uid": uid, NAME_LABEL: name, "job-name": name}
 
 
-def validate_job(job: Object, old: Object | None = None) -> list[FieldError]:
+def validate_job(job: Object) -> list[FieldError]:
     """Validates a Job, including its selector."""
     spec: Object = job.get("spec") or {}
     selector = spec.get("selector")
     labels = field(spec, "template.metadata.labels")
-    problems: list[FieldError] = []
-    if selector is not None and not spec.get("manualSelector"):
-        problems += _validate_generated_selector(job, old)
-    problems += validate_job_spec(spec, "spec")
+    problems = validate_job_spec(spec, "spec")
     selector_problems = validate_label_selector(selector, "spec.selector")
     problems += [required("spec.selector")] if selector is None else selector_problems
     if not selector_problems and not label_selector(selector).matches(labels):
@@ -103,12 +100,13 @@ def validate_job(job: Object, old: Object | None = None) -> list[FieldError]:
     return problems
 
 
-def _validate_generated_selector(job: Object, old: Object | None) -> list[FieldError]:
+def validate_generated_selector(job: Object) -> list[FieldError]:
     """Without `manualSelector`, the selector must select this Job's Pods and no others."""
+    selector = field(job, "spec.selector")
+    if selector is None or field(job, "spec.manualSelector"):
+        return []
     labels = field(job, f"{TEMPLATE}.metadata.labels") or {}
     expected = generated_labels(job)
-    if old is not None and not expected.keys() <= (field(old, f"{TEMPLATE}.metadata.labels") or {}).keys():
-        expected = {key: value for key, value in expected.items() if "/" not in key}  # A Job from before v1.27.
     problems = []
     for key in sorted(expected, key=lambda key: "/" in key):  # Upstream reports the legacy labels first.
         value = expected[key]
@@ -117,7 +115,6 @@ def _validate_generated_selector(job: Object, old: Object | None) -> list[FieldE
             problems.append(required(at, f"must be '{value}'"))
         elif labels[key] != value:
             problems.append(invalid(at, labels, f"must be '{value}'"))
-    selector = job["spec"]["selector"]
     if not validate_label_selector(selector, "") and not label_selector(selector).matches(expected):
         problems.append(invalid("spec.selector", selector_as_go_struct(selector), "`selector` not auto-generated"))
     return problems

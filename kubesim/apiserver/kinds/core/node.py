@@ -61,7 +61,10 @@ class NodeStrategy(Strategy):
     """The strategy for Nodes. Unlike most kinds, a Node keeps the status that it is created with."""
 
     accepts_status: ClassVar[bool] = True
-    disabled_fields: ClassVar[tuple[str, ...]] = ("spec.configSource",)  # Dynamic kubelet configuration was removed.
+    disabled_fields: ClassVar[tuple[str, ...]] = (
+        "spec.configSource",  # Dynamic kubelet configuration was removed.
+        "spec.podPreemptionPolicy",  # InPlacePodVerticalScalingSchedulerPreemption
+    )
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """podCIDRs and providerID cannot change once they are set."""
@@ -71,10 +74,11 @@ class NodeStrategy(Strategy):
             return []
         problems = _validate_spec(spec)
         before = _default_pod_cidrs(before)
-        for name in ("podCIDRs", "providerID"):
-            if before.get(name) and spec.get(name) != before[name]:
-                message = f'node updates may not change {name.removesuffix("s")} except from "" to valid'
-                problems.append(forbidden(f"spec.{name}", message))
+        if before.get("podCIDRs") and spec.get("podCIDRs") != before["podCIDRs"]:
+            problems.append(forbidden("spec.podCIDRs", 'node updates may not change podCIDR except from "" to valid'))
+        if before.get("providerID") and spec.get("providerID") != before["providerID"]:
+            change = "modified" if spec.get("providerID") else "cleared"
+            problems.append(invalid("spec.providerID", None, f"field cannot be {change} once set"))
         if (spec.get("externalID") or "") != (before.get("externalID") or ""):
             problems.append(forbidden("spec.externalID", "may not be updated"))
         return problems

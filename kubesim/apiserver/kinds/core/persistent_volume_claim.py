@@ -53,6 +53,7 @@ class ClaimStrategy(Strategy):
     """The strategy for PersistentVolumeClaims."""
 
     returns_deleted: ClassVar[bool] = True
+    disabled_fields: ClassVar[tuple[str, ...]] = ("status.healthStatus",)  # CSIVolumeHealth
 
     def prepare_for_create(self, obj: Object) -> None:
         """Sets the phase to Pending, and normalizes the data source."""

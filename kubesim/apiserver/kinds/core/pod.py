@@ -11,6 +11,7 @@ Upstream: pkg/registry/core/{pod,podtemplate}/strategy.go, pkg/apis/core/helper/
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError
@@ -20,7 +21,7 @@ from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import IMMUTABLE, forbidden, invalid
 from kubesim.api.wire import Request
-from kubesim.apiserver.defaulting import map_field, map_field_items, map_field_or_empty
+from kubesim.apiserver.defaulting import fill_unset, map_field, map_field_items, map_field_or_empty
 from kubesim.apiserver.kinds.columns import (
     NAME,
     Column,
@@ -32,6 +33,7 @@ from kubesim.apiserver.kinds.columns import (
 )
 from kubesim.apiserver.kinds.core.pod_cache import PodDecoder, PodSpecCache
 from kubesim.apiserver.kinds.core.pod_defaults import default_pod, default_pod_spec, default_template
+from kubesim.apiserver.kinds.core.pod_level_resources import default_pod_level_resources, is_pod_level_resources_set
 from kubesim.apiserver.kinds.core.pod_printer import POD_PRINTER
 from kubesim.apiserver.kinds.core.pod_status import (
     default_pod_ips,
@@ -63,6 +65,8 @@ GUARANTEED = "Guaranteed"
 BURSTABLE = "Burstable"
 BEST_EFFORT = "BestEffort"
 QOS_RESOURCES = ("cpu", "memory")
+# A status update that omits these fields does not remove them.
+KEPT_IN_STATUS = ("qosClass", "resourceClaimStatuses", "extendedResourceClaimStatus")
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 
@@ -75,15 +79,21 @@ class PodStrategy(ClockedStrategy):
     }
     returns_deleted: ClassVar[bool] = True
     pod_spec: ClassVar[str] = "spec"
+    disabled_fields: ClassVar[tuple[str, ...]] = (
+        "status.nodeAllocatableResourceClaimStatuses",  # DRANodeAllocatableResources
+        "status.volumeHealth",  # CSIVolumeHealth
+    )
 
     def __init__(self, resource: Resource, clock: Clock | None = None) -> None:
         super().__init__(resource, clock)
         self._spec_cache = PodSpecCache()
 
     def prepare_for_create(self, obj: Object) -> None:
-        """Sets the phase to Pending, and the QoS class."""
+        """Sets the phase to Pending, the Pod-level resources and the QoS class."""
         super().prepare_for_create(obj)
         spec = obj.get("spec") or {}
+        if "resources" in spec:  # After admission, which can change the containers' resources.
+            spec = obj["spec"] = default_pod_level_resources(spec)
         qos = self._spec_cache.qos_class(spec, lambda: compute_pod_qos(spec))
         obj["status"] = {"phase": "Pending", "qosClass": qos}
         if spec.get("schedulingGates"):
@@ -93,14 +103,25 @@ class PodStrategy(ClockedStrategy):
         if spec and obj["metadata"].get("annotations"):
             obj["spec"] = with_app_armor_fields(obj["spec"], obj["metadata"]["annotations"])
 
+    def prepare_for_update(self, obj: Object, old: Object) -> None:
+        """Keeps the Pod-level resources if the update omits them."""
+        if "resources" in old["spec"]:
+            obj["spec"] = fill_unset(obj["spec"], {"resources": old["spec"]["resources"]})
+        super().prepare_for_update(obj, old)
+
     def prepare_for_status_update(self, obj: Object, old: Object) -> None:
-        """Reverts changes to the owner references, and keeps the QoS class if the update omits it."""
+        """Reverts changes to the owner references, and keeps the fields in `KEPT_IN_STATUS`."""
         super().prepare_for_status_update(obj, old)
         reset_field(obj["metadata"], old["metadata"], "ownerReferences")
         status = obj.get("status") or {}
         before = old.get("status") or {}
-        if not status.get("qosClass") and before.get("qosClass"):
-            obj["status"] = {**status, "qosClass": before["qosClass"]}
+        for name in KEPT_IN_STATUS:
+            if name in before and not status.get(name):
+                status = obj["status"] = {**status, name: before[name]}
+
+    def has_disabled_fields(self, obj: Object) -> bool:
+        """Searches each distinct spec only once."""
+        return self._spec_cache.has_disabled_fields(obj["spec"], partial(super().has_disabled_fields, obj))
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the spec of a new Pod. Ephemeral containers can only be added later."""
@@ -182,23 +203,21 @@ def compute_pod_qos(spec: Object) -> str:
 
     Pod-level resources take precedence over those of the containers.
     """
-    anything = False
-    guaranteed = True
-    whole = spec.get("resources")
-    containers = (*(spec.get("containers") or ()), *(spec.get("initContainers") or ()))
-    for resources in [whole] if whole is not None else [each.get("resources") or {} for each in containers]:
-        requests = resources.get("requests") or {}
-        limits = resources.get("limits") or {}
-        for name in QOS_RESOURCES:
-            request = milli(requests.get(name, 0))
-            limit = milli(limits.get(name, 0))
-            anything = anything or bool(request or limit)
-            guaranteed = guaranteed and bool(limit) and request in (0, limit)
-            if name in requests and request != limit:
-                guaranteed = False
-    if not anything:
+    holders = (*(spec.get("containers") or ()), *(spec.get("initContainers") or ()))
+    if is_pod_level_resources_set(spec):
+        holders = (spec,)
+    classes = {_resource_qos(holder.get("resources") or {}, name) for holder in holders for name in QOS_RESOURCES}
+    if classes <= {BEST_EFFORT}:
         return BEST_EFFORT
-    return GUARANTEED if guaranteed else BURSTABLE
+    return GUARANTEED if classes == {GUARANTEED} else BURSTABLE
+
+
+def _resource_qos(resources: Object, name: str) -> str:
+    request = milli((resources.get("requests") or {}).get(name, 0))
+    limit = milli((resources.get("limits") or {}).get(name, 0))
+    if request != limit:
+        return BURSTABLE
+    return GUARANTEED if limit else BEST_EFFORT
 
 
 def merge_label_keys(spec: Object, labels: dict[str, str]) -> Object:

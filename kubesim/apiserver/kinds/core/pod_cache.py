@@ -69,6 +69,7 @@ class PodSpecCache:
         self._valid: Memo[bytes, None] = Memo()
         self._without_warnings: Memo[bytes, None] = Memo()
         self._qos_classes: Memo[bytes, str] = Memo()
+        self._has_disabled_fields: Memo[bytes, bool] = Memo()
         self._encode = msgspec.json.Encoder().encode
         self._last: KeyedSpec | None = None
 
@@ -100,6 +101,15 @@ class PodSpecCache:
             qos = compute()
             self._qos_classes.put(key, qos)
         return qos
+
+    def has_disabled_fields(self, spec: Object, compute: Callable[[], bool]) -> bool:
+        """Returns whether the spec sets a feature-gated field, calling `compute` once per distinct spec."""
+        key = self._key(spec)
+        found = self._has_disabled_fields.get(key)
+        if found is None:
+            found = compute()
+            self._has_disabled_fields.put(key, found)
+        return found
 
     def _key(self, spec: Object) -> bytes:
         """Returns the cache key. The last one is kept, because one create looks up the same spec several times."""

@@ -1,8 +1,7 @@
 """Defaults of Pods and of Pod templates.
 
 Templates get the defaults of the spec. Only Pods get requests from limits, service links and host ports.
-Pod-level resources (`spec.resources`) are defaulted only if some are set. A missing request defaults to the containers'
-total, or else to the limit. Huge pages cannot be overcommitted, so their limit defaults to the containers' total.
+The defaults of `spec.resources` are set later, in pod_level_resources.py.
 Left out: dropping the init container annotations of v1.7, and `sources: null` in an empty projected volume.
 Upstream: pkg/apis/core/v1/defaults.go.
 """
@@ -11,7 +10,6 @@ from __future__ import annotations
 
 from kubesim.api.container_defaults import default_host_network_ports, default_requests_from_limits
 from kubesim.api.image_names import default_pull_policy
-from kubesim.api.quota.amounts import container_total, texts
 from kubesim.api.stored import Object
 from kubesim.apiserver.defaulting import (
     add_missing_fields,
@@ -37,8 +35,6 @@ _STATES: Object = {"state": {}, "lastState": {}}
 _CONDITION = {"lastProbeTime": None, "lastTransitionTime": None}
 _CONTAINER_LISTS = ("containers", "initContainers", "ephemeralContainers")
 _STATUS_LISTS = ("containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses")
-COMPUTE = ("cpu", "memory")
-HUGE_PAGES = "hugepages-"
 
 
 def default_pod(obj: Object) -> Object:
@@ -77,7 +73,7 @@ def _default_spec_of_pod(spec: Object) -> Object:
         spec = map_field_items(spec, name, default_requests_from_limits)
         if host_network:
             spec = map_field_items(spec, name, default_host_network_ports)
-    return default_pod_level_resources(spec) if spec.get("resources") else spec
+    return spec
 
 
 def default_pod_status(status: Object) -> Object:
@@ -201,25 +197,3 @@ def default_volume_sources(holder: Object) -> Object:
         if function is not None:
             result = map_field(result, name, function)
     return result
-
-
-def default_pod_level_resources(spec: Object) -> Object:
-    """Sets the defaults of `spec.resources`."""
-    own: Object = spec.get("resources") or {}
-    limits = own.get("limits") or {}
-    requests = own.get("requests") or {}
-    if not limits and not requests:
-        return spec
-    pages = {
-        name: amount
-        for name, amount in texts(container_total(spec, "limits")).items()
-        if name.startswith(HUGE_PAGES) and name not in requests
-    }
-    limits = {**pages, **limits}
-    if limits:
-        of_containers = texts(container_total(spec, "requests"))
-        asked = {name: of_containers[name] for name in COMPUTE if name in of_containers}
-        supported = {name: limit for name, limit in limits.items() if name in COMPUTE or name.startswith(HUGE_PAGES)}
-        requests = {**supported, **asked, **requests}
-    result = {**own, **{name: part for name, part in (("limits", limits), ("requests", requests)) if part}}
-    return spec if result == own else {**spec, "resources": result}

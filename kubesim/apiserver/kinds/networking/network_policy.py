@@ -105,7 +105,7 @@ def _validate_port(entry: Object, path: str) -> list[FieldError]:
     problems += each(f"{path}.port", port, port_number(port))
     if end is not None:
         if end < port:
-            problems.append(invalid(at, port, "must be greater than or equal to `port`"))
+            problems.append(invalid(at, end, "must be greater than or equal to `port`"))
         problems += each(at, end, port_number(end))
     return problems
 

@@ -13,9 +13,9 @@ from kubesim.apiserver.defaulting import always_serialized
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import Strategy, reset_object_meta_for_status
+from kubesim.apiserver.validation import declarative
 from kubesim.apiserver.validation.addresses import parse_cidr, validate_cidr, validate_ip_address_name
 from kubesim.apiserver.validation.common import validate_immutable, validate_optional_name, validate_required_name
-from kubesim.apiserver.validation.go_pod import internal_value
 
 
 def _service_cidr_cells(cidr: Object, _now: Moment) -> list[Any]:
@@ -50,10 +50,8 @@ class IPAddressStrategy(Strategy):
 
     def validate_update(self, obj: Object, old: Object) -> list[FieldError]:
         """`parentRef` is immutable."""
-        parent, before = (
-            internal_value(spec_of(each).get("parentRef"), "*networking.v1.ParentReference") for each in (obj, old)
-        )
-        return self.validate(obj) + validate_immutable("spec.parentRef", parent, before)
+        parent = spec_of(obj).get("parentRef")
+        return self.validate(obj) + declarative.immutable("spec.parentRef", parent, spec_of(old).get("parentRef"))
 
 
 class ServiceCIDRStrategy(Strategy):
