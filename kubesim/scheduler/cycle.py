@@ -12,9 +12,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any
 
-from kubesim.api.errors import ApiError, ConflictError, InternalError, ServiceUnavailableError, TransportError
+from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import PODS
 from kubesim.api.views import Pod
 from kubesim.client.client import Client
@@ -42,9 +43,8 @@ from kubesim.scheduler.preemption.candidates import DryRun
 from kubesim.scheduler.preemption.executor import PreemptionExecutor
 from kubesim.scheduler.queue.queued_pod import QueuedPod
 from kubesim.scheduler.queue.scheduling_queue import SchedulingQueue
+from kubesim.scheduler.retry import retriable_with_conflict, retry_on_error
 from kubesim.sim import DecisionScope, Simulation
-
-PATCH_RETRY_SECONDS = (0.01, 0.05, 0.25)  # client-go's DefaultBackoff, without jitter.
 
 
 class Cycle:
@@ -375,15 +375,11 @@ class Cycle:
         self._writes.start_patch(queued.uid, update, queued.causes)
 
     async def _patch_pod_status(self, pod: PodInfo, patch: dict[str, Any]) -> None:
-        for retry_seconds in (*PATCH_RETRY_SECONDS, None):
-            try:
-                await self._client.patch(PODS, pod.name, patch, pod.namespace, subresource="status")
-                return
-            except (ApiError, TransportError) as error:
-                if retry_seconds is None or not _is_retriable(error):
-                    self._sim.trace.emit("pod_condition_not_written", pod=pod.key, error=str(error))
-                    return
-                await asyncio.sleep(retry_seconds)
+        write = partial(self._client.patch, PODS, pod.name, patch, pod.namespace, subresource="status")
+        try:
+            await retry_on_error(retriable_with_conflict, write)
+        except (ApiError, TransportError) as error:
+            self._sim.trace.emit("pod_condition_not_written", pod=pod.key, error=str(error))
 
     def _record_event(self, queued: QueuedPod, kind: str, reason: str, action: str, message: str) -> None:
         recorder = self._recorders[profile_of(queued.info.pod)]
@@ -394,9 +390,3 @@ def _has_unbound_claims(result: ScheduleResult) -> bool:
     """Whether VolumeBinding will wait for PVCs in PreBind (upstream's PreBindPreFlight)."""
     volumes = result.state.read(volume_binding.VolumeBinding.name)
     return isinstance(volumes, volume_binding.PreFilterState) and bool(volumes.waiting)
-
-
-def _is_retriable(error: ApiError | TransportError) -> bool:
-    if isinstance(error, TransportError):
-        return error.definite
-    return isinstance(error, InternalError | ServiceUnavailableError | ConflictError)

@@ -1,6 +1,6 @@
 """Builds the FailedScheduling message, in kube-scheduler's wording.
 
-    0/3 nodes are available: 1 node(s) were unschedulable, 2 Insufficient cpu. no new claims to deallocate,
+    0/3 nodes are available: 1 node(s) were unschedulable, 2 Insufficient cpu.
     preemption: 0/3 nodes are available: 1 Preemption is not helpful for scheduling, 2 No preemption victims …
 
 Reasons are counted over the nodes and sorted as strings, including the count, so "10 …" comes before "2 …".

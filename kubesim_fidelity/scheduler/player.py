@@ -23,6 +23,7 @@ def play(recording: Recording, *, columns: bool = False) -> Iterator[StepResult]
     for step in recording.steps:
         pod = world.pod(step.pod)
         real = step.expect
+        world.recorded_node = real.node or real.nominated or ""
         ours = place(world, pod)
         for victim in real.victims:
             world.remove(victim)
@@ -72,6 +73,8 @@ def _placed(world: World, pod: PodInfo, evaluation: Evaluation) -> Placement:
         return Placement(frozenset(names), frozenset(names))
     state = CycleState()  # The quick form keeps no scores by plugin; the readable one is asked for them.
     world.framework.run_pre_filter_plugins(state, pod, world.snapshot)
+    for node in nodes:  # VolumeBinding scores what its Filter has found.
+        world.framework.run_filter_plugins(state, pod, node)
     world.framework.run_pre_score_plugins(state, pod, nodes)
     scores = world.framework.run_score_plugins(state, pod, nodes).weighted
     best = frozenset(names[place] for place in evaluation.best())

@@ -46,7 +46,9 @@ class World:
         self._shapes = PodShapes()
         self._informers: dict[Resource, Informer] = {}
         profile = Profile()
-        handle = Handle(self.snapshot, cast("Client", None), self.informer)  # Decisions do not reach an apiserver.
+        self.recorded_node = ""  # Breaks a tie between preemption candidates, which a real scheduler does at random.
+        client = cast("Client", None)  # Decisions do not reach an API server.
+        handle = Handle(self.snapshot, client, self.informer, recorded_node=lambda _: self.recorded_node)
         self.framework = Framework(
             profile.scheduler_name, [(plugin.make(handle), plugin.weight) for plugin in profile.plugins]
         )

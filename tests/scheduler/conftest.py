@@ -132,6 +132,8 @@ class World:
         """The weighted scores of one plugin over all nodes; None if it skips the Pod."""
         state, info, nodes = CycleState(), SHAPES.pod_info(pod), self.snapshot.nodes
         self.framework.run_pre_filter_plugins(state, info, self.snapshot)
+        for node in nodes:  # VolumeBinding scores what its Filter has found.
+            self.framework.run_filter_plugins(state, info, node)
         self.framework.run_pre_score_plugins(state, info, nodes)
         column = self.framework.run_score_plugins(state, info, nodes).weighted.get(plugin)
         return None if column is None else dict(zip((node.name for node in nodes), column, strict=True))

@@ -113,8 +113,8 @@ def test_only_the_nodes_that_a_pod_names_are_evaluated(
     one = world([node("a"), node("b", cpu="1"), node("c")])
     assert one.schedule(pod(affinity=affinity)).node == "b"
     assert one.message(pod("big", affinity=affinity, requests={"cpu": "2"})) == (
-        "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) didn't satisfy plugin(s) [NodeAffinity]. no new "
-        "claims to deallocate, preemption: 0/3 nodes are available: 3 Preemption is not helpful for scheduling."
+        "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) didn't satisfy plugin(s) [NodeAffinity]. "
+        "preemption: 0/3 nodes are available: 3 Preemption is not helpful for scheduling."
     )
 
 

@@ -152,7 +152,7 @@ async def test_gates_errors_and_a_late_node_replace_each_other(sim):
             )
             await asyncio.sleep(0.1)
             deciding(sim, WEB, rule, **values)
-        cluster.transport.refusals.append(TransportError("connection reset", definite=True))
+        cluster.transport.refusals.append(TransportError("connection reset", definite=False))
         await cluster.add_node(make_node("n1"))
         await asyncio.sleep(30)
         backoff = decided(sim, WEB, "scheduler.back-off", failures=2)

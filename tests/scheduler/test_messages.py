@@ -22,10 +22,10 @@ def test_reasons_are_counted_and_sorted_as_strings() -> None:
 def test_nodes_excluded_by_name_are_counted_too() -> None:
     diagnosis = Diagnosis(absent_nodes_status=unresolvable("node(s) didn't satisfy plugin(s) [NodeAffinity]"))
     diagnosis.add("n1", unschedulable("Insufficient cpu"))
-    diagnosis.post_filter_message = "no new claims to deallocate"
+    diagnosis.post_filter_message = "preemption: not eligible due to preemptionPolicy=Never."
     assert fit_error(3, diagnosis) == (
         "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) didn't satisfy plugin(s) [NodeAffinity]. "
-        "no new claims to deallocate"
+        "preemption: not eligible due to preemptionPolicy=Never."
     )
 
 

@@ -74,7 +74,11 @@ async def test_the_lowest_priority_pod_is_preempted_and_the_preemptor_is_schedul
     assert cluster.get(PODS, "default/mid") is not None
     assert seen(cluster, "Preempted") == [("low", f"Preempted by pod {high.uid} on node node-1")]
     ((name, message),) = seen(cluster, "FailedScheduling")
-    assert (name, message) == ("high", "0/1 nodes are available: 1 Insufficient cpu.")
+    assert name == "high"
+    assert message == (
+        "0/1 nodes are available: 1 Insufficient cpu. "
+        "preemption: found a potential placement for pod on node node-1, preempting 1 victims"
+    )
 
 
 @pytest.mark.cluster(nodes=1, seed=1)

@@ -1,4 +1,4 @@
-"""Compares our scheduler with a real kube-scheduler v1.36.2: 650 random clusters, 1,276 placements.
+"""Compares our scheduler with a real kube-scheduler v1.37.0: 650 random clusters, 1,276 placements.
 
 tests/golden/scheduler/recordings.jsonl.gz is described in `kubesim_fidelity.scheduler.recordings`.
 """
@@ -12,7 +12,7 @@ import pytest
 from kubesim_fidelity.scheduler import Recording, StepResult, play, read_recordings, totals
 
 RECORDINGS = Path(__file__).parents[1] / "golden" / "scheduler" / "recordings.jsonl.gz"
-DECISIONS, SCORES, MESSAGES, PREEMPTIONS = 1276, 15934, 441, 47
+DECISIONS, SCORES, MESSAGES, PREEMPTIONS = 1276, 18239, 441, 47
 
 
 @pytest.fixture(scope="module")

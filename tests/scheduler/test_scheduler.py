@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from kubesim.api.errors import ConflictError, InternalError, TransportError
+from kubesim.api.errors import ConflictError, InternalError, ServiceUnavailableError, TransportError
 from kubesim.api.resources import (
     EVENTS,
     LEASES,
@@ -224,6 +224,22 @@ async def test_a_rejected_binding_releases_the_resources_and_is_retried(
         assert [moment for moment, node in cluster.attempts("web") if node] == [0.0, 2.0, 5.0]
         assert await cluster.nodes_of("web") == ["n1"]
         assert (await cluster.condition("web")).status == "True"
+
+
+async def test_a_binding_is_repeated_within_its_attempt_while_the_api_server_is_unavailable(
+    sim: Simulation, node: MakeObject, pod: MakeObject
+) -> None:
+    async with bench(sim) as cluster:
+        cluster.transport.refusals = [
+            TransportError("connection refused", definite=True), ServiceUnavailableError("starting"),
+        ]  # fmt: skip
+        await cluster.add_node(node("n1"))
+        await cluster.add_pod(pod("web"))
+        await asyncio.sleep(0.059)
+        assert await cluster.nodes_of("web") != ["n1"]
+        await asyncio.sleep(0.002)
+        assert await cluster.nodes_of("web") == ["n1"]
+        assert cluster.attempts("web") == [(0.0, "n1")]
 
 
 async def test_a_burst_of_pods_does_not_overcommit_nodes(sim: Simulation, node: MakeObject, pod: MakeObject) -> None:

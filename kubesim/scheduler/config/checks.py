@@ -124,10 +124,9 @@ def shape(problems: Problems, path: str, value: Any) -> tuple[tuple[int, int], .
     return tuple(points)
 
 
-def no_shape(problems: Problems, path: str, value: Any) -> None:
-    """Rejects VolumeBinding's `shape`, which needs a feature gate that is disabled in v1.36."""
-    why = "unexpected field `shape`, remove it or turn on the feature gate StorageCapacityScoring"
-    problems.invalid(path, value, why)
+def volume_shape(problems: Problems, path: str, value: Any) -> tuple[tuple[int, int], ...]:
+    """Reads VolumeBinding's `shape`. An empty list selects the default."""
+    return () if value == [] else shape(problems, path, value)
 
 
 def added_affinity(problems: Problems, path: str, value: Any) -> NodeAffinity | None:

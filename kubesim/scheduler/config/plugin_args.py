@@ -25,9 +25,9 @@ from kubesim.scheduler.config.checks import (
     integer,
     label_name,
     label_names,
-    no_shape,
     resource_groups,
     strategy,
+    volume_shape,
 )
 from kubesim.scheduler.config.problems import Problems, join
 
@@ -121,12 +121,12 @@ ARGUMENTS: dict[str, dict[str, Check]] = {
     "PodTopologySpread": {"defaultConstraints": constraints, "defaultingType": defaulting},
     "VolumeBinding": {
         "bindTimeoutSeconds": integer(0, None, "invalid BindTimeoutSeconds, should not be a negative value"),
-        "shape": no_shape,
+        "shape": volume_shape,
     },
     "DynamicResources": {"filterTimeout": duration, "bindingTimeout": duration},
 }
-# `shape` is rejected. The timeouts apply to ResourceClaims, which are not simulated.
-WITHOUT_EFFECT = ("shape", "filterTimeout", "bindingTimeout")
+# The timeouts apply to ResourceClaims, which are not simulated.
+WITHOUT_EFFECT = ("filterTimeout", "bindingTimeout")
 
 
 def read_arguments(problems: Problems, path: str, plugin: str, given: Any, make: Any) -> dict[str, Any]:

@@ -51,12 +51,15 @@ POINTS: dict[str, type] = {
     "postBind": PostBindPlugin,
 }  # fmt: skip
 ALL = "*"
-POD_GROUP_POINTS = ("placementGenerate", "placementScore")  # Only used with a feature gate that is disabled.
+# Only used with a feature gate that is disabled.
+POD_GROUP_POINTS = ("placementGenerate", "placementScore", "podGroupPostFilter")
 # Upstream's plugins also run at these extension points. In kubesim they have no work there, so enabling has no effect.
 WITHOUT_EFFECT = {
-    "TaintToleration": ("preScore",),
+    "NodeName": ("preFilter",),
+    "NodeUnschedulable": ("preFilter",),
+    "TaintToleration": ("preFilter", "preScore"),
     "NodeResourcesFit": ("preFilter", "preScore"),
-    "VolumeBinding": ("preScore", "score"),
+    "VolumeBinding": ("preScore",),
     "DynamicResources": ("filter", "reserve", "preBind"),
     "NodeDeclaredFeatures": (MULTI_POINT, "preFilter", "filter"),
 }

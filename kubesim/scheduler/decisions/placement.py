@@ -17,6 +17,7 @@ PREFERENCES = {
     "NodeResourcesFit": "nodes by their free resources",
     "NodeResourcesBalancedAllocation": "nodes whose CPU and memory are requested evenly",
     "ImageLocality": "nodes that have the image",
+    "VolumeBinding": "nodes by the storage capacity for the Pod's PVCs",
     "NodeAffinity": "nodes that match the preferred node affinity",
     "InterPodAffinity": "nodes by the Pod affinity and anti-affinity of their Pods",
     "TaintToleration": "nodes without untolerated PreferNoSchedule taints",

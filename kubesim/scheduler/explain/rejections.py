@@ -284,9 +284,11 @@ def volume_restrictions(rejection: Rejection) -> str:
 
 
 def volume_limits(rejection: Rejection) -> str:
-    """Names the CSI drivers whose attach limit would be exceeded."""
+    """Names the CSI drivers that are missing, or whose attach limit would be exceeded."""
     plugin = rejection.plugin
     assert isinstance(plugin, NodeVolumeLimits)
+    if missing := plugin.missing_driver(rejection.pod, rejection.node):
+        return f"its CSINode does not list {missing}, whose CSIDriver sets preventPodSchedulingIfMissing"
     over = [
         f"it can attach {pluralize(limit, 'volume')} of {driver} and has {attached}, the Pod needs {more} more"
         for driver, limit, attached, more in plugin.counts(rejection.pod, rejection.node)

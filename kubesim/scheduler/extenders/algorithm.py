@@ -18,8 +18,9 @@ from kubesim.scheduler.extenders.extender import NAME, Extender
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Diagnosis, Preemption
 from kubesim.scheduler.framework.runtime import NO_SCORES, Framework
-from kubesim.scheduler.framework.status import SUCCESS, Status, failed, unresolvable, unschedulable
+from kubesim.scheduler.framework.status import SUCCESS, Code, Status, failed, unresolvable, unschedulable
 from kubesim.scheduler.node_info import NodeInfo
+from kubesim.scheduler.plugins.default_preemption import placement_found
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.preemption.selection import best_candidates
 
@@ -81,7 +82,7 @@ class Extenders:
         self, state: CycleState, pod: PodInfo, nodes: dict[str, NodeInfo], nominated: str | None, status: Status
     ) -> tuple[str | None, Status]:
         """Lets the extenders narrow the preemption candidates, then selects the best remaining one."""
-        plan: Preemption | None = state.read(Preemption.KEY) if status is SUCCESS else None
+        plan: Preemption | None = state.read(Preemption.KEY) if status.code is Code.SUCCESS else None
         interested = [each for each in self._all if each.config.preempt_verb and each.is_interested(pod)]
         if plan is None or not plan.candidates or not interested:
             return nominated, status
@@ -98,7 +99,7 @@ class Extenders:
         best = best_candidates(candidates)
         as_good = tuple((candidate.node, candidate.victims) for candidate in best)
         state.write(Preemption.KEY, Preemption(best[0].node, best[0].victims, as_good, tuple(candidates)))
-        return best[0].node, SUCCESS
+        return best[0].node, placement_found(best[0])
 
     async def bind(self, pod: PodInfo, node: str) -> Status | None:
         """Binds the Pod through an extender. Returns None if no extender handles it, so that Bind plugins run."""

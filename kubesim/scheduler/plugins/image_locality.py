@@ -1,7 +1,7 @@
 """ImageLocality: prefers nodes that already have the images of the Pod's containers and image volumes.
 
 Each image counts with its size, scaled by the fraction of nodes that have it, so that the only node with a rare image
-does not attract all its Pods. The sum is clamped between 23 MB and 1000 MB per container.
+does not attract all its Pods. The sum is clamped between 23 MB and 1000 MB per image.
 
 Upstream: pkg/scheduler/framework/plugins/imagelocality.
 """
@@ -18,7 +18,7 @@ from kubesim.scheduler.snapshot import Snapshot
 
 MEGABYTE = 1024 * 1024
 SMALLEST = 23 * MEGABYTE
-LARGEST_PER_CONTAINER = 1000 * MEGABYTE
+LARGEST_PER_IMAGE = 1000 * MEGABYTE
 
 
 class ImageLocality(ScorePlugin):
@@ -32,7 +32,7 @@ class ImageLocality(ScorePlugin):
         return snapshot.images_version
 
     def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
-        """Returns a score from 0 (at most 23 MB) to 100 (1000 MB per container)."""
+        """Returns a score from 0 (at most 23 MB) to 100 (1000 MB per image)."""
         if not node.images:
             return 0
         images = self._images(pod.shape)
@@ -44,8 +44,7 @@ class ImageLocality(ScorePlugin):
             size = node.images.get(image)
             if size is not None:
                 total += int(size * (spread[image] / nodes))
-        spec = pod.shape.spec
-        largest = LARGEST_PER_CONTAINER * (len(spec.init_containers) + len(spec.containers))
+        largest = LARGEST_PER_IMAGE * len(images)
         clamped = min(max(total, SMALLEST), largest)
         return NODE_SCORE_MAX * (clamped - SMALLEST) // (largest - SMALLEST)
 

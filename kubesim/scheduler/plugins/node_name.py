@@ -3,7 +3,7 @@
 Such a Pod normally bypasses the scheduler and goes directly to its kubelet. The filter matters to programs that run the
 plugins themselves.
 
-Upstream: pkg/scheduler/framework/plugins/nodename.
+Upstream: pkg/scheduler/framework/plugins/nodename. Left out: PreFilter, which selects the same node earlier.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """NodeVolumeLimits: filters out nodes that cannot attach more volumes of a CSI driver.
 
 The driver reports its limit in the node's CSINode. Each volume counts once per node, however many Pods use it. A volume
-that is still attached counts even after its last Pod is deleted.
+that is still attached counts even after its last Pod is deleted. A CSIDriver with `preventPodSchedulingIfMissing` also
+excludes the nodes on which it is not installed.
 
 Upstream: pkg/scheduler/framework/plugins/nodevolumelimits. Left out: in-tree volumes migrated to CSI.
 """
@@ -12,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from kubesim.api.resources import (
+    CSI_DRIVERS,
     CSI_NODES,
     PERSISTENT_VOLUME_CLAIMS,
     PERSISTENT_VOLUMES,
@@ -44,6 +46,7 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
         self._claims = handle.informer(PERSISTENT_VOLUME_CLAIMS)
         self._volumes = handle.informer(PERSISTENT_VOLUMES)
         self._classes = handle.informer(STORAGE_CLASSES)
+        self._drivers = handle.informer(CSI_DRIVERS)
         self._csi_nodes = handle.informer(CSI_NODES)
         self._attachments = handle.informer(VOLUME_ATTACHMENTS)
         if not self._attachments.has_index(BY_NODE):  # Profiles share the informer.
@@ -55,8 +58,22 @@ class NodeVolumeLimits(PreFilterPlugin, FilterPlugin):
 
     def filter(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> Status:
         """Returns SUCCESS if the Pod's new volumes stay within each driver's limit."""
+        if driver := self.missing_driver(pod, node):
+            return unschedulable(f"{driver} CSI driver is not installed on the node")
         over = any(more and attached + more > limit for _, limit, attached, more in self.counts(pod, node))
         return TOO_MANY_VOLUMES if over else SUCCESS
+
+    def missing_driver(self, pod: PodInfo, node: NodeInfo) -> str:
+        """A driver of the Pod's volumes that must be listed in the node's CSINode but is not, or ""."""
+        for _, name in self._volumes_of(pod):
+            driver = self._drivers.get(name)
+            if driver is None or not driver.object["spec"].get("preventPodSchedulingIfMissing"):
+                continue
+            csi_node = self._csi_nodes.get(node.name)
+            installed = () if csi_node is None else csi_node.object["spec"].get("drivers") or ()
+            if not any(each["name"] == name for each in installed):
+                return name
+        return ""
 
     def counts(self, pod: PodInfo, node: NodeInfo) -> Iterator[tuple[str, int, int, int]]:
         """Yields for each driver: its name, its limit, the attached volumes, and the Pod's additional volumes."""

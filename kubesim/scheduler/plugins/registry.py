@@ -42,8 +42,8 @@ class Registration(msgspec.Struct, frozen=True):
 DEFAULT_PLUGINS: tuple[Registration, ...] = (
     Registration("SchedulingGates", SchedulingGates),
     Registration("PrioritySort", PrioritySort),
-    Registration("NodeUnschedulable", NodeUnschedulable),
     Registration("NodeName", NodeName),
+    Registration("NodeUnschedulable", NodeUnschedulable),
     Registration("TaintToleration", TaintToleration, weight=3),
     Registration("NodeAffinity", NodeAffinity, weight=2),
     Registration("NodePorts", NodePorts),

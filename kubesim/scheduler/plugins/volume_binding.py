@@ -3,10 +3,11 @@
 A PVC with Immediate binding must be bound already, and its PersistentVolume's node affinity must match the node. A PVC
 with WaitForFirstConsumer is bound after a node is selected: either to an existing volume that the node can access, or
 by annotating it with the selected node so that the provisioner creates one. PreBind waits up to 10 minutes for this. If
-a CSIDriver sets `storageCapacity`, a CSIStorageCapacity must have room for the PVC.
+a CSIDriver sets `storageCapacity`, a CSIStorageCapacity must have room for the PVC. Score prefers nodes on which the
+unbound PVCs leave more free space.
 
-Upstream: pkg/scheduler/framework/plugins/volumebinding. Left out: scoring by capacity (its feature gate is disabled in
-v1.36), in-tree volumes migrated to CSI, and the queueing hint for CSIDriver updates.
+Upstream: pkg/scheduler/framework/plugins/volumebinding. Left out: in-tree volumes migrated to CSI, and the queueing
+hint for CSIDriver updates.
 """
 
 from __future__ import annotations
@@ -44,10 +45,12 @@ from kubesim.scheduler.framework.interface import (
     PreFilterPlugin,
     PreFilterResult,
     ReservePlugin,
+    ScorePlugin,
 )
 from kubesim.scheduler.framework.status import SKIP, SUCCESS, Status, failed, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.plugins.pod_volumes import MountedClaim, claims_of, uses_claim
+from kubesim.scheduler.plugins.volume_capacity import PREFER_FREE_SPACE, Shape, capacity_score, dynamic_use, static_use
 from kubesim.scheduler.pod_info import PodInfo
 from kubesim.scheduler.snapshot import Snapshot
 
@@ -77,6 +80,7 @@ class Plan(msgspec.Struct, frozen=True):
 
     static: tuple[tuple[Stored, Stored], ...] = ()
     provisioned: tuple[Stored, ...] = ()
+    capacities: tuple[tuple[Stored, Stored], ...] = ()  # PVCs to provision, each with its CSIStorageCapacity.
     reason: str = ""
 
     def new_bindings(self) -> Plan:
@@ -94,15 +98,16 @@ class PreFilterState(msgspec.Struct):
     plans: dict[str, Plan] = {}
 
 
-class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin):
+class VolumeBinding(PreFilterPlugin, FilterPlugin, ScorePlugin, ReservePlugin, PreBindPlugin):
     """Matches the Pod's PVCs with PersistentVolumes that the node can access."""
 
     name = "VolumeBinding"
     node_local = True  # Pods with PVCs never use the fast path, so their results are not cached.
 
-    def __init__(self, handle: Handle, *, bind_timeout_seconds: int = BIND_SECONDS_MAX) -> None:
+    def __init__(self, handle: Handle, *, bind_timeout_seconds: int = BIND_SECONDS_MAX, shape: Shape = ()) -> None:
         super().__init__(handle)
         self._timeout_seconds = bind_timeout_seconds
+        self._shape = shape or PREFER_FREE_SPACE
         self._claims = handle.informer(PERSISTENT_VOLUME_CLAIMS)
         self._volumes = handle.informer(PERSISTENT_VOLUMES)
         self._classes = handle.informer(STORAGE_CLASSES)
@@ -196,12 +201,21 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
                 static.append((claim, volume))
             else:
                 provisioned.append(claim)
-        for claim in provisioned:
+        return self._check_volume_provisions(Plan(tuple(static), tuple(provisioned)), node)
+
+    def _check_volume_provisions(self, plan: Plan, node: Node) -> Plan:
+        """Checks that the plan's new volumes can be created for this node, and adds the reported capacities."""
+        capacities = []
+        for claim in plan.provisioned:
             if not self._can_provision(claim, node):
                 return Plan(reason=BIND_CONFLICT)
-            if not self._has_enough_capacity(claim, node):
+            if not self._reports_capacity(claim):
+                continue
+            capacity = self._find_enough_capacity(claim, node)
+            if capacity is None:
                 return Plan(reason=NOT_ENOUGH_SPACE)
-        return Plan(tuple(static), tuple(provisioned))
+            capacities.append((claim, capacity))
+        return Plan(plan.static, plan.provisioned, tuple(capacities))
 
     def _can_provision(self, claim: Stored, node: Node) -> bool:
         class_ = self._classes.get(class_of(claim.object))
@@ -214,20 +228,32 @@ class VolumeBinding(PreFilterPlugin, FilterPlugin, ReservePlugin, PreBindPlugin)
             for term in topologies
         )
 
-    def _has_enough_capacity(self, claim: Stored, node: Node) -> bool:
-        """Whether the driver's reported capacity for the node's topology suffices for the claim."""
+    def _reports_capacity(self, claim: Stored) -> bool:
+        """Whether the CSIDriver of the PVC's StorageClass publishes CSIStorageCapacity objects."""
         class_ = self._classes.get(class_of(claim.object))
         driver = self._drivers.get(class_.object.get("provisioner", "")) if class_ is not None else None
-        if class_ is None or driver is None or not driver.object["spec"].get("storageCapacity"):
-            return True
+        return driver is not None and bool(driver.object["spec"].get("storageCapacity"))
+
+    def _find_enough_capacity(self, claim: Stored, node: Node) -> Stored | None:
+        """The first CSIStorageCapacity in the node's topology that has room for the PVC."""
         for each in self._capacities.list():
             limit = each.object.get("maximumVolumeSize") or each.object.get("capacity")
             topology = each.object.get("nodeTopology")
             is_large = limit is not None and size({"storage": limit}) >= wanted_size(claim.object)
-            is_ours = each.object.get("storageClassName") == class_.name and topology is not None
+            is_ours = each.object.get("storageClassName") == class_of(claim.object) and topology is not None
             if is_ours and is_large and label_selector(topology).matches(node.metadata.labels):
-                return True
-        return False
+                return each
+        return None
+
+    # -- Score -----------------------------------------------------------------------------------------
+
+    def score(self, state: CycleState, pod: PodInfo, node: NodeInfo) -> int:
+        """Scores the existing volumes that Filter matched, or else the free space for new ones."""
+        data: PreFilterState | None = state.read(self.name)
+        if data is None or (plan := data.plans.get(node.name)) is None:
+            return 0
+        uses = static_use(plan.static) if plan.static else dynamic_use(plan.capacities)
+        return capacity_score(uses, self._shape)
 
     # -- Reserve and PreBind ---------------------------------------------------------------------------
 

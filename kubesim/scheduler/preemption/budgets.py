@@ -1,6 +1,6 @@
 """Finds the victims whose eviction would violate a PodDisruptionBudget (PDB). Preemption avoids them if it can.
 
-Upstream: `filterPodsWithPDBViolation` in pkg/scheduler/framework/plugins/defaultpreemption.
+Upstream: `FilterVictimsWithPDBViolation` in pkg/scheduler/framework/preemption.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ def read_budgets(stored: Iterable[Stored]) -> list[Budget]:
     return budgets
 
 
-def filter_pods_with_pdb_violation(
+def filter_victims_with_pdb_violation(
     pods: Sequence[PodInfo], budgets: Sequence[Budget]
 ) -> tuple[list[PodInfo], list[PodInfo]]:
     """Splits Pods into those whose eviction, in this order, would violate a PDB, and the others."""
@@ -60,7 +60,9 @@ def filter_pods_with_pdb_violation(
         for number, budget in enumerate(budgets if pod.pod.metadata.labels else ()):
             if budget.covers(pod):
                 left[number] -= 1
-                is_violated = is_violated or left[number] < 0
+                is_violated = left[number] < 0
+                if is_violated:
+                    break  # As upstream, the Pod does not count against its remaining PDBs.
         if is_violated:
             violating.append(pod)
         else:

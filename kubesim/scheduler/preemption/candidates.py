@@ -20,7 +20,7 @@ from kubesim.scheduler.framework.interface import Filters, PluginError
 from kubesim.scheduler.framework.status import SUCCESS, Code, Status, failed, unresolvable
 from kubesim.scheduler.node_info import NodeInfo
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.preemption.budgets import Budget, filter_pods_with_pdb_violation
+from kubesim.scheduler.preemption.budgets import Budget, filter_victims_with_pdb_violation
 from kubesim.scheduler.preemption.importance import (
     sort_by_importance,
 )
@@ -141,7 +141,7 @@ class VictimSearch:
         status = self._fits(state, node_copy)
         if status is not SUCCESS:
             return status
-        violating, others = filter_pods_with_pdb_violation(sort_by_importance(lower), self._budgets)
+        violating, others = filter_victims_with_pdb_violation(sort_by_importance(lower), self._budgets)
         spared: list[PodInfo] = []
         victims: list[PodInfo] = []
         violations = 0

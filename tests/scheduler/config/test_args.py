@@ -127,9 +127,11 @@ def test_invalid_arguments_are_rejected_with_the_messages_of_kube_scheduler(
     assert refusals(plugin, **args) == expected
 
 
-def test_a_volume_binding_shape_is_rejected_without_its_feature_gate() -> None:
-    (told,) = refusals("VolumeBinding", **points((0, 1)))
-    assert told.endswith("unexpected field `shape`, remove it or turn on the feature gate StorageCapacityScoring")
+def test_the_shape_of_volume_binding_is_validated_and_may_be_empty() -> None:
+    assert refusals("VolumeBinding", **points((0, 11))) == [
+        "ARGS.shape[0].score: Invalid value: 11: not in valid range [0, 10]"
+    ]
+    parse_configuration(config("VolumeBinding", **points()))
 
 
 def test_arguments_reach_their_plugins(world: Any, node: Any, pod: Any) -> None:

@@ -74,7 +74,7 @@ async def test_a_pod_is_annotated_with_its_scheduling_attempts(cluster: SimClust
     await cluster.run_for(5)
     waiting = annotations(cluster, "web")
     assert json.loads(waiting[f"{PREFIX}prefilter-result-status"])["InterPodAffinity"] == ""
-    refused = {"NodeUnschedulable": "node(s) were unschedulable"}
+    refused = {"NodeName": "passed", "NodeUnschedulable": "node(s) were unschedulable"}
     assert json.loads(waiting[f"{PREFIX}filter-result"]) == {"node-1": refused, "node-2": refused}
     assert waiting[f"{PREFIX}selected-node"] == ""
     assert waiting[f"{PREFIX}postfilter-result"] == '{"node-1":{},"node-2":{}}'

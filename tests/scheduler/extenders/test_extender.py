@@ -173,6 +173,7 @@ async def test_an_extender_can_veto_preemption_victims() -> None:
         await cluster.apply(pod("urgent", containers=big, priorityClassName="system-node-critical"))
         await cluster.run_for(60)
         assert node_of(cluster, "urgent") == "node-2"
+        assert told(cluster)[0].endswith(" placement for pod on node node-2, preempting 1 victims")
         assert cluster.get(PODS, f"default/{spared}") is not None
 
 

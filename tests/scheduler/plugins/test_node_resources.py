@@ -144,6 +144,7 @@ def test_a_node_that_pulls_an_image_changes_the_score_of_all(
 def test_image_locality_counts_image_volumes(
     world: Any, node: Callable[..., Stored], pod: Callable[..., Stored]
 ) -> None:
+    """The node has one of the Pod's two images."""
     one = world([node("a", images={"model:latest": 1000 * MEGABYTE})])
     assert one.weighted(pod(), "ImageLocality") == {"a": 0}
-    assert one.weighted(pod(volumes=[{"name": "m", "image": {"reference": "model"}}]), "ImageLocality") == {"a": 100}
+    assert one.weighted(pod(volumes=[{"name": "m", "image": {"reference": "model"}}]), "ImageLocality") == {"a": 49}

@@ -15,6 +15,7 @@ from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import Handle
 from kubesim.scheduler.framework.status import SUCCESS
 from kubesim.scheduler.plugins.volume_binding import VolumeBinding
+from kubesim.scheduler.plugins.volume_capacity import PREFER_FREE_SPACE, capacity_score
 
 ZONE = "topology.kubernetes.io/zone"
 BETA_ZONE = "failure-domain.beta.kubernetes.io/zone"
@@ -110,6 +111,46 @@ def test_a_node_without_enough_csi_storage_capacity_is_rejected(two: Any, pod: M
     assert [hint(None, *pair) for pair in ((None, small), (small, large), (large, small))] == [True, True, False]
 
 
+def local_volumes(**sizes: str) -> list[dict[str, Any]]:
+    """A PVC of 1Gi that waits for its first consumer, and a volume on each node."""
+    volumes = [
+        volume(f"on-{node}", node=node, storageClassName="local", capacity={"storage": size})
+        for node, size in sizes.items()
+    ]
+    return [storage_class("local"), claim("data", storageClassName="local"), *volumes]
+
+
+def test_the_node_whose_volume_leaves_more_free_space_is_preferred(two: Any, pod: Make) -> None:
+    two.know(*local_volumes(n1="2Gi", n2="10Gi"))
+    assert two.weighted(pod(**mounting("data")), "VolumeBinding") == {"n1": 50, "n2": 90}
+    assert two.schedule(pod(**mounting("data"))).node == "n2"
+
+
+def test_a_rising_shape_prefers_the_smallest_volume(two: Any, pod: Make) -> None:
+    two.know(*local_volumes(n1="2Gi", n2="10Gi"))
+    plugin = VolumeBinding(two.plugin("VolumeBinding").handle, shape=((0, 0), (100, 10)))
+    state = CycleState()
+    info = two.place_nowhere(pod(**mounting("data")))
+    plugin.pre_filter(state, info, two.snapshot)
+    assert [plugin.filter(state, info, node) for node in two.snapshot.nodes] == [SUCCESS, SUCCESS]
+    assert [plugin.score(state, info, node) for node in two.snapshot.nodes] == [50, 10]
+
+
+def test_new_volumes_of_one_class_share_the_reported_capacity(two: Any, pod: Make) -> None:
+    """Without `storageCapacity`, the free space is unknown."""
+    driver = {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": "csi.example.com"}}
+    two.know(storage_class("cloud", "csi.example.com"), capacity("a", "a", "4Gi"), capacity("b", "b", "20Gi"))
+    two.know(claim("data", storageClassName="cloud"), claim("logs", storageClassName="cloud"))
+    assert two.weighted(pod(**mounting("data", "logs")), "VolumeBinding") == {"n1": 0, "n2": 0}
+    two.know(driver | {"spec": {"storageCapacity": True}})
+    assert two.weighted(pod(**mounting("data", "logs")), "VolumeBinding") == {"n1": 50, "n2": 90}
+
+
+def test_the_capacity_score_is_the_rounded_mean_of_the_storage_classes() -> None:
+    assert capacity_score([(1, 2), (1, 4)], PREFER_FREE_SPACE) == 63
+    assert capacity_score([(1, 0), (3, 2)], PREFER_FREE_SPACE) == 0
+
+
 def test_a_pvc_with_a_volume_name_counts_as_unbound_immediate_until_it_is_bound(two: Any, pod: Make) -> None:
     half = claim("data", storageClassName="local", volumeName="v1")
     two.know(storage_class("local"), volume("v1", node="n1", storageClassName="local"), half)
@@ -161,6 +202,19 @@ def test_the_attach_limit_of_a_csi_driver_is_enforced(two: Any, pod: Make) -> No
     assert two.verdict(pod(**mounting("one")), "n1") is SUCCESS
     assert two.verdict(pod(**mounting("two")), "n1").reasons == ("node(s) exceed max volume count",)
     assert two.verdict(pod(**mounting("two")), "n2") is SUCCESS
+
+
+def test_a_csi_driver_can_exclude_the_nodes_on_which_it_is_not_installed(two: Any, pod: Make) -> None:
+    driver = {"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": "csi.example.com"}}
+    csi_node = {"apiVersion": "storage.k8s.io/v1", "kind": "CSINode", "metadata": {"name": "n1"}}
+    two.know(csi_node | {"spec": {"drivers": [{"name": "csi.example.com", "nodeID": "n1"}]}})
+    two.know(storage_class("cloud", "csi.example.com"), claim("data", storageClassName="cloud"))
+    assert two.verdict(pod(**mounting("data")), "n2") is SUCCESS
+    two.know(driver | {"spec": {"preventPodSchedulingIfMissing": True}})
+    assert two.verdict(pod(**mounting("data")), "n1") is SUCCESS
+    assert two.verdict(pod(**mounting("data")), "n2").message == (
+        "csi.example.com CSI driver is not installed on the node"
+    )
 
 
 def test_a_volume_that_is_still_attached_counts_against_the_limit(

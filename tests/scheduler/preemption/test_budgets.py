@@ -7,7 +7,7 @@ from typing import Any
 
 from kubesim.api.stored import Stored
 from kubesim.scheduler.pod_info import PodInfo
-from kubesim.scheduler.preemption.budgets import filter_pods_with_pdb_violation, read_budgets
+from kubesim.scheduler.preemption.budgets import filter_victims_with_pdb_violation, read_budgets
 
 Make = Callable[..., PodInfo]
 
@@ -23,12 +23,17 @@ WEB = {"matchLabels": {"app": "web"}}
 
 
 def violating(pods: list[PodInfo], *budgets: Stored) -> list[str]:
-    return [pod.name for pod in filter_pods_with_pdb_violation(pods, read_budgets(budgets))[0]]
+    return [pod.name for pod in filter_victims_with_pdb_violation(pods, read_budgets(budgets))[0]]
 
 
 def test_victims_beyond_the_allowed_disruptions_violate_the_pdb(info: Make) -> None:
     pods = [info(name, labels={"app": "web"}) for name in ("a", "b", "c")] + [info("other", labels={"app": "db"})]
     assert violating(pods, budget(WEB, 1)) == ["b", "c"]
+
+
+def test_a_pod_that_violates_one_pdb_does_not_use_up_the_next(info: Make) -> None:
+    pods = [info("both", labels={"app": "web", "tier": "front"}), info("front", labels={"tier": "front"})]
+    assert violating(pods, budget(WEB, 0), budget({"matchLabels": {"tier": "front"}}, 1)) == ["both"]
 
 
 def test_a_pod_in_disrupted_pods_is_not_counted_again(info: Make) -> None:

@@ -48,6 +48,7 @@ const PLUGINS = {
   NodeAffinity: [5, "preferred nodes"],
   InterPodAffinity: [6, "preferred Pods"],
   ImageLocality: [7, "cached images"],
+  VolumeBinding: [8, "storage capacity"],
 };
 const LABELLED_PERCENT = 9; // A narrower part of a bar has no room for its number.
 
