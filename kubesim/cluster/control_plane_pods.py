@@ -54,7 +54,7 @@ from kubesim.sim import Process
 
 NAMESPACE = "kube-system"
 PROCESSES = ("apiserver", "controller-manager", "scheduler")
-ETCD_VERSION = "3.6.8-0"
+ETCD_VERSION = "3.7.0-0"
 REVISIONS_BUMPED = 1_000_000_000  # Like `etcdutl snapshot restore --bump-revision`, this restarts every watch.
 ETCD_DATA = "/var/lib/etcd"
 SERVICES = "10.96.0.0/12"

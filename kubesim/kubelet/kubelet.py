@@ -99,7 +99,7 @@ class Kubelet:
         """Creates the parts that admit Pods and run their containers."""
         sim = self._sim
         node = self.node
-        images = ImageManager(sim, self.runtime, events, PullSecrets(self._objects, events), node, self._decisions)
+        images = ImageManager(sim, self.runtime, events, PullSecrets(self._objects), node, self._decisions)
         hooks = HookRunner(sim.network, node, self.runtime, environments)
         killer = ContainerKiller(sim, self.runtime, events, hooks, self._decisions)
         starter = ContainerStarter(sim, self.runtime, events, images, environments, hooks, killer, self._decisions)

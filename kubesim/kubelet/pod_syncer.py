@@ -24,6 +24,7 @@ from kubesim.kubelet.container.pod_names import hostname_of
 from kubesim.kubelet.container.restart_reasons import failure_decision, lost_files
 from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.image.images import StartError
+from kubesim.kubelet.image.pull_secrets import missing_secrets_message
 from kubesim.kubelet.pod_actions import PodActions, compute_pod_actions, is_sidecar
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_resources import cgroup_memory_bytes, pod_level_limits
@@ -348,6 +349,7 @@ class PodSyncer:
         self, pod: PodState, containers: Sequence[ContainerSpec], killed: set[str]
     ) -> list[int]:
         retries = []
+        missing_secrets: Sequence[str] = ()
         for container in containers:
             try:
                 await self._starter.start_container(pod, container, killed=container.name in killed)
@@ -356,6 +358,10 @@ class PodSyncer:
                 self.decisions.record(pod, error.decision)
                 pod.reasons[container.name] = (error.reason, error.message)
                 retries.append(error.retry_ns or ERROR_RETRY_NS)
+                if error.reason == "ErrImagePull":
+                    missing_secrets = error.missing_secrets
+        if missing_secrets:
+            self._events.warning(pod, "", "FailedToRetrieveImagePullSecret", missing_secrets_message(missing_secrets))
         return retries
 
     # -- terminating Pods ------------------------------------------------------------------------------

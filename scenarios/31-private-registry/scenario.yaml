@@ -39,8 +39,8 @@ spec:
             The Pod's `imagePullSecrets` names `regcred`, a **Secret**: an object that stores credentials. This Secret
             does not exist.
           note: >-
-            The kubelet reports a warning, FailedToRetrieveImagePullSecret, and tries without a password, because the
-            image might be public.
+            The kubelet tries without a password, because the image might be public. If that fails, it reports a
+            warning, FailedToRetrieveImagePullSecret.
         - see: pod_waits pod
           where: {reason: ImagePullBackOff}
           all: true

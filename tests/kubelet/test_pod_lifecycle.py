@@ -170,7 +170,9 @@ async def test_a_pod_with_restart_policy_never_or_on_failure_completes(sim: Simu
     assert story(world, "done")[-2:] == [(0.8, "Running", "True"), (5.8, "Succeeded", "False")]
     assert story(world, "failed")[-1] == (5.8, "Failed", "False")
     assert world.condition("Ready", "done")["reason"] == "PodCompleted"
-    assert world.condition("PodReadyToStartContainers", "done")["status"] == "False"
+    sandbox = world.condition("PodReadyToStartContainers", "done")
+    assert (sandbox["status"], sandbox["reason"]) == ("False", "PodSandboxNotReady")
+    assert sandbox["message"] == "pod sandbox is not ready"
     await world.delete("done", grace=30)
     await world.run_until(70)
     assert world.pod("done") is None

@@ -8,7 +8,7 @@ from kubesim.proxy.dns_query import DNS_ADDRESS
 NAMESPACE = "kube-system"
 NAME = "coredns"
 SERVICE = "kube-dns"
-IMAGE = "registry.k8s.io/coredns/coredns:v1.14.2"
+IMAGE = "registry.k8s.io/coredns/coredns:v1.14.6"
 LABELS = {"k8s-app": SERVICE}
 RBAC = "rbac.authorization.k8s.io"
 

@@ -57,6 +57,7 @@ from kubesim.kubelet.eviction.thresholds import (
     thresholds_met,
 )
 from kubesim.kubelet.node_config import NodeConfig
+from kubesim.kubelet.pod_actions import is_sidecar
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_resources import ephemeral_storage_limit, qos_class
 from kubesim.kubelet.pod_state import PodState, Rejection, Stage
@@ -408,7 +409,7 @@ def local_storage_message(spec: PodSpec, usage: PodUsage) -> str:
     total = ephemeral_storage_limit(spec)
     if total is not None and usage.disk > value(total):
         return f"Pod ephemeral local storage usage exceeds the total limit of containers {total}. "
-    for container in spec.containers:
+    for container in (*spec.containers, *filter(is_sidecar, spec.init_containers)):
         limit = container_amount(container, "limits", "ephemeral-storage")
         own = sum(each.disk for each in usage.containers if each.name == container.name and not each.volume)
         if limit and own > limit:

@@ -12,6 +12,7 @@ and the reuse of an image after the password in its pull Secret has changed.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 
 from kubesim.api.durations import go_duration
 from kubesim.api.image_names import (
@@ -38,12 +39,15 @@ ASSUMED_IMAGE = "kubesim: this image is assumed to exist. A real cluster can pul
 class StartError(Exception):
     """A container cannot be started now. `reason` and `message` become its `waiting` state."""
 
-    def __init__(self, reason: str, message: str, decision: Decision, *, retry_ns: int = 0) -> None:
+    def __init__(
+        self, reason: str, message: str, decision: Decision, *, retry_ns: int = 0, missing_secrets: Sequence[str] = ()
+    ) -> None:
         super().__init__(message)
         self.reason = reason
         self.message = message
         self.decision = decision
         self.retry_ns = retry_ns  # The time until a retry. 0: use the default.
+        self.missing_secrets = missing_secrets  # The imagePullSecrets that a failed pull could not use.
 
 
 class ImageManager:
@@ -110,10 +114,10 @@ class ImageManager:
     async def _may_use(self, pod: PodState, image: str) -> bool:
         """Whether a Pod may use a present image: one that was pulled with credentials needs the same credentials."""
         records = self._runtime.pull_records.get(normalised(image))
-        if not records and (self._runtime.is_hollow or not pod.spec.image_pull_secrets):
+        if not records:
             return True
-        credentials, _ = await self._secrets.credentials_for(pod, image)  # This also reports missing Secrets.
-        return not records or any(each in records for each in credentials)
+        credentials, _ = await self._secrets.credentials_for(pod, image)
+        return any(each in records for each in credentials)
 
     async def _pull_image(self, pod: PodState, container: ContainerSpec, part: str, *, is_present: bool) -> None:
         image = container.image
@@ -148,9 +152,8 @@ class ImageManager:
             if advice := self._runtime.registries.advice(image, is_on_node=is_present):
                 message += f". kubesim: {advice}"
             self._events.warning(pod, container.name, "Failed", message)
-            raise StartError(
-                reason, status_message, self._back_off_decision(key, part, image, missing, is_present=is_present)
-            ) from None
+            decision = self._back_off_decision(key, part, image, missing, is_present=is_present)
+            raise StartError(reason, status_message, decision, missing_secrets=missing) from None
         trace_read(self._trace, pod, "image", image, "done")
         took = format_duration(took_ns)
         waited = format_duration(self._clock.now_ns() - began_ns)

@@ -1,7 +1,7 @@
 """Reads registry credentials from a Pod's `imagePullSecrets`.
 
-These are Secrets of type kubernetes.io/dockerconfigjson or the older kubernetes.io/dockercfg. A missing Secret is
-reported in an event, and the pull is tried without it.
+These are Secrets of type kubernetes.io/dockerconfigjson or the older kubernetes.io/dockercfg. If a Secret is
+missing, the pull is tried without it.
 
 Upstream: pkg/credentialprovider, and `getPullSecretsForPod` in pkg/kubelet/kubelet_pods.go. Left out: credential
 provider plugins.
@@ -25,7 +25,6 @@ from kubesim.api.image_names import (
 from kubesim.api.resources import SECRETS
 from kubesim.api.stored import Object
 from kubesim.kubelet.object_cache import ObjectCache
-from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
 from kubesim.runtime.cri import Credentials
 
@@ -36,9 +35,8 @@ DOCKER_HUB = "index.docker.io"  # The name under which `docker login` stores the
 class PullSecrets:
     """Finds the credentials of one kubelet's Pods."""
 
-    def __init__(self, objects: ObjectCache, events: PodEvents) -> None:
+    def __init__(self, objects: ObjectCache) -> None:
         self._objects = objects
-        self._events = events
 
     async def credentials_for(self, pod: PodState, image: str) -> tuple[list[Credentials], list[str]]:
         """The Pod's credentials for an image, most specific first, and the Secrets that could not be read."""
@@ -54,15 +52,13 @@ class PullSecrets:
                 missing.append(name)
                 continue
             auths += docker_config(secret).items()
-        if missing:
-            self._events.warning(
-                pod,
-                "",
-                "FailedToRetrieveImagePullSecret",
-                f"Unable to retrieve some image pull secrets ({', '.join(missing)}); attempting to pull the image may "
-                "not succeed.",
-            )
         return matching_credentials(auths, image), missing
+
+
+def missing_secrets_message(names: Iterable[str]) -> str:
+    """The message of the event FailedToRetrieveImagePullSecret, which follows a failed pull."""
+    listed = ", ".join(names)
+    return f"Unable to retrieve some image pull secrets ({listed}); attempting to pull the image may not succeed."
 
 
 def docker_config(secret: Object) -> dict[str, Credentials]:

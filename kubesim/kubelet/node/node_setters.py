@@ -161,6 +161,7 @@ def node_info(config: NodeConfig, runtime: ContainerRuntime) -> Object:
         "kubeProxyVersion": "",
         "operatingSystem": "linux",
         "architecture": config.architecture,
+        "runningInUserNamespace": False,
     }
 
 

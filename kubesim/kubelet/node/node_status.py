@@ -97,7 +97,6 @@ class NodeReporter:
         self.knows_volumes = False  # Until the kubelet has read its Pods, it keeps the Node's `volumesInUse`.
         self._volumes_reported: tuple[str, ...] = ()
         self._pressures_reported: tuple[str, ...] = ()
-        self._reference: Object = {"kind": "Node", "name": config.name, "uid": config.name, "apiVersion": "v1"}
         self._report_due_ns = 0  # A kubelet that starts always reports.
         self._skipped_report_ns: int | None = None  # The time of the last report that was skipped with idle time.
         self._check_period_ns = 0  # Drawn at the first check.
@@ -198,8 +197,11 @@ class NodeReporter:
 
     def event(self, reason: str, message: str, kind: str = NORMAL) -> None:
         """Records an event for the node. A hollow kubelet records none."""
-        if not self._runtime.is_hollow:
-            self._recorder.event(self._reference, kind, reason, message)
+        if self._runtime.is_hollow:
+            return
+        name = self._config.name
+        uid = name if self._node is None else self._node.uid  # `kubectl describe node` finds events by either.
+        self._recorder.event({"kind": "Node", "name": name, "uid": uid, "apiVersion": "v1"}, kind, reason, message)
 
     async def _try_register_with_api_server(self) -> Stored:
         node = initial_node(self._config, self._runtime, self._clock.timestamp())

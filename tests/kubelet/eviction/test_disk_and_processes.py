@@ -133,3 +133,10 @@ async def test_removing_images_must_resolve_every_threshold(sim: Simulation, new
     world.bind(annotations=writing(diskBytes=world.runtime.disk.available_bytes() - int(1.4 * GI)))
     await world.run_until(135)
     assert "Evicted" in world.reasons()
+
+
+def test_a_sidecar_is_evicted_for_its_own_storage_limit() -> None:
+    sidecar = {**limited(disk="1Gi")[0], "name": "logs", "restartPolicy": "Always"}
+    spec = msgspec.convert({"containers": limited(disk="5Gi"), "initContainers": [sidecar]}, PodSpec)
+    usage = PodUsage((ContainerUsage("logs", 0, 2 * GI, "", 1),), True)
+    assert local_storage_message(spec, usage) == 'Container logs exceeded its local ephemeral storage limit "1Gi". '

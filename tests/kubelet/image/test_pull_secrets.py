@@ -84,8 +84,20 @@ async def test_another_pull_does_not_restrict_an_image_or_repeat_its_record(
     assert list(world.runtime.pull_records.values()) == [record]
 
 
-async def test_a_missing_secret_is_reported_even_if_the_image_is_present(sim: Simulation, new_world: NewWorld) -> None:
+async def test_a_missing_secret_is_not_reported_if_the_image_is_present(sim: Simulation, new_world: NewWorld) -> None:
     world = new_world(sim)
     world.bind(imagePullSecrets=[{"name": "none"}])
     await world.run_until(3)
-    assert world.reasons() == ["FailedToRetrieveImagePullSecret", "Pulled", "Created", "Started"]
+    assert world.reasons() == ["Pulled", "Created", "Started"]
+
+
+async def test_a_missing_secret_is_reported_after_a_failed_pull_only(sim: Simulation, new_world: NewWorld) -> None:
+    world = new_world(sim)
+    world.runtime.registries.private("r.example.com", "me", "secret")
+    for name, image in (("public", "redis:7"), ("private", "r.example.com/app:1")):
+        world.bind(name, containers=[{"name": "app", "image": image}], imagePullSecrets=[{"name": "none"}])
+    await world.run_until(9)
+    assert world.reasons("public") == ["Pulling", "Pulled", "Created", "Started"]
+    assert world.reasons("private") == [
+        "Pulling", "Failed", "Failed", "FailedToRetrieveImagePullSecret", "BackOff", "Failed",
+    ]  # fmt: skip

@@ -50,7 +50,7 @@ def test_a_new_pod_is_in_container_creating() -> None:
     new = status(sandbox=False)
     unready = ("False", "ContainersNotReady", "containers with unready status: [c]")
     assert conditions(new) == {
-        "PodReadyToStartContainers": ("False", "", ""),
+        "PodReadyToStartContainers": ("False", "PodSandboxNotReady", "no pod sandbox exists"),
         "Initialized": ("True", "", ""),
         "Ready": unready,
         "ContainersReady": unready,
