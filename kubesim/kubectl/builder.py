@@ -320,7 +320,9 @@ async def resources_for(session: Session, word: str) -> list[Resource]:
         return [row]
     if session.is_step:
         return [resource_named(word)]  # Raises an error that suggests the closest name.
-    raise KubectlError(f"the server doesn't have a resource type {quoted(word.partition('.')[0])}")
+    name, _, group = word.partition(".")
+    in_group = f" in group {quoted(group)}" if group else ""
+    raise KubectlError(f"the server doesn't have a resource type {quoted(name)}{in_group}")
 
 
 async def resource_of(session: Session, obj: Object) -> Resource | None:

@@ -256,7 +256,7 @@ def _backend(text: str) -> Object:
 @creates("quota:")
 def quota(session: Session, name: str) -> Object:
     """A ResourceQuota."""
-    hard = amounts_in(session.command.flag("hard"))
+    hard = amounts_in(session.command.flag("hard"), "Invalid argument syntax")
     scopes = session.command.flag("scopes")
     return new(resources.RESOURCE_QUOTAS, name, spec=omit_empty(hard=hard, scopes=scopes and scopes.split(",")))
 

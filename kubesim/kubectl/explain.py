@@ -30,6 +30,11 @@ async def explain(session: Session) -> None:
         )
     if command.arguments[1:]:
         raise KubectlError("We accept only this format: explain RESOURCE")
+    max_depth = int(command.flag("max-depth"))
+    if max_depth > 0 and not command.switch("recursive"):
+        raise KubectlError("--max-depth requires --recursive")
+    if max_depth < 0:
+        raise KubectlError("--max-depth must be non-negative")
     if (output := command.flag("output")) != "plaintext":
         left_out = "the built-in kubectl does not support -o plaintext-openapiv2; the real one does"
         raise KubectlError(left_out if output == "plaintext-openapiv2" else f"unrecognized format: {output}")
@@ -53,15 +58,16 @@ async def explain(session: Session) -> None:
     if schema is None:
         raise KubectlError(f"GVR ({asked}) not found in OpenAPI schema")
     session.say((f"GROUP:      {group}\n" if group else "") + f"KIND:       {row.kind}\nVERSION:    {version}\n")
-    session.say(Explainer(schemas, is_recursive=command.switch("recursive")).text(schema, path))
+    session.say(Explainer(schemas, is_recursive=command.switch("recursive"), max_depth=max_depth).text(schema, path))
 
 
 class Explainer:
     """Formats the schemas of one OpenAPI document, which refer to each other by name."""
 
-    def __init__(self, schemas: Object, *, is_recursive: bool) -> None:
+    def __init__(self, schemas: Object, *, is_recursive: bool, max_depth: int = 0) -> None:
         self._schemas = schemas
         self._is_recursive = is_recursive
+        self._max_depth = max_depth  # 0: no limit.
 
     def text(self, schema: Object, path: Sequence[str]) -> str:
         """The documentation of the field at `path` and of its subfields."""
@@ -93,6 +99,8 @@ class Explainer:
         holder = self._holder(schema)
         indent = "  " * (len(above) + 1)
         if any(holder is each for each in above):  # JSONSchemaProps is recursive.
+            return
+        if self._max_depth and len(above) >= self._max_depth:
             return
         for name, field in sorted(holder.get("properties", {}).items()):
             yield f"{indent}{name}\t<{self._type(field)}>{' -required-' * (name in holder.get('required', ()))}\n"

@@ -83,6 +83,8 @@ def _check(session: Session, output: str, *, watches: bool) -> None:
         )
     if command.switch("show-labels") and output not in TABLES:
         raise KubectlError(f"--show-labels option cannot be used with {command.flag('output')} printer")
+    if command.values("label-columns") and output.startswith("custom-columns"):
+        raise KubectlError(f"--label-columns option cannot be used with {command.flag('output')} printer")
     if command.switch("output-watch-events") and not watches:
         raise KubectlError("--output-watch-events option can only be used with --watch or --watch-only")
     if command.flag("sort-by") and command.switch("watch"):

@@ -22,7 +22,7 @@ from kubesim.system.files import with_slashes
 
 OWN = "kubesim"
 FILES = ("certificate-authority", "client-certificate", "client-key")
-CLUSTER_FLAGS = ("server", "certificate-authority", "insecure-skip-tls-verify", "tls-server-name")
+CLUSTER_FLAGS = ("server", "certificate-authority", "insecure-skip-tls-verify", "tls-server-name", "proxy-url")
 USER_FLAGS = ("client-certificate", "client-key", "token", "as", "as-uid")
 
 

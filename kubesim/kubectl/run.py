@@ -36,6 +36,8 @@ SELECTORS = {
     "ReplicaSet": ("spec.selector.matchLabels", "invalid replicaset: no selectors, therefore cannot be exposed"),
 }
 SERVICE_NAME_LENGTH_MAX = 63
+RESTART_POLICIES = ("Always", "OnFailure", "Never")
+PULL_POLICIES = ("Always", "IfNotPresent", "Never")
 
 
 async def run(session: Session) -> None:
@@ -51,10 +53,9 @@ async def run(session: Session) -> None:
         service = new(SERVICES, command.arguments[0], {"labels": labels_in(command.flag("labels"))}, spec=spec)
         with continue_on_error(session, Info(SERVICES, session.namespace, command.arguments[0])):
             made.append(await send_new(session, service))
-            printer.print(made[-1], "created")
-            session.out("---\n" if printer.format == "yaml" else "")
     if not attaches:
-        printer.print(made[0], "created")
+        for obj in made:
+            printer.print(obj, "created")
         return
     infos = [Info(resource_of(obj), session.namespace, obj["metadata"]["name"]) for obj in made]
     try:
@@ -67,35 +68,39 @@ async def run(session: Session) -> None:
 
 def _check_run(session: Session, *, attaches: bool) -> None:
     command = session.command
-    image, restart, pull = map(command.flag, ("image", "restart", "image-pull-policy"))
-    if not command.arguments:
-        raise command.misused("NAME is required for run")
-    if not image:
-        raise KubectlError("--image is required")
-    if not REFERENCE.fullmatch(image):
-        raise KubectlError(f"Invalid image name {quoted(image)}: invalid reference format")
+    image, restart, pull, port = map(command.flag, ("image", "restart", "image-pull-policy", "port"))
     for is_wrong, words in (
+        (
+            restart not in RESTART_POLICIES,
+            f"invalid restart policy: {restart}, valid values are: {', '.join(RESTART_POLICIES)}",
+        ),
+        (
+            pull and pull not in PULL_POLICIES,
+            f"invalid image pull policy: {pull}, valid values are: {', '.join(PULL_POLICIES)}",
+        ),
+        (not command.arguments, "NAME is required for run"),
+        (not image, "--image is required"),
+        (not REFERENCE.fullmatch(image), f"invalid image name {quoted(image)}: invalid reference format"),
         (
             command.switch("tty") and not command.switch("stdin"),
             "-i/--stdin is required for containers with -t/--tty=true",
         ),
-        (command.switch("expose") and not command.flag("port"), "--port must be set when exposing a service"),
-        (restart not in ("Always", "OnFailure", "Never"), f"invalid restart policy: {restart}"),
+        (command.switch("expose") and not port, "--port must be set when exposing a service"),
+        (port and not is_number(port), "--port must be a number"),
         (command.switch("rm") and not attaches, "--rm should only be used for attached containers"),
         (
             attaches and session.dry_run,
             "--dry-run=[server|client] can't be used with attached containers options (--attach, --stdin, or --tty)",
         ),
-        (pull not in ("", "Always", "IfNotPresent", "Never"), f"invalid image pull policy: {pull}"),
     ):
         if is_wrong:
-            raise command.misused(words)
+            raise KubectlError(words)
 
 
 def _pod(command: Command) -> Object:
     name, *words = *command.arguments, *command.rest
     container = {"name": name, "image": command.flag("image"), "resources": {}} | omit_empty(
-        ports=command.flag("port") and [{"containerPort": _number(command.flag("port"))}],
+        ports=command.flag("port") and [{"containerPort": int(command.flag("port"))}],
         **{"command" if command.switch("command") else "args": words},
         env=[
             omit_empty(name=key, value=value)

@@ -130,7 +130,8 @@ async def image(session: Session) -> None:
 async def resources(session: Session) -> None:
     """`set resources deployment/web --requests=cpu=200m`."""
     command = session.command
-    wanted = omit_empty(requests=amounts_in(command.flag("requests")), limits=amounts_in(command.flag("limits")))
+    limits, requests = (amounts_in(command.flag(name), "invalid argument syntax") for name in ("limits", "requests"))
+    wanted = omit_empty(requests=requests, limits=limits)
     if not wanted:
         raise KubectlError("you must specify an update to requests or limits (in the form of --requests/--limits)")
 

@@ -33,7 +33,7 @@ async def execute(session: Session) -> None:
     """Starts a program in a container; its exit code is kubectl's."""
     command = session.command
     words = session.command.arguments
-    if not command.has_dashes and len(words) + has_files(session) > 1:
+    if len(words) > 1 or (words and has_files(session) and not command.has_dashes):
         raise command.misused("exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead")
     if not words and not has_files(session):
         raise KubectlError("pod, type/name or --filename must be specified")

@@ -22,6 +22,7 @@ from kubesim.kubectl.session import Session
 from kubesim.sim.clock import parse_timestamp
 
 METRICS = "metrics.k8s.io"
+METRICS_VERSIONS = ("v1", "v1beta1")
 METRICS_DELAY_SECONDS = 120
 CPU = "CPU(cores)"
 MEMORY = "MEMORY(bytes)"
@@ -105,22 +106,34 @@ async def _verify_empty_metrics(session: Session) -> None:
 async def _measured(session: Session, path: str, selector_word: str) -> list[Object]:
     command = session.command
     names = _names(session)
-    chosen = {"labelSelector": command.flag("selector"), "fieldSelector": command.flag("field-selector")}
     if names[1:]:
         raise command.misused(f"{command.verb.path[-1]} [NAME | -l label]")
     if command.flag("sort-by") not in ("", *Usage._fields):
         raise KubectlError("--sort-by accepts only cpu or memory")
-    if names and any(chosen.values()):
+    if names and (command.flag("selector") or command.flag("field-selector")):
         raise KubectlError(f"only one of NAME or {selector_word} can be provided")
-    if not any(row.group == METRICS for row in await discover(session)):
+    served = (row.version for row in await discover(session) if row.group == METRICS)
+    version = next((each for each in served if each in METRICS_VERSIONS), None)
+    if version is None:
         raise KubectlError("Metrics API not available")
     if names and (problems := path_segment(names[0])):
         raise KubectlError(f"invalid resource name {go_quote(names[0])}: [{' '.join(problems)}]")
     if names and path == "pods":
         raise KubectlError("an empty namespace may not be set when a resource name is provided")
-    page = await session.page(f"/apis/{METRICS}/v1beta1/{'/'.join((path, *names))}?{urlencode(chosen)}")
-    session.objects += _sorted(session, [page] if names else page["items"])
+    query = urlencode({"labelSelector": command.flag("selector")})
+    page = await session.page(f"/apis/{METRICS}/{version}/{'/'.join((path, *names))}?{query}")
+    measured = [page] if names else page["items"]
+    if measured and command.flag("field-selector"):
+        measured = await _filter_pod_metrics_by_field_selector(session, measured)
+    session.objects += _sorted(session, measured)
     return session.objects
+
+
+async def _filter_pod_metrics_by_field_selector(session: Session, measured: list[Object]) -> list[Object]:
+    """Applies the selector to the Pods, because their metrics lack fields such as `spec.nodeName`."""
+    namespace = "" if session.command.switch("all-namespaces") else session.namespace
+    selected = {pod.key for pod in (await session.client.list(PODS, namespace, selectors(session))).items}
+    return [each for each in measured if f"{each['metadata']['namespace']}/{each['metadata']['name']}" in selected]
 
 
 def _names(session: Session) -> list[str]:

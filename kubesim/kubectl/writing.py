@@ -189,9 +189,9 @@ def labels_in(text: str) -> dict[str, str]:
     return pairs(text.split(",") if text else (), "unexpected label spec: {}")
 
 
-def amounts_in(text: str) -> dict[str, str]:
-    """`cpu=0.5,memory=1Gi` as a dict of canonical quantities."""
-    found = pairs(text.split(",") if text else (), "Invalid argument syntax {}, expected <resource>=<value>")
+def amounts_in(text: str, complaint: str) -> dict[str, str]:
+    """`cpu=0.5,memory=1Gi` as a dict of canonical quantities. `complaint` starts the message of a syntax error."""
+    found = pairs(text.split(",") if text else (), complaint + " {}, expected <resource>=<value>")
     try:
         return {name: quantity.canonical(value) for name, value in found.items()}
     except ValueError as error:

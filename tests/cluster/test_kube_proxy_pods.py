@@ -33,7 +33,8 @@ async def test_all_system_pods_are_ready_after_the_boot(tmp_path):
         assert cluster.sim.clock.now() == 30
         assert [is_ready(pod.object) for pod in cluster.all(PODS)] == [True] * 5
         described = str(await cluster.kubectl.run("describe pod -n kube-system -l component=kube-scheduler"))
-        assert "https://127.0.0.1:probe-port/livez delay=10s timeout=15s period=10s #success=1 #failure=8" in described
+        assert "https://127.0.0.1:probe-port/livez delay=10s timeout=15s period=10s" in described
+        assert "period=10s successThreshold=1 failureThreshold=8" in described
 
 
 async def test_only_simulated_nodes_get_a_pod(tmp_path):

@@ -214,7 +214,8 @@ def _probe(probe: Fields) -> str:
         action = f"grpc <pod>:{probe.grpc.port} {probe.grpc.service}" if probe.grpc else "unknown"
     return (
         f"{action} delay={probe.initialDelaySeconds:d}s timeout={probe.timeoutSeconds:d}s "
-        f"period={probe.periodSeconds:d}s #success={probe.successThreshold:d} #failure={probe.failureThreshold:d}"
+        f"period={probe.periodSeconds:d}s successThreshold={probe.successThreshold:d} "
+        f"failureThreshold={probe.failureThreshold:d}"
     )
 
 

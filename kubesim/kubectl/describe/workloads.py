@@ -90,11 +90,15 @@ def stateful_set(obj: Fields, context: Context) -> Lines:
     yield f"CreationTimestamp:\t{context.date(obj.metadata.creationTimestamp)}"
     yield f"Selector:\t{selector(spec.selector)}"
     yield from labels_and_annotations(obj)
+    yield from given(spec, serviceName="Service Name", podManagementPolicy="Pod Management Policy")
     yield f"Replicas:\t{spec.replicas:d} desired | {obj.status.replicas:d} total"
     yield f"Update Strategy:\t{spec.updateStrategy.type}"
     yield from indented(
         given(spec.updateStrategy.rollingUpdate, partition="Partition", maxUnavailable="MaxUnavailable")
     )
+    if retention := spec.persistentVolumeClaimRetentionPolicy:
+        yield "Persistent Volume Claim Retention Policy:"
+        yield from indented(given(retention, whenDeleted="WhenDeleted", whenScaled="WhenScaled"))
     yield from _pods(obj, context)
     yield from claim_templates(spec.volumeClaimTemplates)
 
