@@ -135,7 +135,7 @@ REJECTED = {
     "apply -f web.yaml -n kube-public": "does not match the namespace",
     "taint node/node-1 a=1:PreferNoSchedule": "doesn't have a resource type",
     "taint node node-1 a=2:PreferNoSchedule a-": "both modify and remove",
-    "run tool --image=NGINX": "Invalid image name",
+    "run tool --image=NGINX": "invalid image name",
     "delete pod tool --force --grace-period=5": "cannot be specified together",
     "create namespace shop --force": "unknown flag:? --force",
     "delete deployment/web --cascade orphan": "resource/name form",

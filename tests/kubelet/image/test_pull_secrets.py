@@ -98,6 +98,5 @@ async def test_a_missing_secret_is_reported_after_a_failed_pull_only(sim: Simula
         world.bind(name, containers=[{"name": "app", "image": image}], imagePullSecrets=[{"name": "none"}])
     await world.run_until(9)
     assert world.reasons("public") == ["Pulling", "Pulled", "Created", "Started"]
-    assert world.reasons("private") == [
-        "Pulling", "Failed", "Failed", "FailedToRetrieveImagePullSecret", "BackOff", "Failed",
-    ]  # fmt: skip
+    failed_pull = ["Pulling", "Failed", "Failed", "FailedToRetrieveImagePullSecret"]
+    assert world.reasons("private") == [*failed_pull, *["BackOff", "Failed"] * 2]
