@@ -14,8 +14,9 @@ from __future__ import annotations
 from base64 import b64decode
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
-from functools import lru_cache
+from functools import cache, lru_cache
 from hashlib import sha256
+from importlib.util import find_spec
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -46,6 +47,12 @@ class Names(NamedTuple):
         if is_ip(host):
             return host in self.addresses
         return any(matches(name, host) for name in self.dns)
+
+
+@cache
+def has_cryptography() -> bool:
+    """Whether the package `cryptography` is installed. The browser version lacks it."""
+    return find_spec("cryptography") is not None
 
 
 def is_ip(host: str) -> bool:

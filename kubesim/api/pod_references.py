@@ -126,6 +126,8 @@ def api_references(spec: PodSpec) -> list[str]:
         "configmaps": "ConfigMap" in kinds,
         "resourceclaims": spec.resource_claims,
         PROJECTED_TOKEN: "serviceAccountToken" in projected,
+        "clustertrustbundles": "clusterTrustBundle" in projected,
+        "podcertificates": "podCertificate" in projected,
         "csidrivers (via CSI volumes)": any(volume.csi for volume in spec.volumes),
         "persistentvolumeclaims": CLAIM in kinds,
         "persistentvolumeclaims (via ephemeral volumes)": any(volume.ephemeral for volume in spec.volumes),

@@ -10,6 +10,11 @@
       volumes: [{name: v, persistentVolumeClaim: {claimName: raw}}]
 - ["spec.volumes[0].csi", Pod, {spec: {volumes: [{name: v, csi: {driver: secrets-store.csi.k8s.io}}]}}]
 - ["spec.volumes[0].nfs", Pod, {spec: {volumes: [{name: v, nfs: {server: nas, path: /}}]}}]
+- - spec.volumes[0].projected.sources[0].clusterTrustBundle.signerName
+  - Pod
+  - spec:
+      volumes:
+        - {name: v, projected: {sources: [{clusterTrustBundle: {signerName: kubernetes.io/kube-apiserver-serving, path: ca}}]}}
 - - spec.securityContext.seccompProfile.localhostProfile
   - Pod
   - spec: {securityContext: {seccompProfile: &profile {type: Localhost, localhostProfile: strict}}}
@@ -71,6 +76,8 @@
   - ResourceSlice
   - spec: {driver: a.io, nodeName: node-1, pool: {name: a, generation: 1, resourceSliceCount: 1}}
 - [DeviceClass, DeviceClass, {spec: {}}]
+- [DeviceTaintRule, DeviceTaintRule, {spec: {taint: {key: broken, effect: NoSchedule}}}]
+- [StorageVersionMigration, StorageVersionMigration, {spec: {resource: {resource: secrets}}}]
 - [spec.limited, PriorityLevelConfiguration, {spec: {type: Limited, limited: {limitResponse: {type: Reject}}}}]
 - - spec.conversion.webhook
   - CustomResourceDefinition

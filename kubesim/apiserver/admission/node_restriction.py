@@ -13,11 +13,12 @@ import msgspec
 from kubesim.api.errors import not_found
 from kubesim.api.meta import field
 from kubesim.api.pod_references import api_reference
-from kubesim.api.resources import CSI_NODES, LEASES, NODES, PODS
+from kubesim.api.resources import CSI_NODES, LEASES, NODES, POD_CERTIFICATE_REQUESTS, PODS
 from kubesim.api.services import MIRROR_POD, NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Object
 from kubesim.api.views import Pod
 from kubesim.apiserver.admission.plugin import AdmissionPlugin, Attributes, Target
+from kubesim.apiserver.admission.pod_certificate_restriction import admit_pod_certificate_request
 from kubesim.apiserver.auth.users import node_name
 
 RESERVED_DOMAINS = (".kubernetes.io", ".k8s.io")
@@ -37,8 +38,8 @@ class NodeRestriction(AdmissionPlugin):
     name = "NodeRestriction"
 
     def handles(self, target: Target) -> bool:
-        """Nodes, Pods, Leases and CSINodes."""
-        return target.resource in (NODES, PODS, LEASES, CSI_NODES)
+        """Nodes, Pods, Leases, CSINodes and PodCertificateRequests."""
+        return target.resource in (NODES, PODS, LEASES, CSI_NODES, POD_CERTIFICATE_REQUESTS)
 
     def mutate(self, attributes: Attributes) -> Object:
         """Only checks. Upstream also runs this in the mutating phase."""
@@ -52,6 +53,8 @@ class NodeRestriction(AdmissionPlugin):
                 _check_node(attributes, node)
             elif resource == PODS:
                 self._check_pod(attributes, node)
+            elif resource == POD_CERTIFICATE_REQUESTS:
+                admit_pod_certificate_request(attributes, node, self.lookup, self.authorize)
             elif attributes.name != node:
                 raise attributes.refuse("can only access CSINode with the same name as the requesting node")
         return attributes.obj

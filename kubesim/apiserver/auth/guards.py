@@ -2,7 +2,7 @@
 
 A user can grant only permissions that they already have, unless they have the verb `escalate` (roles) or `bind`
 (bindings). A CertificateSigningRequest records its requesting user; approving or signing it needs permission for its
-signer.
+signer. So do attesting a ClusterTrustBundle and signing a PodCertificateRequest.
 Left out: the check of a PUT that only omits fields which the server sets, such as the UID.
 Upstream: policybased storage in pkg/registry/rbac, ConfirmNoEscalation in pkg/registry/rbac/validation,
 plugin/pkg/admission/certificates, the strategy in pkg/registry/certificates.
@@ -13,14 +13,21 @@ from __future__ import annotations
 import re
 from base64 import b64decode
 
-from kubesim.api.errors import ApiError, forbidden, not_found
+from kubesim.api.errors import ApiError, forbidden, invalid, not_found
 from kubesim.api.meta import with_fields
 from kubesim.api.pem import pem_blocks
 from kubesim.api.policy_rule import PolicyRule, compact_rules, quote_slice, rules_of, uncovered_rules
-from kubesim.api.resources import CERTIFICATE_SIGNING_REQUESTS, CLUSTER_ROLES, ROLES
+from kubesim.api.resources import (
+    CERTIFICATE_SIGNING_REQUESTS,
+    CLUSTER_ROLES,
+    CLUSTER_TRUST_BUNDLES,
+    POD_CERTIFICATE_REQUESTS,
+    ROLES,
+)
 from kubesim.api.stored import Object
+from kubesim.api.validation.field import forbidden as forbidden_field
 from kubesim.apiserver.access import Authorizer
-from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, PluginContext, Target
+from kubesim.apiserver.admission.plugin import CREATE, UPDATE, AdmissionPlugin, Authorize, PluginContext, Target
 from kubesim.apiserver.admission.plugin import Attributes as Admitted
 from kubesim.apiserver.auth.attributes import Attributes
 from kubesim.apiserver.auth.rbac import GROUP_SUFFIX, RBAC_KINDS, join_errors
@@ -156,13 +163,10 @@ class CertificateApproval(AdmissionPlugin):
         return target == Target(UPDATE, CERTIFICATE_SIGNING_REQUESTS, self.subresource)
 
     def validate(self, attributes: Admitted) -> None:
-        """Requires the verb for the signer, or for all signers of its domain."""
-        signer = (attributes.obj.get("spec") or {}).get("signerName", "")
-        for name in (signer, f"{signer.partition('/')[0]}/*"):
-            permission = Attributes(self.verb, "", CERTIFICATES, "signers", "", name)
-            if self._authorizer.decide(attributes.context.user, permission).allowed:
-                return
-        raise attributes.refuse(f'user not permitted to {self.verb} requests with signerName "{signer}"')
+        """Requires the verb for the signer."""
+        if not is_authorized_for_signer_name(self._authorizer.decide, attributes, self.verb):
+            signer = _signer_name(attributes)
+            raise attributes.refuse(f'user not permitted to {self.verb} requests with signerName "{signer}"')
 
 
 class CertificateSigning(CertificateApproval):
@@ -178,6 +182,56 @@ class CertificateSigning(CertificateApproval):
             super().validate(attributes)
 
 
+class ClusterTrustBundleAttest(AdmissionPlugin):
+    """Rejects a write of a ClusterTrustBundle by a user without the permission `attest` for its signer."""
+
+    name = "ClusterTrustBundleAttest"
+
+    def handles(self, target: Target) -> bool:
+        """Creates and updates of ClusterTrustBundles."""
+        return target.resource == CLUSTER_TRUST_BUNDLES and target.operation in (CREATE, UPDATE)
+
+    def validate(self, attributes: Admitted) -> None:
+        """A bundle without a signer needs no permission."""
+        signer = _signer_name(attributes)
+        if not signer or is_only_mutating_gc_fields(attributes.obj, attributes.old):
+            return
+        if not is_authorized_for_signer_name(self.authorize, attributes, "attest"):
+            raise attributes.refuse(f'user not permitted to attest for signerName "{signer}"')
+
+
+class PodCertificateSigning(AdmissionPlugin):
+    """Rejects a change of a PodCertificateRequest's status by a user without the permission `sign` for its signer."""
+
+    name = ""  # Upstream does this in the kind's strategy, so the error is a validation error.
+
+    def handles(self, target: Target) -> bool:
+        """Updates of the status."""
+        return target == Target(UPDATE, POD_CERTIFICATE_REQUESTS, "status")
+
+    def validate(self, attributes: Admitted) -> None:
+        """An update that leaves the status unchanged needs no permission."""
+        if attributes.obj.get("status") == (attributes.old or {}).get("status"):
+            return
+        if not is_authorized_for_signer_name(self.authorize, attributes, "sign"):
+            user = attributes.context.user.name
+            why = f'User "{user}" is not permitted to "sign" for signer "{_signer_name(attributes)}"'
+            raise invalid(POD_CERTIFICATE_REQUESTS, attributes.name, [forbidden_field("spec.signerName", why)])
+
+
+def is_authorized_for_signer_name(authorize: Authorize, attributes: Admitted, verb: str) -> bool:
+    """Whether the user has the verb for the object's signer, or for all signers of its domain."""
+    signer = _signer_name(attributes)
+    return any(
+        authorize(attributes.context.user, Attributes(verb, "", CERTIFICATES, "signers", "", name)).allowed
+        for name in (signer, f"{signer.partition('/')[0]}/*")
+    )
+
+
+def _signer_name(attributes: Admitted) -> str:
+    return (attributes.obj.get("spec") or {}).get("signerName") or ""
+
+
 def requests_masters_group(request: str) -> bool:
     """Whether a validated PKCS#10 request has the organization system:masters."""
     return any(MASTERS_ORGANIZATION.search(block.content) for block in pem_blocks(b64decode(request)))
@@ -190,5 +244,7 @@ def authorizing_plugins(context: PluginContext, authorizer: Authorizer) -> list[
         CertificateRequester(context),
         CertificateApproval(context, authorizer),
         CertificateSigning(context, authorizer),
+        ClusterTrustBundleAttest(context),
+        PodCertificateSigning(context),
         CertificateSubjectRestriction(context),
     ]

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from kubesim.api.policy_rule import PolicyRule
-from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_ATTACHMENTS, Resource
+from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, POD_CERTIFICATE_REQUESTS, PODS, VOLUME_ATTACHMENTS, Resource
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.api.stored import Stored
 from kubesim.api.wire import Request
@@ -50,6 +50,8 @@ class NodeAuthorizer:
                 return authorize_csi_node(node, request)
             if plural == "volumeattachments":
                 return verb_denial(request) or self._authorize_by_node_name(node, VOLUME_ATTACHMENTS, request)
+        if group == POD_CERTIFICATE_REQUESTS.group and plural == POD_CERTIFICATE_REQUESTS.plural:
+            return self._authorize_pod_certificate_request(node, request)
         if self._rules.names(request.verb, group, plural, request.subresource, request.namespace) is not None:
             return ""
         if plural == "nodes":
@@ -62,12 +64,24 @@ class NodeAuthorizer:
         if request.subresource or request.verb not in READS:
             return None
         if request.verb != "get":
-            wanted = (f"spec.nodeName={node}", f"spec.nodeName=={node}")
-            if any(part in wanted for part in request.options.field_selector.split(",")):
+            if selects_node(node, request):
                 return None
             if not name_of(request):
                 return "can only list/watch pods with spec.nodeName field selector"
         return self._authorize_by_node_name(node, PODS, request)
+
+    def _authorize_pod_certificate_request(self, node: str, request: Request) -> str | None:
+        if request.subresource:
+            return "nodes may not access the status subresource of PodCertificateRequests"
+        if request.verb == "create":
+            return None  # NodeRestriction checks the content.
+        if request.verb not in READS:
+            return f"nodes may not {request.verb} podcertificaterequests"
+        if request.verb == "get":
+            return self._authorize_by_node_name(node, POD_CERTIFICATE_REQUESTS, request)
+        if selects_node(node, request):
+            return None
+        return "can only list/watch podcertificaterequests with nodeName field selector"
 
     def _authorize_by_node_name(self, node: str, resource: Resource, request: Request) -> str | None:
         if not (name := name_of(request)):
@@ -100,6 +114,12 @@ class NodeAuthorizer:
                     claim = self._latest(PERSISTENT_VOLUME_CLAIMS, name, pod.stored.namespace)
                     if claim is not None:
                         yield (claim.object.get("spec") or {}).get("volumeName", "")
+
+
+def selects_node(node: str, request: Request) -> bool:
+    """Whether a list or watch is limited to the objects of one node."""
+    wanted = (f"spec.nodeName={node}", f"spec.nodeName=={node}")
+    return any(part in wanted for part in request.options.field_selector.split(","))
 
 
 def verb_denial(request: Request) -> str:
@@ -140,10 +160,12 @@ def authorize_lease(node: str, request: Request) -> str | None:
 
 def authorize_csi_node(node: str, request: Request) -> str | None:
     """Authorizes a kubelet's request for a CSINode: None, or the reason for denying it."""
-    if request.verb not in OWN_OBJECT_VERBS:
-        return "can only get, create, update, patch, or delete a CSINode"
+    if request.subresource == "status":
+        return "CSINode status access requires CSIVolumeHealth feature"
     if request.subresource:
         return "cannot authorize CSINode subresources"
+    if request.verb not in OWN_OBJECT_VERBS:
+        return "can only get, create, update, patch, or delete a CSINode"
     if request.verb != "create" and request.name != node:
         return "can only access CSINode with the same name as the requesting node"
     return None

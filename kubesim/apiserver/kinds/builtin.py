@@ -11,8 +11,8 @@ from kubesim.apiserver.kinds import (
     apiextensions,
     apiregistration,
     autoscaling,
-    certificates,
     coordination,
+    device_taint_rule,
     discovery,
     flowcontrol,
     metrics,
@@ -22,10 +22,12 @@ from kubesim.apiserver.kinds import (
     runtime_class,
     scheduling,
     storage,
+    storage_migration,
 )
 from kubesim.apiserver.kinds.admissionregistration import admission_policy, policy_binding, webhook_configuration
 from kubesim.apiserver.kinds.apps import controller_revision, daemon_set, deployment, replica_set, stateful_set
 from kubesim.apiserver.kinds.batch import cron_job, job
+from kubesim.apiserver.kinds.certificates import cluster_trust_bundle, pod_certificate_request, signing_request
 from kubesim.apiserver.kinds.core import (
     component_status,
     config_map,
@@ -48,6 +50,7 @@ from kubesim.apiserver.kinds.networking import ingress, network_policy, service_
 
 NET = "networking.k8s.io"
 STORAGE = "storage.k8s.io"
+CERTIFICATES = "certificates.k8s.io"
 RESOURCE = "resource.k8s.io"
 RBAC = "rbac.authorization.k8s.io"
 ADMISSION = "admissionregistration.k8s.io"
@@ -96,6 +99,7 @@ KINDS: dict[tuple[str, str], Kind] = {
     (STORAGE, "CSINode"): storage.CSI_NODE,
     (STORAGE, "CSIStorageCapacity"): storage.CSI_STORAGE_CAPACITY,
     (RESOURCE, "DeviceClass"): resource.DEVICE_CLASS,
+    (RESOURCE, "DeviceTaintRule"): device_taint_rule.DEVICE_TAINT_RULE,
     (RESOURCE, "ResourceClaim"): resource.RESOURCE_CLAIM,
     (RESOURCE, "ResourceClaimTemplate"): resource.RESOURCE_CLAIM_TEMPLATE,
     (RESOURCE, "ResourceSlice"): resource.RESOURCE_SLICE,
@@ -103,7 +107,9 @@ KINDS: dict[tuple[str, str], Kind] = {
     (RBAC, "ClusterRole"): rbac.ROLE,
     (RBAC, "RoleBinding"): rbac.ROLE_BINDING,
     (RBAC, "ClusterRoleBinding"): rbac.ROLE_BINDING,
-    ("certificates.k8s.io", "CertificateSigningRequest"): certificates.CERTIFICATE_SIGNING_REQUEST,
+    (CERTIFICATES, "CertificateSigningRequest"): signing_request.CERTIFICATE_SIGNING_REQUEST,
+    (CERTIFICATES, "ClusterTrustBundle"): cluster_trust_bundle.CLUSTER_TRUST_BUNDLE,
+    (CERTIFICATES, "PodCertificateRequest"): pod_certificate_request.POD_CERTIFICATE_REQUEST,
     (ADMISSION, "ValidatingAdmissionPolicy"): admission_policy.VALIDATING_POLICY,
     (ADMISSION, "ValidatingAdmissionPolicyBinding"): policy_binding.VALIDATING_POLICY_BINDING,
     (ADMISSION, "ValidatingWebhookConfiguration"): webhook_configuration.WEBHOOK_CONFIGURATION,
@@ -114,6 +120,7 @@ KINDS: dict[tuple[str, str], Kind] = {
     ("apiregistration.k8s.io", "APIService"): apiregistration.API_SERVICE,
     (FLOW, "FlowSchema"): flowcontrol.FLOW_SCHEMA,
     (FLOW, "PriorityLevelConfiguration"): flowcontrol.PRIORITY_LEVEL_CONFIGURATION,
+    ("storagemigration.k8s.io", "StorageVersionMigration"): storage_migration.STORAGE_VERSION_MIGRATION,
     (METRICS_GROUP, "NodeMetrics"): metrics.METRICS,
     (METRICS_GROUP, "PodMetrics"): metrics.METRICS,
 }

@@ -256,14 +256,32 @@ def validate_resource_slice(spec: Object) -> list[FieldError]:
     return problems + _validate_list(spec, "sharedCounters", "spec", COUNTER_SETS_MAX, counter_rule, key="name")
 
 
-def _validate_pool(pool: Object) -> list[FieldError]:
-    name = pool.get("name") or ""
-    at = "spec.pool.name"
-    problems = [too_long(at, POOL_NAME_LENGTH_MAX)] if len(name) > POOL_NAME_LENGTH_MAX else []
+def validate_device_taint_rule(spec: Object) -> list[FieldError]:
+    """Validates the spec of a DeviceTaintRule."""
+    selector = spec.get("deviceSelector") or {}
+    rules: dict[str, ItemRule] = {
+        "driver": validate_csi_driver_name,
+        "pool": _validate_pool_name,
+        "device": _validate_label,
+    }
+    problems: list[FieldError] = []
+    for name, rule in rules.items():
+        if selector.get(name) is not None:
+            problems += rule(selector[name], f"spec.deviceSelector.{name}")
+    return problems + _validate_taint(spec.get("taint") or {}, "spec.taint")
+
+
+def _validate_pool_name(name: str, path: str) -> list[FieldError]:
     if not name:
-        problems.append(required(at))
-    for part in name.split("/") if name else ():
-        problems += each(at, part, dns_subdomain(part))
+        return [required(path)]
+    problems = [too_long(path, POOL_NAME_LENGTH_MAX)] if len(name) > POOL_NAME_LENGTH_MAX else []
+    for part in name.split("/"):
+        problems += each(path, part, dns_subdomain(part))
+    return problems
+
+
+def _validate_pool(pool: Object) -> list[FieldError]:
+    problems = _validate_pool_name(pool.get("name") or "", "spec.pool.name")
     count = pool.get("resourceSliceCount") or 0
     if count <= 0:
         problems.append(invalid("spec.pool.resourceSliceCount", count, "must be greater than zero"))

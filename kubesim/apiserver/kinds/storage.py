@@ -12,7 +12,13 @@ from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import forbidden
 from kubesim.apiserver.decoding import Decoder
-from kubesim.apiserver.defaulting import add_missing_fields, fill_unset, map_field, map_field_or_empty
+from kubesim.apiserver.defaulting import (
+    add_missing_fields,
+    always_serialized,
+    fill_unset,
+    map_field,
+    map_field_or_empty,
+)
 from kubesim.apiserver.kinds import storage_rules
 from kubesim.apiserver.kinds.columns import AGE, NAME, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.core.pod_defaults import default_volume_sources
@@ -178,6 +184,13 @@ class CSINodeStrategy(ReturnDeletedStrategy):
     """The strategy for CSINodes."""
 
     allow_unconditional_update: ClassVar[bool] = False
+    reset_fields: ClassVar[Mapping[str, tuple[str, ...]]] = {"status": ("metadata",)}
+
+    def prepare_for_status_update(self, obj: Object, old: Object) -> None:
+        """Reverts all changes: the only field of the status, `storageHealth`, is disabled."""
+        super().prepare_for_status_update(obj, old)
+        reset_object_meta_for_status(obj, old)
+        obj["status"] = {}
 
     def validate(self, obj: Object) -> list[FieldError]:
         """Validates the drivers."""
@@ -328,5 +341,7 @@ CSI_DRIVER = Kind(
     ),
     CSIDriverDecoder,
 )
-CSI_NODE = Kind(strategy=CSINodeStrategy, printer=Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node_cells))
+CSI_NODE = Kind(
+    always_serialized(status={}), CSINodeStrategy, Printer((NAME, Column("Drivers", "integer"), AGE), _csi_node_cells)
+)
 CSI_STORAGE_CAPACITY = Kind(strategy=CSIStorageCapacityStrategy)

@@ -79,6 +79,13 @@ OMISSIONS = (
         title="`spec.volumes[].csi`, `iscsi` and the other network volumes",
     ),
     Omission(POD, "spec.volumes[].nfs", NO_NFS_SERVER, is_partial=True),
+    Omission(
+        POD,
+        "spec.volumes[].projected.sources[].clusterTrustBundle.signerName",
+        "no bundle is published for this signer; the API server's CA is in the ConfigMap kube-root-ca.crt",
+        lambda signer, _: signer == "kubernetes.io/kube-apiserver-serving",
+        only="`kubernetes.io/kube-apiserver-serving`",
+    ),
     *(
         Omission(POD, f"{owner}.securityContext.{profile}.localhostProfile", NO_ENFORCEMENT, is_partial=True)
         for owner in ("spec", "spec.containers[]")
@@ -156,6 +163,8 @@ OMISSIONS = (
     Omission("ResourceClaimTemplate", "", "no ResourceClaims are created from it"),
     Omission("ResourceSlice", "", "its devices are never allocated"),
     Omission("DeviceClass", "", "its devices are never allocated"),
+    Omission("DeviceTaintRule", "", "no device is tainted, no Pod is evicted, and its status stays empty"),
+    Omission("StorageVersionMigration", "", "no objects are rewritten, and its status stays empty"),
     Omission(
         "PriorityLevelConfiguration",
         "spec.limited",

@@ -179,7 +179,7 @@ def _validate(registry: Registry, context: RequestContext, obj: Object) -> None:
     strategy = registry.strategy
     metadata = obj["metadata"]
     problems = validate_metadata(
-        metadata, strategy.validate_name, namespaced=resource.namespaced, strict_finalizers=strategy.strict_finalizers
+        metadata, strategy.name_rule(obj), namespaced=resource.namespaced, strict_finalizers=strategy.strict_finalizers
     )
 
     def validate(candidate: Object) -> list[FieldError]:

@@ -22,7 +22,7 @@ from kubesim.api.errors import FieldError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object, Stored
 from kubesim.api.validation.field import Problems
-from kubesim.api.validation.metadata import dns_subdomain, path_segment
+from kubesim.api.validation.metadata import NameRule, dns_subdomain, path_segment
 from kubesim.api.wire import Request
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion, plan_deletion
 from kubesim.apiserver.registry.disabled_fields import (
@@ -99,6 +99,10 @@ class Strategy:
     def validate_name(self, name: str) -> Problems:
         """Validates `metadata.name`. By default it must be a DNS subdomain."""
         return dns_subdomain(name) if self.validates_metadata else path_segment(name)
+
+    def name_rule(self, obj: Object) -> NameRule:
+        """The rule for the name of a new object, for a kind whose valid names depend on other fields."""
+        return self.validate_name
 
     def begin_write(self, obj: Object, old: Object | None, *, dry_run: bool) -> None:
         """Runs before `prepare_for_…` on the main resource, to check requested allocations. May raise InvalidError."""

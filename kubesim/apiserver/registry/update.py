@@ -46,7 +46,7 @@ REVALIDATED_KINDS = frozenset(
      "CSIStorageCapacity", "IngressClass", "IPAddress", "ResourceClaim", "ResourceClaimTemplate", "RuntimeClass",
      "VolumeAttachment", "VolumeAttributesClass", "Endpoints", "FlowSchema",
      "PriorityLevelConfiguration", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
-     "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
+     "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "StorageVersionMigration")
 )  # fmt: skip
 
 # Computes the requested object from the current one.

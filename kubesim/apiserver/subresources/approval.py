@@ -8,7 +8,7 @@ from __future__ import annotations
 from kubesim.api.stored import Object
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext
-from kubesim.apiserver.kinds.certificates import CertificateSigningRequestStrategy
+from kubesim.apiserver.kinds.certificates.signing_request import CertificateSigningRequestStrategy
 from kubesim.apiserver.registry.patch import patch_with
 from kubesim.apiserver.registry.registry import Registry
 from kubesim.apiserver.registry.update import admit_and_validate, guaranteed_update, replace_with, request_object

@@ -157,14 +157,22 @@ def _overlapping_path_warnings(volume: Object) -> list[str]:
         if not source:
             found.append(f"{prefix} (Projected) has no sources provided")
         for kind, part in source.items():
-            items = [part] if kind == "serviceAccountToken" else (part or {}).get("items")
-            paths += [(item.get("path") or "", _describe_source(kind, part)) for item in items or ()]
+            paths += _projected_paths(kind, part or {})
     return found + [f"{prefix} (Projected): overlapping paths: {pair}" for pair in _overlaps(paths)]
+
+
+def _projected_paths(kind: str, source: Object) -> list[tuple[str, str]]:
+    """The files of one source of a projected volume, each with a description of its source."""
+    if kind == "podCertificate":
+        files = {"certificateChainPath": "chain", "keyPath": "key", "credentialBundlePath": "credential bundle"}
+        return [(source[name], f"PodCertificate {file}") for name, file in files.items() if source.get(name)]
+    items = [source] if kind in ("serviceAccountToken", "clusterTrustBundle") else source.get("items")
+    return [(item.get("path") or "", _describe_source(kind, source)) for item in items or ()]
 
 
 def _describe_source(kind: str, source: Object) -> str:
     title = kind[0].upper() + kind[1:]
-    name = source.get("name") or source.get("secretName")
+    name = source.get("name") or source.get("secretName") or source.get("signerName")
     return f"{title} {show(name)}" if name else title
 
 

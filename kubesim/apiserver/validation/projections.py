@@ -8,6 +8,11 @@ from __future__ import annotations
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden, invalid, required
+from kubesim.apiserver.validation.certificate_projections import (
+    CREDENTIAL_PATHS,
+    validate_cluster_trust_bundle_projection,
+    validate_pod_certificate_projection,
+)
 from kubesim.apiserver.validation.environment import (
     validate_container_resource_field_selector,
     validate_object_field_selector,
@@ -21,7 +26,7 @@ MODE_RULE = "must be a number between 0 and 0777 (octal), both inclusive"
 VOLUME_FIELDS = ("metadata.annotations", "metadata.labels", "metadata.name", "metadata.namespace", "metadata.uid")
 TOKEN_SECONDS_MIN = 600
 TOKEN_SECONDS_MAX = 1 << 32
-PROJECTIONS = ("secret", "configMap", "downwardAPI", "serviceAccountToken")  # The others are disabled in v1.36.
+PROJECTIONS = ("secret", "configMap", "downwardAPI", "serviceAccountToken", "clusterTrustBundle", "podCertificate")
 CONFLICT = "conflicting duplicate paths"
 
 
@@ -86,8 +91,24 @@ def _validate_projection(kind: str, part: Object, path: str, at: str, taken: set
         for item in part.get("items") or ():
             problems += _validate_downward_file(item, at)
             problems += _validate_unique_path(item.get("path"), taken, path, item.get("path") or "")
-    else:
+    elif kind == "serviceAccountToken":
         problems += _validate_token(part, path, at)
+    elif kind == "clusterTrustBundle":
+        problems += validate_cluster_trust_bundle_projection(part, at)
+        problems += [] if part.get("path") else [required(f"{at}.path")]
+        problems += _validate_file(part.get("path") or "", f"{at}.path", taken, path)
+    else:
+        problems += validate_pod_certificate_projection(part, at)
+        for name in filter(part.get, CREDENTIAL_PATHS):
+            problems += _validate_file(part[name], f"{at}.{name}", taken, path)
+    return problems
+
+
+def _validate_file(file_path: str, at: str, taken: set[str], path: str) -> list[FieldError]:
+    problems = validate_local_non_reserved_path(file_path, at)
+    if file_path in taken:
+        problems.append(invalid(path, file_path, CONFLICT))
+    taken.add(file_path)
     return problems
 
 

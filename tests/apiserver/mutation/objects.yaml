@@ -173,6 +173,10 @@ objects:
     status: {attached: true}
   - {apiVersion: storage.k8s.io/v1, kind: VolumeAttributesClass, driverName: disks.example, parameters: {speed: low}}
   - {apiVersion: resource.k8s.io/v1, kind: DeviceClass, spec: {selectors: [{cel: {expression: "true"}}]}}
+  - apiVersion: resource.k8s.io/v1
+    kind: DeviceTaintRule
+    spec: {deviceSelector: {driver: gpu.example, pool: one, device: gpu}, taint: {key: broken, effect: NoSchedule}}
+    status: {conditions: [*condition]}
   - {apiVersion: resource.k8s.io/v1, kind: ResourceClaim, spec: *devices, status: {allocation: {devices: {}}}}
   - {apiVersion: resource.k8s.io/v1, kind: ResourceClaimTemplate, spec: {spec: *devices}}
   - apiVersion: resource.k8s.io/v1
@@ -186,6 +190,15 @@ objects:
     kind: CertificateSigningRequest
     spec: {signerName: kubernetes.io/kube-apiserver-client, usages: [client auth], request: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlHTk1FRUNBUUF3RGpFTU1Bb0dBMVVFQXd3RFlXUmhNQ293QlFZREsyVndBeUVBQlQzOVZTdHg0bVZ6NDRHVgoyZnNrL28wSXpvanhSMCtmZFF0Vmh5Z2VBUm1nQURBRkJnTXJaWEFEUVFBcytFQXp0d2VKTTVLMFlZWHpib29PCkJKMkhqbFcybzV4Y3B2UzVRMWdBRzdOcXlwTWZFbmxlTFdVWEtVK3JQOWJTT2tkK3BqTkdhUHFZU2pwNzVLZ00KLS0tLS1FTkQgQ0VSVElGSUNBVEUgUkVRVUVTVC0tLS0tCg==}
     status: {conditions: [{type: Approved, status: "True"}]}
+  - {apiVersion: certificates.k8s.io/v1, kind: ClusterTrustBundle, spec: {trustBundle: "-----BEGIN CERTIFICATE-----\nMIHqMIGdoAMCAQICEADPGw+hpJ+cgBWO8V+nFaMwBQYDK2VwMA0xCzAJBgNVBAMM\nAmNhMB4XDTIwMDEwMTAwMDAwMFoXDTIwMTIzMTAwMDAwMFowDTELMAkGA1UEAwwC\nY2EwKjAFBgMrZXADIQC6g9Nb1zxcPhdwKCA5phvBfafTrk685UBNPEei6ypG/qMT\nMBEwDwYDVR0TAQH/BAUwAwEB/zAFBgMrZXADQQClysq9j1ufUyx4QAY7w6zLOTso\nkO1lpAqk/mSySLDLwKg50UnhlGGnQAyT6Uv5upBwKsuuiU9SMdRg0JDPK0gN\n-----END CERTIFICATE-----\n"}}
+  - apiVersion: certificates.k8s.io/v1
+    kind: PodCertificateRequest
+    spec: {signerName: example.com/a, podName: a0, podUID: a, serviceAccountName: a0, serviceAccountUID: a, nodeName: a0, nodeUID: a, stubPKCS10Request: MIGqMF4CAQAwDDEKMAgGA1UEAwwBYTAqMAUGAytlcAMhAOrhyHk7VZfEs/SQ52rDEXLEOWkPjuFBQruFGmH5pJ8OoB8wHQYJKoZIhvcNAQkOMRAwDjAMBgNVHREEBTADggFhMAUGAytlcANBAOchs/JMTu4XhGs9AH25CnSEiYbXMOHpAsuxbvGwrU0sGk8QHDdPqnC8K+EB+2aEgD/pGfjT4dPDJN6jqlRmNA0=}
+    status: {conditions: [{<<: *condition, type: Denied}]}
+  - apiVersion: storagemigration.k8s.io/v1
+    kind: StorageVersionMigration
+    spec: {resource: {group: apps, resource: deployments}}
+    status: {resourceVersion: "5", conditions: [*condition]}
   - {apiVersion: authentication.k8s.io/v1, kind: SelfSubjectReview}
   - {apiVersion: authentication.k8s.io/v1, kind: TokenReview, spec: {token: a.b.c, audiences: [web]}}
   - {apiVersion: authorization.k8s.io/v1, kind: LocalSubjectAccessReview, metadata: {}, spec: {<<: *access, user: ada}}

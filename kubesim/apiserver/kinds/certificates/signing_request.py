@@ -10,7 +10,7 @@ Left out: parsing the contents of PEM blocks. The signer parses the request. A m
 from __future__ import annotations
 
 from base64 import b64decode
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any, ClassVar
 
 from kubesim.api.durations import duration
@@ -26,18 +26,16 @@ from kubesim.api.validation.field import (
     invalid,
     not_supported,
     required,
-    too_long,
 )
-from kubesim.api.validation.metadata import dns_label, dns_subdomain, path_segment
+from kubesim.api.validation.metadata import path_segment
 from kubesim.apiserver.defaulting import always_serialized, fill_defaults
 from kubesim.apiserver.kinds.columns import AGE, NAME, NONE, Column, Moment, Printer, spec_of, status_of
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.strategy import ClockedStrategy, reset_field
 from kubesim.apiserver.validation import declarative
+from kubesim.apiserver.validation.signers import validate_signer_name
 
 SECONDS_MIN = 600
-DOMAIN_LENGTH_MAX = 253
-SIGNER_LENGTH_MAX = 571
 CONDITIONS = "status.conditions"
 DECISIONS = ("Approved", "Denied")
 FINAL_CONDITIONS = (*DECISIONS, "Failed")
@@ -79,7 +77,7 @@ class CertificateSigningRequestStrategy(ClockedStrategy):
         problems += [
             duplicate(f"spec.usages[{index}]", usage) for index, usage in enumerate(usages) if usage in usages[:index]
         ]
-        problems += validate_signer_name(spec.get("signerName") or "")
+        problems += _validate_signer(spec.get("signerName") or "")
         seconds = spec.get("expirationSeconds")
         if seconds is not None and seconds < SECONDS_MIN:
             message = "may not specify a duration less than 600 seconds (10 minutes)"
@@ -183,33 +181,10 @@ def validate_csr(request: str) -> list[FieldError]:
     return []
 
 
-def validate_signer_name(signer: str) -> list[FieldError]:
-    """Validates the name of a signer."""
-    path = "spec.signerName"
-    if not signer:
-        return [required(path)]
+def _validate_signer(signer: str) -> list[FieldError]:
     if signer == LEGACY_SIGNER:
-        return [invalid(path, signer, "the legacy signerName is not allowed via this API version")]
-    if signer.count("/") != 1:
-        message = "must be a fully qualified domain and path of the form 'example.com/signer-name'"
-        return [invalid(path, signer, message)]
-    domain, _, rest = signer.partition("/")
-    problems = [too_long(path, DOMAIN_LENGTH_MAX)] if len(domain) > DOMAIN_LENGTH_MAX else []
-    problems += each(path, domain, _validate_labels(domain, dns_label))
-    if "." not in domain:
-        problems.append(invalid(path, domain, "should be a domain with at least two segments separated by dots"))
-    problems += each(path, rest, _validate_labels(rest, dns_subdomain))
-    if len(signer) > SIGNER_LENGTH_MAX:
-        problems.append(too_long(path, SIGNER_LENGTH_MAX))
-    return problems
-
-
-def _validate_labels(name: str, rule: Callable[[str], Problems]) -> list[str]:
-    """The problems of the first invalid label in a dotted name."""
-    for label in name.split("."):
-        if problems := rule(label):
-            return [f'validating label "{label}": {problem}' for problem in problems]
-    return []
+        return [invalid("spec.signerName", signer, "the legacy signerName is not allowed via this API version")]
+    return validate_signer_name(signer, "spec.signerName")
 
 
 def _cells(request: Object, _now: Moment) -> list[Any]:
