@@ -12,8 +12,6 @@ from kubesim.apiserver.server import UNKNOWN_METHOD, UNKNOWN_RESOURCE
 
 PREFIXES = tuple(f"/apis/{group}/{one}/" if group else "/api/v1/" for group, many in API_GROUPS for one in many)
 OPERATION = re.compile(r"method='(\w+)',\s+resource_path='([^']+)'")
-# The client is generated from a later release. In v1.36, these are not in a stable version.
-NEWER_THAN_SERVED = re.compile(r"clustertrustbundles|podcertificaterequests|devicetaintrules|csinodes/\{name\}/status")
 
 
 def upstream_operations() -> list[tuple[str, str]]:
@@ -23,8 +21,7 @@ def upstream_operations() -> list[tuple[str, str]]:
     assert package.origin is not None
     modules = (Path(package.origin).parent / "client" / "api").glob("*_v[0-9]_api.py")
     found = {match for module in modules for match in OPERATION.findall(module.read_text(encoding="utf-8"))}
-    served = [(method, path) for method, path in found if path.startswith(PREFIXES)]
-    return sorted((method, path) for method, path in served if not NEWER_THAN_SERVED.search(path))
+    return sorted((method, path) for method, path in found if path.startswith(PREFIXES))
 
 
 async def is_routed(http: Any, method: str, template: str) -> bool:

@@ -164,7 +164,7 @@ objects:
   - {apiVersion: networking.k8s.io/v1, kind: ServiceCIDR, spec: {cidrs: [192.0.2.0/24]}, status: {conditions: [*condition]}}
   - {apiVersion: node.k8s.io/v1, kind: RuntimeClass, handler: runc, overhead: {podFixed: {cpu: 10m}}}
   - {apiVersion: storage.k8s.io/v1, kind: CSIDriver, spec: {attachRequired: false}}
-  - {apiVersion: storage.k8s.io/v1, kind: CSINode, spec: {drivers: [{name: disks.example, nodeID: one}]}}
+  - {apiVersion: storage.k8s.io/v1, kind: CSINode, spec: {drivers: [{name: disks.example, nodeID: one}]}, status: {}}
   - {apiVersion: storage.k8s.io/v1, kind: CSIStorageCapacity, storageClassName: slow, capacity: 1Gi, nodeTopology: *web}
   - {apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: disks.example/slow}
   - apiVersion: storage.k8s.io/v1
