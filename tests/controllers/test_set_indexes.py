@@ -63,7 +63,9 @@ STATEFUL_SETS = st.builds(
     NUMBERS,
     st.sampled_from([0, 0, 2]),
     st.sampled_from(["OrderedReady", "Parallel"]),
-    st.sampled_from([stateful.partition(0), stateful.partition(3), {"type": "OnDelete"}]),
+    st.sampled_from(
+        [stateful.partition(0), stateful.partition(3), stateful.at_most(3)["updateStrategy"], {"type": "OnDelete"}]
+    ),
     st.sampled_from([0, 5]),
     st.sampled_from(["Retain", "Delete"]),
 )
@@ -173,7 +175,7 @@ def test_the_index_of_a_stateful_set_answers_as_a_list_of_its_pods_does(states, 
     index.settle(lambda pod: states[get_ordinal(pod.name)] != "u")
     outdated = [pods[ordinal] for ordinal in desired if ordinal in pods and get_pod_revision(pods[ordinal]) == "old"]
     assert list(index.missing()) == [ordinal for ordinal in desired if ordinal not in pods]
-    assert list(index.not_settled_at("new", desired)) == [each for each in desired[::-1] if states.get(each) != "R"]
+    assert list(index.outdated_descending("new", desired)) == outdated[::-1]
     assert list(index.condemned()) == [pods[each] for each in sorted(pods, reverse=True) if each not in desired]
     assert index.outdated("new") == (len(outdated), outdated[:5])
 

@@ -28,7 +28,7 @@ from kubesim.controllers.stateful_set.pod_index import PodIndex
 from kubesim.controllers.stateful_set.pods import get_ordinal, is_member_of, ordinals, possible_set_names
 from kubesim.controllers.stateful_set.status import (
     Revisions,
-    complete_rolling_update,
+    complete_update,
     inconsistent_status,
     next_availability_check,
     omit_empty,
@@ -140,7 +140,7 @@ class StatefulSetController(PodOwnerController):
 
     async def _update_status(self, owner: Stored, status: Object) -> None:
         """Updates the status if it has changed."""
-        status = complete_rolling_update(self.spec_of(owner), status)
+        status = complete_update(self.spec_of(owner), status)
         if inconsistent_status(status, owner.object.get("status") or {}):
             await self.write_status(owner, {"status": omit_empty(status)})
 

@@ -130,9 +130,12 @@ class PodIndex:
         """Returns the replicas that are not settled, lowest ordinal first."""
         return self._replicas(_within(self._unsettled, self.desired))
 
-    def not_settled_at(self, revision: str, ordinals: range) -> Iterator[int]:
-        """Yields those of the ordinals that have no settled Pod of this revision, highest first."""
-        return _absent(self._settled.get(revision, []), ordinals[::-1])
+    def outdated_descending(self, update_revision: str, ordinals: range) -> Iterator[Stored]:
+        """Yields the Pods with these ordinals that have another revision, highest ordinal first."""
+        groups = [settled for revision, settled in self._settled.items() if revision != update_revision]
+        highest = merge(*(_within_descending(group, ordinals) for group in (*groups, self._unsettled)), reverse=True)
+        pods = filter(None, map(self.replica, highest))
+        return (pod for pod in pods if get_pod_revision(pod) != update_revision)
 
     def outdated(self, update_revision: str) -> tuple[int, list[Stored]]:
         """Returns how many replicas have another revision, and the first few of them."""
@@ -176,6 +179,10 @@ def _within(numbers: Sequence[int], bounds: range) -> Iterator[int]:
     return (numbers[position] for position in _positions(numbers, bounds))
 
 
+def _within_descending(numbers: Sequence[int], bounds: range) -> Iterator[int]:
+    return (numbers[position] for position in reversed(_positions(numbers, bounds)))
+
+
 def _absent(numbers: Sequence[int], candidates: range) -> Iterator[int]:
     """Yields the candidates that are not in a sorted list. It skips consecutive numbers with a binary search."""
 
@@ -187,8 +194,6 @@ def _absent(numbers: Sequence[int], candidates: range) -> Iterator[int]:
         found = _positions(numbers, range(number, number + 1))
         if not found:
             yield number
-            number += candidates.step
-        elif candidates.step > 0:
-            number = numbers[bisect_right(range(len(numbers)), offset(found[0]), key=offset) - 1] + 1
+            number += 1
         else:
-            number = numbers[bisect_left(range(len(numbers)), offset(found[0]), key=offset)] - 1
+            number = numbers[bisect_right(range(len(numbers)), offset(found[0]), key=offset) - 1] + 1

@@ -39,9 +39,18 @@ UPDATE_POD = Rule(
     Effect.ACTS,
     brief="{pod} is next in the rolling update",
     text=SELECTED
-    + "it had the highest ordinal of the Pods that were not at revision {revision} yet. A rolling update replaces one "
-    "Pod at a time.",
-    controlled_by="spec.template, spec.updateStrategy",
+    + "it had the highest ordinal of the Pods that were not at revision {revision} yet. A rolling update replaces "
+    "{max_unavailable:?one Pod|up to {max_unavailable} Pods} at a time, because maxUnavailable is {max_unavailable}.",
+    controlled_by="spec.template, spec.updateStrategy.rollingUpdate.maxUnavailable",
+)
+UPDATE_UNAVAILABLE_POD = Rule(
+    "statefulset.update-unavailable-pod",
+    Effect.ACTS,
+    brief="{pod} is outdated and unavailable, so it is updated first",
+    text=SELECTED
+    + "it was unavailable and not at revision {revision}. With podManagementPolicy Parallel, a rolling update replaces "
+    "all such Pods first, regardless of maxUnavailable.",
+    controlled_by="spec.template, spec.podManagementPolicy",
 )
 
 # -- no step ------------------------------------------------------------------------------------------
@@ -89,10 +98,10 @@ UPDATE_WAITS = Rule(
     "statefulset.update-waits",
     Effect.WAITS,
     brief="rolling update: waiting for {pod} to be ready",
-    text="The rolling update of StatefulSet {name} is waiting for the updated Pod {pod} to be Running and Ready. It "
-    "replaces one Pod at a time, from the highest ordinal down, and has {outdated:#old Pod} left.",
+    text="The rolling update of StatefulSet {name} is waiting for Pod {pod} to be Running and Ready. Every unavailable "
+    "Pod counts towards maxUnavailable, which is {max_unavailable}. The update has {outdated:#old Pod} left.",
     remedy="Wait for Pod {pod}, or fix what keeps it from becoming ready.",
-    controlled_by="spec.updateStrategy",
+    controlled_by="spec.updateStrategy.rollingUpdate.maxUnavailable",
 )
 UNAVAILABLE = Rule(
     "statefulset.unavailable",

@@ -66,7 +66,10 @@ OUTCOME_RULES = (
     "admission.mutation.webhook", "admission.mutation.limit-range", "runtime.load.recovered",
 )  # fmt: skip
 # Each of these deletions is recorded twice: for the StatefulSet, and for its Pod.
-STATEFUL_DELETIONS = ("statefulset.replace-terminated", "statefulset.scale-down", "statefulset.update-pod")
+STATEFUL_DELETIONS = (
+    "statefulset.replace-terminated", "statefulset.scale-down", "statefulset.update-pod",
+    "statefulset.update-unavailable-pod",
+)  # fmt: skip
 # Refusals that depend on a count of Pods, which is too low while they are being created. They are treated as waits.
 COUNTING_RULES = ("pdb.requires-all-pods",)
 # Repetitions that explain something: the value that distinguishes them, and how many a step shows.

@@ -41,6 +41,10 @@ def partition(number):
     return {"type": "RollingUpdate", "rollingUpdate": {"partition": number}}
 
 
+def at_most(limit, **fields):
+    return {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": limit, **fields}}}
+
+
 def revision(name, number, image, owner=SET, **options):
     data = get_patch(workload("StatefulSet", template=template(image)))
     return make("ControllerRevision", name, owner=owner, data=data, revision=number, **options)
@@ -104,12 +108,30 @@ def harness(sim, owner, states="", *objects):
         ({"updateStrategy": {"type": "RollingUpdate"}}, "ORR", "", "0", "update-pod"),
         ({"updateStrategy": {"type": "OnDelete"}}, "OOO", "", "", "on-delete"),
         ({"updateStrategy": {"type": "OnDelete"}}, "oOO", "", "", "on-delete"),
-        (PARALLEL, "ooo", "", "2", "update-pod"),
+        (PARALLEL, "ooo", "", "210", "update-unavailable-pod"),
+        (PARALLEL, "oOO", "", "0", "update-unavailable-pod"),
+        (PARALLEL, "uOO", "", "", "update-waits"),
+        (PARALLEL, "-OO", "0", "", "create-pod"),
+        (PARALLEL | {"minReadySeconds": 4}, "yOO", "", "", "min-ready-seconds"),
+        (PARALLEL | {"updateStrategy": partition(1)}, "oOO", "", "", "update-waits"),
+        (PARALLEL | {"updateStrategy": partition(1)}, "ORu", "", "", "unavailable"),
         (PARALLEL, "OOu", "", "", "update-waits"),
         (PARALLEL, "OOt", "", "", "pod-terminating"),
         (PARALLEL, "OOT", "", "", "pod-terminating"),
         (PARALLEL, "OO-", "2", "", "create-pod"),
         (PARALLEL, "OOOR", "", "32", "update-pod"),
+        # maxUnavailable.
+        (at_most(2), "OOO", "", "21", "update-pod"),
+        (at_most(2), "OuR", "", "", "ordered-ready"),
+        (at_most(2), "O--", "1", "", "create-pod"),
+        (at_most(9, partition=1), "OOO", "", "21", "update-pod"),
+        (at_most("99%"), "OOO", "", "21", "update-pod"),
+        (at_most("1%"), "OOO", "", "2", "update-pod"),
+        (PARALLEL | at_most(2), "OOu", "", "1", "update-pod"),
+        (PARALLEL | at_most(2), "oOO", "", "02", "update-pod"),
+        (PARALLEL | at_most(2), "OO-", "2", "1", "update-pod"),
+        (PARALLEL | at_most(2), "Ouu", "", "", "update-waits"),
+        (PARALLEL | at_most(2), "Out", "", "", "pod-terminating"),
     ],
 )
 async def test_a_sync_creates_and_deletes_pods_in_order(sim, spec, states, created, deleted, rule):
@@ -157,7 +179,9 @@ async def test_a_pod_below_the_partition_is_created_from_the_current_revision(si
         ({}, "RRR", (3, 3, 3, 3, 3), "new"),
         ({}, "RRu", (3, 2, 2, 0, 3), "old"),
         ({}, "RRRo", (4, 3, 3, 1, 3), "old"),
-        ({"updateStrategy": {"type": "OnDelete"}}, "RRR", (3, 3, 3, 0, 3), "old"),
+        ({"updateStrategy": {"type": "OnDelete"}}, "RRR", (3, 3, 3, 3, 3), "new"),
+        ({"updateStrategy": {"type": "OnDelete"}}, "ORR", (3, 3, 3, 1, 2), "old"),
+        (at_most(2), "OOO", (3, 3, 3, 1, 0), "old"),
     ],
 )
 async def test_the_status_counts_pods_and_completes_the_update(sim, spec, states, counts, current):

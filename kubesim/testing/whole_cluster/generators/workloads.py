@@ -59,7 +59,9 @@ SPECS: dict[str, Fields] = {
         **REPLICATED,
         "podManagementPolicy": choice(None, None, "Parallel"),
         "ordinals": choice(None, None, {"start": 2}),
-        "updateStrategy": choice(None, None, None, rolling_update(partition=1), {"type": "OnDelete"}),
+        "updateStrategy": choice(
+            None, None, rolling_update(maxUnavailable=2), rolling_update(partition=1), {"type": "OnDelete"}
+        ),
         "persistentVolumeClaimRetentionPolicy": choice(None, None, {"whenDeleted": "Delete"}, {"whenScaled": "Delete"}),
     },
     "DaemonSet": {

@@ -113,8 +113,15 @@ def deletion_problem(write: Write, stateful_set: ApiObject, ready: set[int]) -> 
         return "before a higher ordinal" if is_early else ""
     if ordinal not in updated_ordinals(stateful_set):
         return "against the updateStrategy"
+    if not is_ordered and not was_available(write, stateful_set.spec.get("minReadySeconds", 0)):
+        return ""  # An outdated Pod that is ready but not available yet is replaced first.
     revision = write.new.labels["controller-revision-hash"]
-    outdated = {ordinal_of(pod) for pod in higher if pod.labels["controller-revision-hash"] == revision}
-    if not ready - outdated >= set(range(ordinal + 1, desired.stop)):
-        return "before the higher ordinals were updated and ready"
-    return ""
+    outdated = [
+        pod for pod in higher if pod.labels["controller-revision-hash"] == revision and ordinal_of(pod) in desired
+    ]
+    if not all(pod.is_terminating for pod in outdated):
+        return "before a higher ordinal was updated"
+    unavailable = {ordinal, *map(ordinal_of, outdated), *(set(desired) - ready)}
+    limit = stateful_set.get("spec.updateStrategy.rollingUpdate.maxUnavailable", 1)
+    is_allowed = len(unavailable) <= max(1, scaled(limit, len(desired), round_up=False))
+    return "" if is_allowed else f"although {len(unavailable)} unavailable Pods exceed maxUnavailable"
