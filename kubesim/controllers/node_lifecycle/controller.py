@@ -1,7 +1,8 @@
 """The monitoring loop of the node lifecycle controller.
 
 A node cannot report its own crash, so the controller looks for missing heartbeats. By default, it checks every 5 s
-whether each node's Lease or status has been updated. After 50 s without a heartbeat (`health.py`), it:
+whether each node's Lease or status has been updated. After 50 s without a heartbeat (`health.py`), it
+confirms with the API server that the Lease has not changed (`lease_check.py`). Then it:
 
 1. sets the node's conditions to Unknown,
 2. queues the node for a NoExecute taint (`tainter.py`), which starts the eviction of its Pods,
@@ -33,6 +34,7 @@ from kubesim.controllers.consistency import newest_version
 from kubesim.controllers.controller import Controller, ControllerContext, RetryLaterError
 from kubesim.controllers.node_lifecycle import rules
 from kubesim.controllers.node_lifecycle.health import NodeHealth, new_node_health, plan_node_health
+from kubesim.controllers.node_lifecycle.lease_check import LeaseCheck
 from kubesim.controllers.node_lifecycle.reporter import HealthReporter, decide_no_schedule
 from kubesim.controllers.node_lifecycle.tainter import NoExecuteTainter
 from kubesim.controllers.node_lifecycle.writer import NodeWriter
@@ -66,6 +68,7 @@ class NodeLifecycleController(Controller):
         self._membership_changed = True
         self._nodes = self.informers.of(NODES)
         self._leases = self.informers.of(LEASES)
+        self._lease_check = LeaseCheck(self.client, self._leases)
         self._pods = pods_by_node(self.informers)
         self._reporter = HealthReporter(self._writer, self._pods)
         self._tainter = NoExecuteTainter(self.sim, self._nodes, self._writer, self._config)
@@ -139,10 +142,14 @@ class NodeLifecycleController(Controller):
         now_ns = self.sim.loop.now_ns
         if self._membership_changed:
             await self._classify_nodes()
+        is_cache_stale = self._lease_check.is_cache_stale()
         for health in list(self._health.values()):
+            if is_cache_stale:
+                self._skip_node(health)
             # Skip the full check for healthy nodes: a cluster can have thousands of them.
-            if not health.is_still_healthy(self._leases.get(health.lease_key), now_ns):
+            elif not health.is_still_healthy(self._leases.get(health.lease_key), now_ns):
                 await self._check_node(health)
+                is_cache_stale = self._lease_check.is_cache_stale()
         if self._zones_changed:
             self._zones_changed = False
             await self._handle_disruption()
@@ -171,6 +178,13 @@ class NodeLifecycleController(Controller):
                 node, "RemovingNode", f"Node {name} event: Removing Node {name} from Controller"
             )
 
+    def _skip_node(self, health: NodeHealth) -> None:
+        """Records why an overdue node is not checked."""
+        if health.is_overdue(self.sim.loop.now_ns):
+            health.is_settled = False
+            health.objection = rules.LEASE_CACHE_STALE()
+            self._reporter.node_checked(health, self.sim.loop.now_ns)
+
     async def _check_node(self, health: NodeHealth) -> None:
         """Checks one node, and updates its conditions, taints and Pods if its health has changed."""
         node = newest_version(self._nodes.get(health.node.name), health.node)
@@ -197,11 +211,15 @@ class NodeLifecycleController(Controller):
         health.is_settled = is_tainting_done and health.ready == "True" and not health.is_overdue(now_ns)
 
     async def _try_update_node_health(self, health: NodeHealth) -> bool:
-        """Sets the node's conditions to Unknown if its grace period has expired. Returns False if all retries fail."""
+        """Sets the node's conditions to Unknown if its grace period has expired. Returns False if that fails."""
+        health.objection = None
         for _ in range(UPDATE_TRIES_MAX):
             node = plan_node_health(health, self.sim.loop.now_ns, self.sim.clock.timestamp())
             if node is None:
                 return True
+            health.objection = await self._lease_check.find_objection(health)
+            if health.objection is not None:
+                return False
             try:
                 with self.decide(health.node, rules.MARK_UNKNOWN(grace_seconds=health.grace_seconds)):
                     health.observe_own_write(await self.client.update_status(NODES, node))

@@ -20,7 +20,7 @@ from kubesim.flags.configuration import (
     HeartbeatConfiguration,
     NodeLifecycleConfiguration,
 )
-from kubesim.sim import NANOSECONDS_PER_SECOND
+from kubesim.sim import NANOSECONDS_PER_SECOND, Decision
 from kubesim.sim.clock import parse_timestamp_ns
 
 DEFAULT_LEASE_SECONDS = HeartbeatConfiguration().lease_duration_seconds
@@ -43,9 +43,11 @@ class NodeHealth:
         "lease_key",
         "lease_seconds",
         "node",
+        "objection",
         "probe_ns",
         "ready",
         "renew_time",
+        "renewal_revision",
         "zone",
     )
 
@@ -56,6 +58,8 @@ class NodeHealth:
         self.lease_key = f"kube-node-lease/{node.name}"
         self.lease_seconds = DEFAULT_LEASE_SECONDS
         self.renew_time: str | None = None  # The latest renewTime of the Lease since the last status heartbeat.
+        self.renewal_revision = 0  # The revision of the last Lease that counted as a heartbeat.
+        self.objection: Decision | None = None  # Why the last check did not rely on the cached Lease.
         self.heartbeat: str | None = None  # The Ready condition's lastHeartbeatTime, or None without that condition.
         self.ready = ""  # The Ready condition's status: "True", "False" or "Unknown".
         self.probe_ns = probe_ns  # When the last heartbeat was observed, by the controller's clock.
@@ -102,6 +106,7 @@ class NodeHealth:
         renew_time: str = spec.get("renewTime") or ""
         if self.renew_time is None or is_later(renew_time, self.renew_time):
             self.renew_time = renew_time
+            self.renewal_revision = lease.revision
             self.probe_ns = now_ns
 
     def observe_node(self, node: Stored, now_ns: int) -> None:

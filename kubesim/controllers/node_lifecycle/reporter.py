@@ -58,6 +58,8 @@ def decide_heartbeat(health: NodeHealth, now_ns: int) -> Decision:
     """Returns the state of a node's heartbeat. A grace period takes effect at the first check after its end."""
     if health.is_unreachable:
         return rules.UNREACHABLE(grace_seconds=health.grace_seconds)
+    if health.objection is not None:
+        return health.objection
     if not health.is_overdue(now_ns):
         return rules.HEARTBEAT_ON_TIME()
     remaining_seconds = (health.deadline_ns - now_ns) / NANOSECONDS_PER_SECOND

@@ -24,6 +24,32 @@ MARK_UNKNOWN = Rule(
     "period of {grace_seconds:duration}.",
     controlled_by="--node-monitor-grace-period",
 )
+LEASE_CACHE_STALE = Rule(
+    "node.heartbeat.lease-cache-stale",
+    Effect.WAITS,
+    brief="the controller's Lease cache is stale, so it checks no node",
+    text="The node controller has seen no recent heartbeat of Node {name}, but the API server has a newer Lease than "
+    "the controller's informer cache. It marks no node Ready=Unknown until the cache has caught up.",
+    remedy="Wait for the controller manager to receive its watch events.",
+)
+LEASE_UNREADABLE = Rule(
+    "node.heartbeat.lease-unreadable",
+    Effect.WAITS,
+    brief="cannot confirm that the Lease has expired",
+    text="The grace period of Node {name} has expired, but the node controller marks a node Ready=Unknown only after "
+    "reading its Lease from the API server. That request returned: {error}",
+    remedy="Fix that error. The node controller retries at every check.",
+    controlled_by="--node-monitor-period",
+)
+LEASE_NOT_LATER = Rule(
+    "node.heartbeat.lease-not-later",
+    Effect.WAITS,
+    brief="the Lease has changed, but its renewTime is not later",
+    text="The Lease of Node {name} has changed without a later renewTime, for example because the node's clock was set "
+    "back. That is no heartbeat, but the node controller marks a node Ready=Unknown only if its Lease is unchanged.",
+    remedy="The kubelet posts the node's status or a later renewTime. If the node is down, run `kubectl delete lease "
+    "{name} -n kube-node-lease`.",
+)
 UNREACHABLE = Rule(
     "node.heartbeat.unreachable",
     Effect.WAITS,

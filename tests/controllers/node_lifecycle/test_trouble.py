@@ -1,13 +1,13 @@
 """Tests of the housekeeping controllers when the network between them and the apiserver fails."""
 
-import asyncio
 from typing import Any
 
-from kubesim.api.resources import NODES, PODS
+from kubesim.api.resources import LEASES, NODES, PODS
 from kubesim.controllers.node_lifecycle.controller import NodeLifecycleController
 from kubesim.controllers.pod_gc import PodGarbageCollector
 from kubesim.controllers.taint_eviction import TaintEvictionController
 from kubesim.sim import Simulation
+from tests.decided import decided, deciding
 
 UNREACHABLE = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}
 
@@ -22,21 +22,51 @@ def cut(sim: Simulation, source: str, *, off: bool = True) -> None:
     sim.network.tidy()
 
 
-async def test_a_controller_with_a_stalled_watch_marks_all_nodes_unknown_and_evicts_nothing(
+async def test_a_controller_with_a_stalled_watch_marks_no_node_unknown_until_its_cache_has_caught_up(
     sim: Simulation, plane: Any
 ) -> None:
-    """The first write conflicts because the cache is stale. Nothing is evicted when all nodes are not ready."""
     async with plane(sim, (NodeLifecycleController,)) as cluster:
         for name in ("node-1", "node-2"):
             await cluster.node(name)
         await cluster.at(12)
-        sim.network.link("apiserver", "manager").held = asyncio.get_running_loop().create_future()
-        await cluster.client.merge_patch(NODES, "node-1", {"metadata": {"labels": {"new": "label"}}})
-        await cluster.at(90)
-        assert cluster.story("node-1", ready)[-1] == (65.02, "Unknown")
-        assert cluster.story("node-2", ready)[-1] == (65.02, "Unknown")
-        taints = [taint["effect"] for taint in (await cluster.get(NODES, "node-2"))["spec"].get("taints") or ()]
-        assert "NoExecute" not in taints
+        cluster.crash("node-2")
+        await cluster.freeze_caches(100)
+        await cluster.at(110)
+        assert cluster.sent("get", LEASES) == [65]
+        for name in ("node-1", "node-2"):
+            deciding(sim, f"Node {name}", "node.heartbeat.lease-cache-stale")
+        await cluster.at(200)
+        assert cluster.story("node-1", ready)[-1] == (0, "True")
+        assert cluster.story("node-2", ready)[-1] == (115, "Unknown")
+        deciding(sim, "Node node-1", "node.heartbeat.on-time")
+
+
+async def test_a_node_is_not_marked_unknown_while_its_lease_cannot_be_read(sim: Simulation, plane: Any) -> None:
+    async with plane(sim, (NodeLifecycleController,)) as cluster:
+        await cluster.node("node-1")
+        await cluster.at(12)
+        cluster.crash("node-1")
+        cluster.refuse("get", LEASES, 2)
+        await cluster.at(100)
+        assert cluster.sent("get", LEASES) == [65, 70, 75]
+        assert cluster.story("node-1", ready)[-1] == (75, "Unknown")
+        decided(sim, "Node node-1", "node.heartbeat.lease-unreadable")
+
+
+async def test_a_lease_that_has_changed_without_a_renewal_keeps_a_failed_node_ready_until_it_is_deleted(
+    sim: Simulation, plane: Any
+) -> None:
+    """As upstream, which compares the live Lease with the last one that had a later renewTime."""
+    async with plane(sim, (NodeLifecycleController,)) as cluster:
+        await cluster.node("node-1")
+        await cluster.at(17)
+        cluster.crash("node-1")
+        await cluster.client.merge_patch(LEASES, "node-1", {"metadata": {"labels": {"a": "b"}}}, "kube-node-lease")
+        await cluster.at(201)
+        deciding(sim, "Node node-1", "node.heartbeat.lease-not-later")
+        await cluster.client.delete(LEASES, "node-1", "kube-node-lease")
+        await cluster.at(210)
+        assert cluster.story("node-1", ready)[-1] == (205, "Unknown")
 
 
 async def test_a_failed_node_is_marked_unknown_once_the_apiserver_is_reachable_again(
