@@ -1,8 +1,8 @@
 """Network block storage, as in a cloud: a disk attaches to one node at a time, and can be expanded.
 
 This is a simulated CSI driver with the sidecars of a real one. It provisions, attaches, detaches and resizes volumes
-with realistic delays. A volume follows its Pod to another node only after it is detached from the old one, which is the
-cause of Multi-Attach errors. A StorageClass with the parameter `zonal: "true"` and WaitForFirstConsumer also keeps each
+with realistic delays. A volume follows its Pod to another node only after it is detached from the old one, which causes
+"Waiting for detach" Events. A StorageClass with the parameter `zonal: "true"` and WaitForFirstConsumer also keeps each
 ReadWriteOnce volume in one zone.
 
 Upstream: github.com/kubernetes-csi/{external-provisioner,external-attacher,external-resizer,node-driver-registrar}.

@@ -63,7 +63,7 @@ spec:
           say: >-
             Pod {pod} is scheduled to {node}, but the disk is attached to {attached_to}. So the Pod stays in
             ContainerCreating.
-          note: The scheduler does not check where a disk is attached. The Pod's events report a Multi-Attach error.
+          note: The scheduler does not check where a disk is attached. The Pod's events report "Waiting for detach".
     - at: 2m
       kubectl: delete deployment first neighbour
       stops:

@@ -182,7 +182,7 @@ async def test_a_volume_attached_to_another_node_causes_a_multi_attach_error(clu
     await cluster.apply(pod("second", "node-2"))
     await cluster.run_for(5)
     name = only(await listed(cluster, PERSISTENT_VOLUMES))["metadata"]["name"]
-    words = f'Multi-Attach error for volume "{name}" Volume is already used by pod(s) first'
+    words = f'Waiting for detach for volume "{name}" Volume is already used by pod(s) first'
     assert ("", "FailedAttachVolume", words) in said(cluster, "second")
     blocked = deciding(cluster.sim, "Pod default/second", "attach-detach.multi-attach", attached_to="node-1")
     assert blocked.decision.waits_for == ("Pod default/first", f"PersistentVolume {name}")
@@ -319,9 +319,9 @@ def test_a_multi_attach_error_names_only_pods_of_the_same_namespace() -> None:
         return Stored(1, with_fields(pod(name), {"namespace": namespace}, "metadata"))
 
     mine = named("mine", "a")
-    head = 'Multi-Attach error for volume "pv" Volume is already '
+    head = 'Waiting for detach for volume "pv" Volume is already '
     assert multi_attach_message("pv", mine, []) == (
-        f"{head}exclusively attached to one node and can't be attached to another"
+        f"{head}exclusively attached to one node, waiting on detach before it can be attached to another node"
     )
     near, far = named("near", "a"), named("far", "b")
     assert multi_attach_message("pv", mine, [near]) == f"{head}used by pod(s) near"

@@ -65,7 +65,7 @@ class AttachDetachController(Controller):
         self._attachments = self.informers.of(VOLUME_ATTACHMENTS)
         # Volume → node → the time since which no Pod on that node has needed it.
         self._detach_requested_at: dict[str, dict[str, float]] = {}
-        # Volume → the blocked nodes, whose Multi-Attach error has been reported.
+        # Volume → the blocked nodes, whose Pods have got the FailedAttachVolume Event.
         self._multi_attach_reported: dict[str, Sequence[str]] = {}
         # The UIDs of the VolumeAttachments whose success has been reported.
         self._attach_reported: set[str] = set()

@@ -2,7 +2,7 @@
 
 The controller requests an attachment by creating a VolumeAttachment, and the CSI driver's attacher performs it. A
 volume that only one node can use is attached to a new node only after it has been detached from the old one. Until
-then, the Pods get a Multi-Attach error Event.
+then, the Pods get a FailedAttachVolume Event.
 Upstream: pkg/controller/volume/attachdetach/{reconciler,cache}, and getAttachmentName in
 pkg/volume/csi/csi_attacher.go.
 """
@@ -24,7 +24,9 @@ from kubesim.sim import Decision, Effect, Rule
 FORCE_DETACH_SECONDS = 360.0  # ReconcilerMaxWaitForUnmountDuration
 NAME_PREFIX = "csi-"
 MULTI_NODE_ACCESS_MODES = ("ReadWriteMany", "ReadOnlyMany")
-ALREADY_EXCLUSIVE = "Volume is already exclusively attached to one node and can't be attached to another"
+ALREADY_EXCLUSIVE = (
+    "Volume is already exclusively attached to one node, waiting on detach before it can be attached to another node"
+)
 
 
 class AttachDetachPlan(msgspec.Struct, frozen=True):
@@ -143,7 +145,7 @@ def node_of(attachment: Stored) -> str:
 
 
 def multi_attach_message(volume: str, pod: Stored, others: Sequence[Stored]) -> str:
-    """Returns the Multi-Attach error message. Pods in other namespaces are counted but not named."""
+    """Returns the message of the Event. Pods in other namespaces are counted but not named."""
     local_names = [other.name for other in others if other.namespace == pod.namespace]
     other_namespace_count = len(others) - len(local_names)
     if local_names:
@@ -154,7 +156,7 @@ def multi_attach_message(volume: str, pod: Stored, others: Sequence[Stored]) -> 
         message = f"Volume is already used by {other_namespace_count} pod(s) in different namespaces"
     else:
         message = ALREADY_EXCLUSIVE
-    return f'Multi-Attach error for volume "{volume}" {message}'
+    return f'Waiting for detach for volume "{volume}" {message}'
 
 
 # These decisions are recorded about the PersistentVolume, and those that make a Pod wait about the Pod too.
@@ -188,7 +190,7 @@ ATTACHED = Rule(
 MULTI_ATTACH = Rule(
     "attach-detach.multi-attach",
     Effect.WAITS,
-    brief="Multi-Attach error: still attached to {attached_to}",
+    brief="waiting for detach: still attached to {attached_to}",
     text="Volume {volume} cannot be attached to Node {node}, because its access mode allows only one node, and it "
     "is attached to Node {attached_to}.",
     remedy="The volume is detached after the Pods on Node {attached_to} that use it are gone. For a Deployment, use "

@@ -64,13 +64,13 @@ def test_the_access_modes_decide_whether_several_nodes_get_a_volume(modes, attac
 @pytest.mark.parametrize(
     ("others", "ending"),
     [
-        ([], "can't be attached to another"),
+        ([], "before it can be attached to another node"),
         ([pod("a"), pod("b")], "used by pod(s) a, b"),
         ([pod("a"), pod("b", "other")], "used by pod(s) a and 1 pod(s) in different namespaces"),
         ([pod("b", "other")], "used by 1 pod(s) in different namespaces"),
     ],
 )
-def test_the_multi_attach_error_names_only_pods_of_the_same_namespace(others, ending):
+def test_the_event_about_another_node_names_only_pods_of_the_same_namespace(others, ending):
     assert plans.multi_attach_message("disk", pod("web"), others).endswith(ending)
 
 
@@ -109,7 +109,7 @@ async def test_a_volume_moves_to_another_node_after_it_was_unmounted(sim, plane)
         assert await cluster.events() == [
             ("first", "Warning", 'AttachVolume.Attach failed for volume "disk" : busy', 1),
             ("first", "Normal", 'AttachVolume.Attach succeeded for volume "disk" ', 1),
-            ("second", "Warning", 'Multi-Attach error for volume "disk" Volume is already used by pod(s) first', 1),
+            ("second", "Warning", 'Waiting for detach for volume "disk" Volume is already used by pod(s) first', 1),
         ]
         await delete(cluster, PODS, "second")
         assert await cluster.names(ATTACHMENTS) == []
