@@ -18,6 +18,13 @@ KNOWN: dict[str, tuple[str, ...]] = {
     # kubectl took a moment from one object of a file to the next, so the real budget was never without its Pods;
     # the emulated one takes none.
     "drain-pdb": ("extra (step 0) Event PodDisruptionBudget/web [reason=NoPods,",),
+    # The real kubectl took over a second between two commands, so the first rollout ended before the second began.
+    # With a COMMAND_SECONDS of 1.2, nothing differs.
+    "hpa-no-metrics": (
+        "missing (step 0) Deployment web [condition=Progressing,",
+        "extra (step 0) Deployment web [condition=Progressing,",
+        "order (step 0) Deployment web [condition=Available,",
+    ),
     # Its cache was a little behind, so the real controller told of one Job twice.
     "cronjob-history": ("count (step 2) Event CronJob/tick [reason=SawCompletedJob,",),
     # Which of four waiting Pods are tried when a victim goes, and whether the event recorder counts it as news, is
