@@ -5,7 +5,6 @@ repeated sync cannot create the same Job twice. `cron_job_schedule.py` calculate
 
 Left out: the periodic resync of the informers, every 12 to 24 hours. On a real cluster it restarts a CronJob that has
 stopped because the name of its Job was taken. A Job is deleted with a precondition on its UID, which upstream omits.
-Every successful sync resets the retry backoff, which upstream does only if it also schedules the next run.
 Upstream: pkg/controller/cronjob/cronjob_controllerv2.go.
 """
 
@@ -39,10 +38,9 @@ from kubesim.controllers.cron_job_schedule import (
     parse_time,
 )
 from kubesim.controllers.job.conditions import COMPLETE, finished_condition
-from kubesim.controllers.ownership import is_controlled_by, resolve_controller_ref
+from kubesim.controllers.ownership import get_controlled, index_by_controller, is_controlled_by, resolve_controller_ref
 from kubesim.sim import Decision
 
-BY_CONTROLLER_NAME = "controller name"
 LATE_SECONDS = 5  # A run that starts later than this is explained as a missed one.
 ALREADY_ACTIVE = "Not starting job because prior execution is running and concurrency policy is Forbid"
 MANY_MISSED = "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew"
@@ -59,8 +57,8 @@ class CronJobController(Controller):
         super().__init__(context)
         self._cron_jobs = self.informers.of(CRON_JOBS)
         self._jobs = self.informers.of(JOBS)
+        index_by_controller(self._jobs)
         self._cron_jobs.add_handler(on_add=self.enqueue, on_update=self._update_cron_job, on_delete=self.enqueue)
-        self._jobs.add_index(BY_CONTROLLER_NAME, _index_by_controller_name)
         self._jobs.add_handler(on_add=self._job_changed, on_update=self._update_job, on_delete=self._job_changed)
 
     async def reconcile(self, key: str) -> None:
@@ -68,8 +66,7 @@ class CronJobController(Controller):
         cron_job = self._cron_jobs.get(key)
         if cron_job is None:
             return
-        # Jobs are found by their controller's name, so those of a deleted CronJob of the same name count too.
-        jobs = self._jobs.by_index(BY_CONTROLLER_NAME, key)
+        jobs = get_controlled(self._jobs, cron_job)
         sync = _CronJobSync(self, cron_job, self._now())
         error: Exception | None = None
         try:
@@ -118,11 +115,6 @@ class CronJobController(Controller):
 
     def _now(self) -> datetime:
         return datetime.fromtimestamp(self.sim.clock.unix_seconds(), UTC)
-
-
-def _index_by_controller_name(job: Stored) -> tuple[str, ...]:
-    controller = job.metadata.controller
-    return () if controller is None else (f"{job.namespace}/{controller.name}",)
 
 
 class _CronJobSync:

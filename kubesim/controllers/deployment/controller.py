@@ -236,15 +236,12 @@ class DeploymentController(Controller):
                 self.enqueue(deployment)
 
     def _delete_pod(self, pod: Stored) -> None:
-        """Enqueues a Recreate Deployment when its last Pod is deleted, which need not change any ReplicaSet."""
+        """Enqueues a Recreate Deployment when one of its Pods is deleted, which need not change any ReplicaSet."""
         replica_set = resolve_controller_ref(self.sets, pod.namespace, pod.metadata.controller)
         if replica_set is None:
             return
         deployment = resolve_controller_ref(self.deployments, pod.namespace, replica_set.metadata.controller)
-        if deployment is None or deployment.view(Deployment).spec.strategy.type != "Recreate":
-            return
-        siblings = get_controlled(self.sets, deployment)
-        if not any(get_controlled(self.pods, sibling) for sibling in siblings):
+        if deployment is not None and deployment.view(Deployment).spec.strategy.type == "Recreate":
             self.enqueue(deployment)
 
 

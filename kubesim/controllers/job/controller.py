@@ -6,9 +6,8 @@ second, so that the events of many Pods are batched into one sync.
 Left out: Workloads and PodGroups, whose feature gate is disabled. Expected deletions are tracked by Pod, not as a
 count. Before a Pod whose Job is not in the cache loses its finalizer, the Job is also looked up on the API server. The
 orphans of a finished or deleted Job are found by their controller reference, not by its selector. The expectations of a
-deleted Job are dropped at once, not in the next sync. In two cases, upstream writes a status that the API server can
-reject, and this controller does not: it reports the active Pods during a backoff, and it sets the startTime of a Job
-that finishes while it is suspended.
+deleted Job are dropped at once, not in the next sync. This controller sets the startTime of a Job that finishes while
+it is suspended; upstream writes a status without it, which the API server can reject.
 Upstream: pkg/controller/job/job_controller.go.
 """
 

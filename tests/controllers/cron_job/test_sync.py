@@ -78,7 +78,7 @@ def active_names(test):
             cron_job(age=1),
             [job("a", owner=edit(CRON_JOB, uid="earlier"))],
             [],
-            ["Warning UnexpectedJob"],
+            [],
             480.1,
             "next-run",
         ),

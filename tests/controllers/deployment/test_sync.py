@@ -339,7 +339,7 @@ POD = pod("a", replica_set(1))
         ([replica_set(1)], None, True),
         ([replica_set(1), POD], None, False),
         ([deployment(**RECREATE), replica_set(1), POD], None, True),
-        ([deployment(**RECREATE), replica_set(1), pod("b", replica_set(1)), POD], None, False),
+        ([deployment(**RECREATE), replica_set(1), pod("b", replica_set(1)), POD], None, True),
     ],
 )
 async def test_an_event_syncs_the_deployment_that_it_affects(sim, before, after, is_synced):
