@@ -1,4 +1,4 @@
-"""Reads and records the files in sessions/: commands, and the output of the real kubectl v1.36 on a served kubesim.
+"""Reads and records the files in sessions/: commands, and the output of the real kubectl v1.37 on a served kubesim.
 
     $ COMMAND   a bash command
     > TEXT      a continuation line of the command
