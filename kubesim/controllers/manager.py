@@ -19,7 +19,11 @@ from kubesim.client.informer import Informers
 from kubesim.client.leader_election import LeaderElector
 from kubesim.client.workqueue import WorkQueue
 from kubesim.controllers.admission_policy_status import ValidatingAdmissionPolicyStatusController
-from kubesim.controllers.certificates import CertificateSigningController, RootCACertificatePublisher
+from kubesim.controllers.certificates import (
+    CertificateSigningController,
+    PodCertificateRequestCleaner,
+    RootCACertificatePublisher,
+)
 from kubesim.controllers.cluster_role_aggregation import ClusterRoleAggregationController
 from kubesim.controllers.controller import CheckPolicy, Controller, ControllerContext
 from kubesim.controllers.cron_job import CronJobController
@@ -90,6 +94,7 @@ ALL_CONTROLLERS: tuple[type[Controller], ...] = (
     EphemeralVolumeController,
     TTLController,
     ServiceCidrController,
+    PodCertificateRequestCleaner,
 )
 # With --allocate-node-cidrs.
 ALLOCATING_CONTROLLERS: tuple[type[Controller], ...] = (*ALL_CONTROLLERS, NodeIpamController)

@@ -12,6 +12,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
+from typing import TYPE_CHECKING
 
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import NODES, PODS
@@ -53,6 +54,9 @@ from kubesim.kubelet.volume.volumes import VolumeManager
 from kubesim.runtime import ContainerRuntime, Profile, make_runtime
 from kubesim.sim import Simulation, Tasks
 
+if TYPE_CHECKING:
+    from kubesim.kubelet.volume.certificates.sources import CertificateSources
+
 SHUTDOWN_SECONDS = 2.0
 # The time until the sync loop finds the runtime and PLEG healthy. It retries after 0.1, 0.2 and 0.4 s.
 SYNC_LOOP_SECONDS = 0.7
@@ -90,7 +94,8 @@ class Kubelet:
         self._objects = ObjectCache(client, is_connected)
         volume_files = VolumeFiles(client, self._objects, node, files, self.runtime)
         environments = ContainerEnvironments(self._objects, node, volume_files, self.runtime)
-        sources = VolumeSources(client, self._objects, node, self.runtime, files)
+        certificates = partial(self._create_certificate_sources, events, files)
+        sources = VolumeSources(client, self._objects, node, self.runtime, files, certificates)
         self._volumes = VolumeManager(sim, sources, events, self._decisions)
         self._create_pod_managers(events, environments)
         self._create_node_managers(client, events, environments)
@@ -185,6 +190,14 @@ class Kubelet:
             self.runtime.journal.complain,
         )
         self._lease = NodeLease(sim, client, node.name, self._random, node.configuration.heartbeats)
+
+    def _create_certificate_sources(self, events: PodEvents, files: MountedFiles) -> CertificateSources:
+        """Called when the first Pod mounts a ClusterTrustBundle or a Pod certificate, which few clusters use."""
+        from kubesim.kubelet.volume.certificates.sources import CertificateSources
+
+        return CertificateSources(
+            self._sim, self._client, self.informers, self._tasks, events, files, self.pods, self._volumes.remount
+        )
 
     @property
     def pods(self) -> dict[str, PodState]:

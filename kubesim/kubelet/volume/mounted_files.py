@@ -21,6 +21,7 @@ SYNC_SECONDS = 60.0
 TOKEN_REFRESH_FRACTION = 0.8  # A token is replaced after this part of its lifetime.
 TOKEN_AGE_SECONDS_MAX = 24 * 3600
 Key = tuple[str, str, str]  # Pod UID, kind and name.
+WHOLE_VOLUME = ""  # In place of a container's name: what a mount without `subPath` shows.
 
 
 class MountedFiles:
@@ -37,9 +38,14 @@ class MountedFiles:
         """Records that an object's files were written now."""
         self._known[key] = (values, self._clock.now())
 
+    def write(self, key: Key, files: Values) -> None:
+        """Stores files by path on the node, where they outlive the kubelet. Certificates cannot be read again."""
+        self._kept.setdefault((key[0], WHOLE_VOLUME), {})[key] = files
+
     def keep(self, pod_uid: str, container: str) -> None:
         """Freezes the data that a new container sees through `subPath` mounts."""
-        self._kept[pod_uid, container] = {key: found[0] for key, found in self._known.items() if key[0] == pod_uid}
+        synced = {key: found[0] for key, found in self._known.items() if key[0] == pod_uid}
+        self._kept[pod_uid, container] = synced | self._kept.get((pod_uid, WHOLE_VOLUME), {})
 
     def current(self, key: Key, obj: Object | None, values: Values, sub_path_user: str = "") -> Values:
         """The data as of the last sync. `sub_path_user` is the container, if it mounts it with `subPath`."""
@@ -81,6 +87,11 @@ class MountedFiles:
             del self._known[key]
         for pod_and_container in [each for each in self._kept if each[0] == pod_uid]:
             del self._kept[pod_and_container]
+
+
+def source_key(pod_uid: str, volume: str, index: int) -> Key:
+    """The key of the files that the kubelet writes for one source of a projected volume."""
+    return pod_uid, "projected", f"{volume}/{index}"
 
 
 def changed_seconds_ago(clock: Clock, obj: Object) -> float:

@@ -31,7 +31,7 @@ from kubesim.kubelet.container.downward_api import UnknownContainerError, field_
 from kubesim.kubelet.node.node_files import node_files
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.object_cache import ObjectCache
-from kubesim.kubelet.volume.mounted_files import MountedFiles, Values
+from kubesim.kubelet.volume.mounted_files import MountedFiles, Values, source_key
 from kubesim.kubelet.volume.volume_places import place_of_host_path, place_of_nfs, place_of_persistent_volume
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.cri import DIRECTORY_BITS, WRITE_BITS, File, Place
@@ -69,8 +69,12 @@ class VolumeFiles:
             return found | self._host_path_files(volume["hostPath"]["path"].rstrip("/"))
         sources = (volume.get("projected") or {}).get("sources") or (volume,)
         default = (volume.get("projected") or {}).get("defaultMode", FILE_MODE)
-        for source in sources:
-            found |= await self._source(pod, status, source, default, sub_path_user)
+        for index, source in enumerate(sources):
+            if is_certificate_source(source):
+                files = self._mounted.current(source_key(pod.uid, volume["name"], index), None, {}, sub_path_user)
+                found |= {clean_path(path): _credential_file(pod, data, default) for path, data in files.items()}
+            else:
+                found |= await self._source(pod, status, source, default, sub_path_user)
         if "image" in volume:
             return found
         group = (pod.object["spec"].get("securityContext") or {}).get("fsGroup")
@@ -149,9 +153,7 @@ class VolumeFiles:
             with suppress(ApiError, TransportError), prefetched():
                 token = await self._request_token(pod, audience, seconds)
                 self._mounted.record_token(pod.uid, audience, seconds, token)
-        user = common_user(pod.object["spec"])
-        has_group = (pod.object["spec"].get("securityContext") or {}).get("fsGroup") is not None
-        return File(token, TOKEN_MODE if user is not None or has_group else default, user or 0)
+        return _credential_file(pod, token, default)
 
     async def _request_token(self, pod: Stored, audience: str, seconds: int) -> bytes:
         bound = {"kind": "Pod", "apiVersion": "v1", "name": pod.name, "uid": pod.uid}
@@ -188,6 +190,18 @@ class VolumeFiles:
                 self._mounted.remove((pod.uid, resource.kind, name))
         values = entries(resource, obj or {})
         return self._mounted.current((pod.uid, resource.kind, name), obj, values, sub_path_user)
+
+
+def _credential_file(pod: Stored, data: bytes, default: int) -> File:
+    """The file of a token or a certificate. Only its owner can read it if the Pod sets a user or an `fsGroup`."""
+    user = common_user(pod.object["spec"])
+    has_group = (pod.object["spec"].get("securityContext") or {}).get("fsGroup") is not None
+    return File(data, TOKEN_MODE if user is not None or has_group else default, user or 0)
+
+
+def is_certificate_source(source: Object) -> bool:
+    """Whether the package `certificates` writes the files of this source of a projected volume."""
+    return bool(source.get("clusterTrustBundle") or source.get("podCertificate"))
 
 
 def is_kubelet_managed(volume: Object) -> bool:

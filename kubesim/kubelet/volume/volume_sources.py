@@ -9,8 +9,8 @@ pages, and the checks of a PersistentVolume's `claimRef` and of an ephemeral vol
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
@@ -33,8 +33,12 @@ from kubesim.kubelet.node.node_files import node_files
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.object_cache import ObjectCache
 from kubesim.kubelet.volume.mounted_files import MountedFiles
-from kubesim.kubelet.volume.volume_files import clean_path, entries
+from kubesim.kubelet.volume.volume_files import clean_path, entries, is_certificate_source
 from kubesim.runtime import ContainerRuntime
+from kubesim.sim import Decision
+
+if TYPE_CHECKING:
+    from kubesim.kubelet.volume.certificates.sources import CertificateSources
 
 Spec = Mapping[str, Any]
 TOKEN_VOLUME = "kube-api-access-"  # Added to Pods by the API server. Its sources are assumed to exist.
@@ -71,8 +75,17 @@ TYPE_NAMES = {
 class MountError(Exception):
     """A volume cannot be set up now."""
 
-    def __init__(self, message: str, sources: Sequence[str] = (), *, step: str = "SetUp", volume: str = "") -> None:
+    def __init__(
+        self,
+        message: str,
+        sources: Sequence[str] = (),
+        *,
+        step: str = "SetUp",
+        volume: str = "",
+        explain: Callable[..., Decision] | None = None,
+    ) -> None:
         super().__init__(message)
+        self.explain = explain  # Replaces the general rules for a failed mount.
         self.step = step
         self.volume = volume  # The name of the PersistentVolume, if there is one.
         self.sources = sources  # The objects that are missing or lack a key, such as `ConfigMap default/web`.
@@ -94,14 +107,22 @@ class VolumeSources:
     """Checks the sources of the volumes of one node's Pods."""
 
     def __init__(
-        self, client: Client, objects: ObjectCache, node: NodeConfig, runtime: ContainerRuntime, files: MountedFiles
+        self,
+        client: Client,
+        objects: ObjectCache,
+        node: NodeConfig,
+        runtime: ContainerRuntime,
+        files: MountedFiles,
+        make_certificates: Callable[[], CertificateSources],
     ) -> None:
         self._client = client
         self._objects = objects
         self._node = node
         self._runtime = runtime
         self._files = files
-        self._checks_paths = not (node.is_imported or runtime.assumes_healthy)
+        self._make_certificates = make_certificates
+        self._certificates: CertificateSources | None = None  # Created when a Pod needs it.
+        self._knows_environment = not (node.is_imported or runtime.assumes_healthy)
         self.attached: Sequence[str] = ()  # `status.volumesAttached` of this node.
         self.node_object: Object | None = None  # The Node as it was last observed.
 
@@ -113,7 +134,7 @@ class VolumeSources:
             await self._require_object(SECRETS, pod, source.get("secretName", ""), source)
         elif source := volume.get("projected"):
             if not volume["name"].startswith(TOKEN_VOLUME):
-                await self._projected(pod, source)
+                await self._projected(pod, volume["name"], source)
         elif volume.get("gitRepo"):
             raise MountError(NO_GIT_REPO)
         elif source := volume.get("hostPath"):
@@ -137,6 +158,8 @@ class VolumeSources:
         """Drops the data of a deleted Pod."""
         self._files.forget(pod_uid)
         self._objects.forget(pod_uid)
+        if self._certificates is not None:
+            self._certificates.forget(pod_uid)
 
     async def _require_object(self, resource: Resource, pod: Stored, name: str, source: Spec) -> None:
         kind = resource.kind.lower()
@@ -156,25 +179,39 @@ class VolumeSources:
                 raise MountError(f"{MISSING_KEY[resource.kind]}: {item['key']}", [subject])
         self._files.record_sync((pod.uid, resource.kind, name), entries(resource, found))
 
-    async def _projected(self, pod: Stored, projected: Spec) -> None:
-        errors: list[str] = []
-        missing: list[str] = []
-        for source in projected.get("sources") or ():
-            errors += _downward_api_errors(pod, source.get("downwardAPI") or {})
-            for name, resource in (("configMap", CONFIG_MAPS), ("secret", SECRETS)):
-                if inner := source.get(name):
-                    try:
-                        await self._require_object(resource, pod, inner.get("name", ""), inner)
-                    except MountError as error:
-                        errors.append(str(error))
-                        missing += error.sources
-        if errors:
-            raise MountError(_aggregate(errors), missing)
+    async def _projected(self, pod: Stored, volume: str, projected: Spec) -> None:
+        messages: list[str] = []
+        errors: list[MountError] = []
+        for index, source in enumerate(projected.get("sources") or ()):
+            messages += _downward_api_errors(pod, source.get("downwardAPI") or {})
+            try:
+                if inner := source.get("configMap"):
+                    await self._require_object(CONFIG_MAPS, pod, inner.get("name", ""), inner)
+                elif inner := source.get("secret"):
+                    await self._require_object(SECRETS, pod, inner.get("name", ""), inner)
+                elif is_certificate_source(source):
+                    await self._require_certificates(pod, volume, index, source)
+            except MountError as error:
+                messages.append(str(error))
+                errors.append(error)
+        if messages:
+            explain = errors[0].explain if errors else None
+            missing = [name for error in errors if error.explain is explain for name in error.sources]
+            raise MountError(_aggregate(messages), missing, explain=explain)
+
+    async def _require_certificates(self, pod: Stored, volume: str, index: int, source: Object) -> None:
+        if self._certificates is None:
+            self._certificates = self._make_certificates()
+        try:
+            await self._certificates.set_up(pod, volume, index, source)
+        except MountError:
+            if self._knows_environment:  # Otherwise the signer is assumed to work, although it is not simulated.
+                raise
 
     def _host_path_error(self, pod: Stored, source: Spec) -> str:
         """Why a host path does not have its `type`, or ""."""
         wanted = source.get("type", "")
-        if wanted not in TYPE_NAMES or not self._checks_paths:
+        if wanted not in TYPE_NAMES or not self._knows_environment:
             return ""  # The type needs no check, or the directory is created.
         path = f"/{clean_path(source['path'])}"
         found = self._path_type(pod, path)
@@ -227,7 +264,7 @@ class VolumeSources:
                 raise MountError("no matching NodeSelectorTerms", step="NodeAffinity check", volume=name)
         if error := self._host_path_error(pod, volume["spec"].get("hostPath") or {}):
             raise MountError(error, volume=name)
-        if (local := volume["spec"].get("local")) and self._checks_paths:
+        if (local := volume["spec"].get("local")) and self._knows_environment:
             path = f"/{clean_path(local['path'])}"
             if not path.startswith("/dev/") and not self._path_type(pod, path):  # Every device is assumed to exist.
                 raise MountError(

@@ -95,7 +95,7 @@ class VolumeManager:
             self._report_failure(pod, name, error)
             backoff_ns = retry.backoff_ns
             retry.backoff_ns = min(backoff_ns * 2, RETRY_NS_MAX)
-            rule = MISSING_SOURCE if error.sources else MOUNT_FAILED
+            rule = error.explain or (MISSING_SOURCE if error.sources else MOUNT_FAILED)
             wait_seconds = backoff_ns / NANOSECONDS_PER_SECOND
             decision = rule(part=name, error=str(error), waits_for=error.sources, wait_seconds=wait_seconds)
         except ClaimError as error:
@@ -120,7 +120,7 @@ class VolumeManager:
         return backoff_ns
 
     async def remount(self, pod: PodState) -> None:
-        """Refreshes the mounted ConfigMaps and Secrets of an updated Pod. A failure does not affect its containers."""
+        """Refreshes a Pod's ConfigMap, Secret and projected volumes. A failure does not affect its containers."""
         mounted = self._pods.get(pod.uid, PodVolumes()).mounted
         for volume in pod.stored.object["spec"].get("volumes") or ():
             name = volume["name"]
