@@ -106,6 +106,14 @@ def names_of(certificate: x509.Certificate) -> Names:
     return Names(common[-1] if common else "", tuple(other.get_values_for_type(x509.DNSName)), addresses)
 
 
+def uris_of(certificate: x509.Certificate) -> list[str]:
+    """The URIs among a certificate's alternative names, such as a SPIFFE identity."""
+    from cryptography import x509
+
+    alternative = (each.value for each in certificate.extensions if isinstance(each.value, x509.SubjectAlternativeName))
+    return [uri for names in alternative for uri in names.get_values_for_type(x509.UniformResourceIdentifier)]
+
+
 # -- trust ------------------------------------------------------------------------------------------------
 
 

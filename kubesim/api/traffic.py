@@ -103,6 +103,7 @@ class HttpCall(msgspec.Struct, frozen=True):
     chain: CallChain | None = None  # Set if a server sends it while it handles a request.
     is_probe: bool = False  # Whether a probe has caused it, so that the server makes no `calls`.
     needs_only_server: bool = False  # Whether a response such as 404 counts as an open connection.
+    client_certificates: str = ""  # The chain that the client presents with `tls`, as PEM.
 
     def distrust(self, certificates: str) -> str:
         """Why the client rejects a server with these certificates; "" if it accepts it."""

@@ -16,6 +16,7 @@ class HttpRequest(NamedTuple):
     headers: Mapping[str, str]  # With lower-case names.
     client: str = "127.0.0.1"
     body: bytes = b""
+    client_certificates: str = ""  # The chain that a TLS client has presented, as PEM.
 
     @property
     def accepts_html(self) -> bool:

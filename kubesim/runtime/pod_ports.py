@@ -197,7 +197,9 @@ class PodPorts:
             return self._without(connection, REFUSED, QUEUE_FULL, uid)
         if handling is Handling.ABORTED:
             return self._without(connection, RESET, EXITED_FIRST)
-        request = HttpRequest(asked.method, asked.path, asked.headers, connection.source, asked.body)
+        request = HttpRequest(
+            asked.method, asked.path, asked.headers, connection.source, asked.body, asked.client_certificates
+        )
         sockets = HandlerSockets(self._sim.network, self._node, "/".join(self._name(uid)), connection, arrived)
         answer = await answer_http(
             self._sim.clock, self._runtime, container, handler, request, sockets,

@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
 from kubesim.api.durations import parse_go_duration
-from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, TCP, HttpCall
+from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, NO_TLS, TCP, UNTRUSTED, HttpCall, Reply
 from kubesim.containers.conformance.agnhost.flags import Flags
 from kubesim.containers.http_message import HttpAnswer, HttpRequest
 from kubesim.containers.program import ERR, Effect, Write
@@ -74,13 +74,25 @@ def seconds_of(duration: str) -> float | None:
 def ask(
     shell: Shell, host: str, port: int, data: HttpCall | bytes, protocol: str = TCP
 ) -> Generator[Effect, bytes | None, bytes]:
-    """Sends data to a server and returns its response. Raises DialError on failure."""
+    """Sends data to a server and returns the body of its response. Raises DialError on failure."""
+    reply = yield from send(shell, host, port, data, protocol)
+    return reply.body
+
+
+def send(
+    shell: Shell, host: str, port: int, data: HttpCall | bytes, protocol: str = TCP
+) -> Generator[Effect, bytes | None, Reply]:
+    """Like `ask`, but returns the whole response."""
     found = yield from look_up(shell, host, PATIENCE_SECONDS)
     if not found.addresses:
         raise DialError(f"lookup {host}: no such host")
     reply = yield from dial(shell, found.addresses[0], port, data=data, seconds=PATIENCE_SECONDS, protocol=protocol)
     if reply.outcome == ANSWERED:
-        return reply.body
+        return reply
+    if reply.outcome == UNTRUSTED:
+        raise DialError(f"tls: failed to verify certificate: {reply.reason}")
+    if reply.outcome == NO_TLS:
+        raise DialError("http: server gave HTTP response to HTTPS client")
     where = f"{found.addresses[0]}:{port}"
     if reply.outcome == LOST or (protocol != TCP and reply.outcome == CONNECTED):
         raise DialError(f"dial {protocol.lower()} {where}: i/o timeout")
