@@ -32,10 +32,10 @@ from kubesim.kubelet.container.downward_api import UnknownContainerError, resour
 from kubesim.kubelet.node.node_files import node_files
 from kubesim.kubelet.node_config import NodeConfig
 from kubesim.kubelet.object_cache import ObjectCache
+from kubesim.kubelet.volume.errors import ClaimError, MountError, WaitsForAttachError
 from kubesim.kubelet.volume.mounted_files import MountedFiles
 from kubesim.kubelet.volume.volume_files import clean_path, entries, is_certificate_source
 from kubesim.runtime import ContainerRuntime
-from kubesim.sim import Decision
 
 if TYPE_CHECKING:
     from kubesim.kubelet.volume.certificates.sources import CertificateSources
@@ -70,37 +70,6 @@ TYPE_NAMES = {
     "Directory": "directory", "File": "file", "FileOrCreate": "file", "Socket": "socket file",
     "CharDevice": "character device", "BlockDevice": "block device",
 }  # fmt: skip
-
-
-class MountError(Exception):
-    """A volume cannot be set up now."""
-
-    def __init__(
-        self,
-        message: str,
-        sources: Sequence[str] = (),
-        *,
-        step: str = "SetUp",
-        volume: str = "",
-        explain: Callable[..., Decision] | None = None,
-    ) -> None:
-        super().__init__(message)
-        self.explain = explain  # Replaces the general rules for a failed mount.
-        self.step = step
-        self.volume = volume  # The name of the PersistentVolume, if there is one.
-        self.sources = sources  # The objects that are missing or lack a key, such as `ConfigMap default/web`.
-
-
-class ClaimError(Exception):
-    """The PersistentVolumeClaim is missing, not bound or of the wrong `volumeMode`: mounting is not tried."""
-
-    def __init__(self, message: str, *, is_bound: bool = False) -> None:
-        super().__init__(message)
-        self.is_bound = is_bound
-
-
-class WaitsForAttachError(Exception):
-    """The volume is not attached to this node yet."""
 
 
 class VolumeSources:

@@ -22,13 +22,8 @@ from kubesim.kubelet.decisions import KubeletDecisions
 from kubesim.kubelet.dependency_tracer import trace_read
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
-from kubesim.kubelet.volume.volume_sources import (
-    TOKEN_VOLUME,
-    ClaimError,
-    MountError,
-    VolumeSources,
-    WaitsForAttachError,
-)
+from kubesim.kubelet.volume.errors import ClaimError, MountError, WaitsForAttachError
+from kubesim.kubelet.volume.volume_sources import TOKEN_VOLUME, VolumeSources
 from kubesim.sim import NANOSECONDS_PER_SECOND, Effect, Rule, Simulation
 
 FIRST_RETRY_NS = NANOSECONDS_PER_SECOND // 2

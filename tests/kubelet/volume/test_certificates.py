@@ -224,3 +224,9 @@ async def test_a_key_has_its_type_and_a_valid_proof(key_type):
 async def test_a_key_and_its_proof_depend_only_on_the_seed():
     first, again, other = [await generate_key_and_proof("ECDSAP256", seed) for seed in "aab"]
     assert first == again != other
+
+
+@pytest.mark.cluster(nodes=1, behavior="healthy")
+async def test_a_pod_that_is_assumed_to_be_healthy_waits_for_no_signer(cluster):
+    await start(cluster, CERTIFICATE, anchors(name="roots"))
+    assert phase(cluster) == "Running"

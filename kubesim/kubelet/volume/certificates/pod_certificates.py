@@ -28,7 +28,7 @@ from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
 from kubesim.kubelet.pod_events import PodEvents
 from kubesim.kubelet.pod_state import PodState
-from kubesim.kubelet.volume.volume_sources import MountError
+from kubesim.kubelet.volume.errors import MountError
 from kubesim.sim import Effect, Rule, Simulation, Tasks
 
 JITTER_SECONDS = 300.0

@@ -14,7 +14,7 @@ from kubesim.api.resources import CLUSTER_TRUST_BUNDLES
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.client.informer import Informer, Informers
-from kubesim.kubelet.volume.volume_sources import MountError
+from kubesim.kubelet.volume.errors import MountError
 from kubesim.sim import Effect, Rule
 
 SYNC_TIMEOUT_SECONDS = 10.0
