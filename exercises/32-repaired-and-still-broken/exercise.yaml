@@ -51,7 +51,7 @@ spec:
       say: The StatefulSet is unchanged
   hints:
     - Compare the images in `kubectl get statefulset queue -o yaml` and `kubectl get pod queue-2 -o yaml`.
-    - The StatefulSet controller updates one Pod at a time, and waits until that Pod is ready before it continues.
+    - By default, the StatefulSet controller updates one Pod at a time, and waits until that Pod is ready.
     - The controller is waiting for a Pod that can never become ready. You have to intervene.
     - Run `kubectl delete pod queue-2`. The controller recreates the Pod from the current template.
   solution:

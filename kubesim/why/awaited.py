@@ -10,12 +10,14 @@ from functools import partial
 
 from msgspec.structs import replace
 
+from kubesim.api.conditions import condition
 from kubesim.api.meta import field
 from kubesim.api.selectors import equality_selector
 from kubesim.api.stored import Stored
 from kubesim.sim import subject_name
 from kubesim.why.account_denials import with_denial
 from kubesim.why.attempts import with_awaited_attempt
+from kubesim.why.blockers import autoscalers_of
 from kubesim.why.diagnosis import continued, root_decision, workload_name
 from kubesim.why.evidence import RESTARTS
 from kubesim.why.observations import selected_pods
@@ -43,7 +45,7 @@ def with_awaited(
     """Puts the root cause of the needed object first. `waiting` are the workloads on the way, which may be a cycle."""
     workload, link = _needed_workload(past, stored, reasons)
     if workload is not None and stored.object["kind"] == "Service" and field(workload.object, "spec.replicas") == 0:
-        return _scaled_to_zero(stored, workload, reasons)
+        return _scaled_to_zero(past, stored, workload, reasons)
     if workload is not None and (found := continued(past, link, workload, blockers(waiting, workload))):
         return distinct([replace(found[0], is_cause=True), *found[1:], *(replace(each, remedy="") for each in reasons)])
     record = root_decision(reasons)
@@ -66,13 +68,20 @@ def with_awaited(
     return reasons if reasons[0].root is None else _without_guesses(reasons)
 
 
-def _scaled_to_zero(service: Stored, workload: Stored, reasons: list[Statement]) -> list[Statement]:
+def _scaled_to_zero(past: History, service: Stored, workload: Stored, reasons: list[Statement]) -> list[Statement]:
     """The selector is right, so the remedies for one that matches no Pod do not apply."""
     namespace = "" if workload.namespace == "default" else f" -n {workload.namespace}"
     command = f"kubectl scale {workload.object['kind'].lower()}/{workload.name} --replicas=1{namespace}"
+    remedy = f"Scale it up: `{command}`."
+    for autoscaler in autoscalers_of(past, workload):
+        if condition(autoscaler.object, "ScaledToZero").get("status") == "True":
+            remedy = (
+                f"{title(autoscaler)} has scaled it to zero, and scales it up when its metric rises. A Service does "
+                "not hold requests until then. To keep a Pod running, raise the HPA's spec.minReplicas."
+            )
     cause = Statement(
         f"{title(workload)} is scaled to 0, and {title(service)} selects its Pods.",
-        f"Scale it up: `{command}`.",
+        remedy,
         is_cause=True,
         root=RootCause(subject_name(service)),
     )

@@ -201,7 +201,7 @@ def manual_scaling(past: History, target: Stored) -> Iterator[Statement]:
         return
     for write in takewhile(lambda each: past.now_ns - each.time_ns < RECENT_NS, past.life(subject_name(target))):
         if any(each and field(each.object, "spec.replicas") == 0 for each in (write.change.old, write.change.new)):
-            return  # An HPA is inactive at 0 replicas, so a user has to scale to and from 0.
+            return  # Scaling to 0 by hand disables an HPA, and only a user can undo that.
         change = past.meaning_of(write)
         is_manual = change.decision is None and any(fact.what is What.SCALED for fact in change.facts)
         if is_manual and past.get("HorizontalPodAutoscaler", autoscaler.key, write.change.revision) is not None:

@@ -26,6 +26,7 @@ from kubesim.why.statement import Statement, age
 PROBLEM_CONDITIONS = (
     "Failed", "ReplicaFailure", "ScalingLimited", "DisruptionTarget", "Suspended", "Degraded", "Stalled", "Error",
 )  # fmt: skip
+NEUTRAL_CONDITIONS = ("ScaledToZero", "Unused")  # Neither status is a problem.
 # These conditions only say that Pods or containers are not ready.
 RESTATING_CONDITIONS = {"Deployment": ("Available", "Progressing"), "Pod": ("Ready", "Initialized", "ContainersReady")}
 RESTATING_EVENTS = ("Back-off ", "Error: ErrImagePull", "Error: ImagePullBackOff")  # The start of their messages.
@@ -96,6 +97,8 @@ def _condition_reports(stored: Stored) -> Iterator[Statement]:
 
 def _is_problem(kind: str, entry: Object) -> bool:
     type_ = entry.get("type")
+    if type_ in NEUTRAL_CONDITIONS:
+        return False
     if kind == "Pod" and type_ == "ContainersReady":
         return False  # Ready has the same message.
     is_true = entry.get("status") == "True"

@@ -170,16 +170,17 @@ def _autoscaler_state(past: History, autoscaler: Object) -> str:
     spec = autoscaler["spec"]
     status = autoscaler.get("status") or {}
     target = spec["scaleTargetRef"]
-    replicas = pluralize(status.get("desiredReplicas") or status.get("currentReplicas", 0), "replica")
     allowed = f"{spec.get('minReplicas', 1)} to {spec['maxReplicas']} are allowed"
     if not status.get("conditions"):
         return f"is not scaling {target['kind']} {target['name']}, because the HPA controller has not evaluated it yet"
-    has_replicas = status.get("desiredReplicas") or status.get("currentReplicas")
-    if not has_replicas or condition(autoscaler, "AbleToScale").get("reason") == "FailedGetScale":
+    is_at_zero = condition(autoscaler, "ScaledToZero").get("status") == "True"
+    chosen = status.get("desiredReplicas") or (0 if is_at_zero else status.get("currentReplicas", 0))
+    replicas = pluralize(chosen, "replica")
+    if not (chosen or is_at_zero) or condition(autoscaler, "AbleToScale").get("reason") == "FailedGetScale":
         return f"is not scaling {target['kind']} {target['name']}"
     scaled = past.get(target["kind"], f"{autoscaler['metadata']['namespace']}/{target['name']}")
     actual = None if scaled is None else field(scaled.object, "spec.replicas")
-    if actual not in (None, has_replicas):
+    if actual not in (None, chosen):
         return f"last chose {replicas} for {target['kind']} {target['name']}, which now has {actual} ({allowed})"
     return f"keeps {target['kind']} {target['name']} at {replicas} ({allowed})"
 

@@ -11,13 +11,13 @@ CONDITION_TYPES = {
     "KubernetesAPIApprovalPolicyConformant",
     "Deployment": "Available Progressing ReplicaFailure",
     "FlowSchema": "Dangling",
-    "HorizontalPodAutoscaler": "AbleToScale ScalingActive ScalingLimited",
+    "HorizontalPodAutoscaler": "AbleToScale ScalingActive ScalingLimited ScaledToZero",
     "Job": "Complete Failed FailureTarget SuccessCriteriaMet Suspended",
     "Namespace": "NamespaceDeletionDiscoveryFailure NamespaceDeletionContentFailure "
     "NamespaceDeletionGroupVersionParsingFailure NamespaceContentRemaining NamespaceFinalizersRemaining",
     "Node": "Ready MemoryPressure DiskPressure PIDPressure NetworkUnavailable",
     "PersistentVolumeClaim": "Resizing FileSystemResizePending ControllerResizeError NodeResizeError "
-    "ModifyingVolume ModifyVolumeError",
+    "ModifyingVolume ModifyVolumeError Unused",
     "Pod": "Ready ContainersReady Initialized PodScheduled PodReadyToStartContainers DisruptionTarget "
     "PodResizePending PodResizeInProgress",
     "PodDisruptionBudget": "DisruptionAllowed",

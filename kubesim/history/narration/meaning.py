@@ -185,6 +185,7 @@ def _condition(
         quiet = type_ != "Ready" and {status, (old or ("",))[0].partition("/")[0]} != {"True", "False"}
     else:
         quiet = type_ != "Progressing" and kind not in NARRATED_CONDITION_KINDS
+    quiet |= cause == "NotScaledToZero" and old is None  # Every HPA gets this condition with its first scaling.
     why = condition(obj, type_).get("message", "") if kind in ("Node", "HorizontalPodAutoscaler") else ""
     return Fact(
         What.CONDITION_CHANGED,
