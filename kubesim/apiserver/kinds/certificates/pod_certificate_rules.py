@@ -28,7 +28,7 @@ CHAIN = "status.certificateChain"
 STUB_BYTES_MAX = 10 * 1024
 CHAIN_BYTES_MAX = 100 * 1024
 RSA_BITS = (3072, 4096)
-CURVES = ("secp256r1", "secp384r1", "secp521r1")
+CURVE_BITS = (256, 384, 521)
 CLOCK_SKEW = timedelta(minutes=5)
 REFRESH_MARGIN = timedelta(minutes=10)
 EMAIL_ADDRESS = re.compile(r"[^@\s]+@[^@\s]+")
@@ -48,7 +48,7 @@ def validate_stub_pkcs10_request(der: bytes) -> list[FieldError]:
         return [invalid_without_value(STUB, "must be a valid PKCS#10 CSR")]
     if not request.algorithm:
         return [invalid_without_value(STUB, "unknown public key type; supported types are Ed25519, ECDSA, and RSA")]
-    if request.algorithm == "ECDSA" and request.curve not in CURVES:
+    if request.algorithm == "ECDSA" and request.key_bits not in CURVE_BITS:
         return [invalid(STUB, f"curve P-{request.key_bits}", "elliptic public keys must use curve P256, P384, or P521")]
     if request.algorithm == "RSA" and request.key_bits not in RSA_BITS:
         return [invalid(STUB, f"{request.key_bits}-bit modulus", "RSA keys must have modulus size 3072 or 4096")]

@@ -14,6 +14,7 @@ from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
+GO_CURVES = ("secp224r1", "secp256r1", "secp384r1", "secp521r1")  # Go cannot parse a key of any other.
 MALFORMED = (
     ValueError, UnsupportedAlgorithm, x509.InvalidVersion, x509.DuplicateExtension, x509.UnsupportedGeneralNameType,
 )  # fmt: skip
@@ -36,7 +37,6 @@ class CertificateRequest(NamedTuple):
     public_key: object
     algorithm: str  # RSA, ECDSA, Ed25519, or "" for any other.
     key_bits: int
-    curve: str  # Such as `secp256r1`.
     has_valid_signature: bool
 
 
@@ -69,7 +69,7 @@ def parse_certificate_request(der: bytes) -> CertificateRequest | None:
     except MALFORMED:
         return None
     if isinstance(key, rsa.RSAPublicKey):
-        return CertificateRequest(key, "RSA", key.key_size, "", is_signed)
+        return CertificateRequest(key, "RSA", key.key_size, is_signed)
     if isinstance(key, ec.EllipticCurvePublicKey):
-        return CertificateRequest(key, "ECDSA", key.key_size, key.curve.name, is_signed)
-    return CertificateRequest(key, "Ed25519" if isinstance(key, ed25519.Ed25519PublicKey) else "", 0, "", is_signed)
+        return CertificateRequest(key, "ECDSA", key.key_size, is_signed) if key.curve.name in GO_CURVES else None
+    return CertificateRequest(key, "Ed25519" if isinstance(key, ed25519.Ed25519PublicKey) else "", 0, is_signed)
