@@ -136,8 +136,7 @@ class Authorizer:
         if names is None or (names and name_of(request) in names):
             return
         attributes = attributes_of(request)
-        reasons = [reason for reason in (node_reason, grants.decide(attributes).reason) if reason]
-        raise forbidden_error(user, attributes, "\n".join(reasons))
+        raise forbidden_error(user, attributes, _denial_reason(node_reason, grants.decide(attributes).reason))
 
     def decide(self, user: User, attributes: Attributes, field_selector: str = "") -> Decision:
         """Returns the decision with its reason, for access reviews, non-resource URLs and the audit log."""
@@ -151,9 +150,7 @@ class Authorizer:
                 return Decision(True)
             node_reason = denial
         decision = grants.decide(attributes)
-        if decision.allowed or not node_reason:
-            return decision
-        return Decision(False, "\n".join(reason for reason in (node_reason, decision.reason) if reason))
+        return decision if decision.allowed else Decision(False, _denial_reason(node_reason, decision.reason))
 
     def rules(self, user: User, namespace: str) -> tuple[list[PolicyRule], list[str]]:
         """Returns the rules that apply to a user in a namespace, and any errors from resolving them."""
@@ -283,3 +280,9 @@ def request_of(attributes: Attributes, field_selector: str) -> Request:
 
 def _no_object(_resource: Resource, _name: str, _namespace: str) -> Stored | None:
     return None
+
+
+def _denial_reason(node_reason: str, rbac_reason: str) -> str:
+    """Why no authorizer allows a request: one line for each that gives a reason, after its name."""
+    reasons = {"node": node_reason, "rbac": rbac_reason}
+    return "\n".join(f"{name}: {reason}" for name, reason in reasons.items() if reason)

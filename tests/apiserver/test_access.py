@@ -137,7 +137,7 @@ def test_a_node_writes_only_its_own_lease_and_reads_only_itself() -> None:
     assert refusal(NODE, "update", LEASES, "kube-node-lease", "n2") == (
         'leases.coordination.k8s.io "n2" is forbidden: User "system:node:n1" cannot update resource "leases" in API '
         'group "coordination.k8s.io" in the namespace "kube-node-lease": '
-        "can only access node lease with the same name as the requesting node"
+        "node: can only access node lease with the same name as the requesting node"
     )
     assert refusal(NODE, "update", LEASES, "default", "n1").endswith(
         'can only access leases in the "kube-node-lease" system namespace'
@@ -213,7 +213,7 @@ async def test_a_review_reports_a_missing_role_once(sim: Simulation, boot: Any) 
         await asyncio.sleep(0.001)
         review = {"metadata": scope, "spec": {"user": "joe", "resourceAttributes": scope}}
         access = await api.call("create", ACCESS_REVIEWS, "", review)
-        assert access.status["status"] == {"allowed": False, "reason": f"RBAC: {missing}"}
+        assert access.status["status"] == {"allowed": False, "reason": f"rbac: RBAC: {missing}"}
         rules = await api.call("create", SELF_RULES_REVIEWS, "", {"spec": scope}, credential=ClientCertificate("joe"))
         assert (rules.status["status"]["incomplete"], rules.status["status"]["evaluationError"]) == (False, missing)
 

@@ -80,7 +80,7 @@ def test_a_denial_names_the_missing_role_of_a_binding() -> None:
         rbac.authorize(JOE, Request("list", PODS, "a"))
     assert refusal.value.message == (
         'pods is forbidden: User "joe" cannot list resource "pods" in API group "" in the namespace "a": '
-        'RBAC: role.rbac.authorization.k8s.io "ghost" not found'
+        'rbac: RBAC: role.rbac.authorization.k8s.io "ghost" not found'
     )
 
 
