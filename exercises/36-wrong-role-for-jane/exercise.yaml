@@ -7,7 +7,7 @@ spec:
   tags: [RBAC, RoleBinding, ClusterRole, roleRef]
   question: |
     "Jane has joined the team and needs to deploy in the namespace shop. I created a RoleBinding for her, but she only
-    has read access. When I change its role, the API server responds with `cannot change roleRef`. She should have
+    has read access. When I change its role, the API server responds with `field is immutable`. She should have
     exactly the permissions of `edit` in shop, and none elsewhere. No other user should gain permissions."
   cluster:
     nodes: 1

@@ -13,10 +13,9 @@ from typing import Any
 from kubesim.api import json_codec
 from kubesim.api.errors import BadRequestError, UnsupportedMediaTypeError
 from kubesim.api.files import encoding_of
-from kubesim.api.go_json import syntax_error
 from kubesim.api.meta import field, merged, with_fields
 from kubesim.api.validation.metadata import label_value
-from kubesim.api.wire import JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH
+from kubesim.api.wire import JSON_PATCH, MERGE_PATCH
 from kubesim.kubectl.builder import Info, continue_on_error, has_files
 from kubesim.kubectl.documents import from_yaml
 from kubesim.kubectl.earlier_rules import EarlierRule
@@ -48,7 +47,7 @@ async def patch(session: Session) -> None:
     patch_type = PATCH_TYPES.get(command.flag("type").lower())
     if patch_type is None:
         raise KubectlError(f"--type must be one of [json merge strategic], not {quoted(command.flag('type'))}")
-    content = _patch_of(session, patch_type)
+    content = _patch_of(session)
     part = command.flag("subresource")
     if session.is_step and not isinstance(content, list if patch_type == JSON_PATCH else dict):
         raise KubectlError(f"patch needs -p with {'a list of operations' if patch_type == JSON_PATCH else 'an object'}")
@@ -76,7 +75,7 @@ def _check_has_objects(session: Session, infos: list[Info]) -> None:
         raise KubectlError(f"no objects passed to {session.command.verb.name}")
 
 
-def _patch_of(session: Session, patch_type: str) -> Any:
+def _patch_of(session: Session) -> Any:
     text = session.command.flag("patch")
     path = session.command.flag("patch-file")
     if text and path:
@@ -88,11 +87,9 @@ def _patch_of(session: Session, patch_type: str) -> Any:
         text = data.decode(encoding_of(data), errors="replace")
     try:
         return json_codec.loads(text)
-    except ValueError as error:
+    except ValueError:
         if text.lstrip().startswith("{"):  # The real kubectl treats it as JSON and sends it.
-            words = syntax_error(text) or str(error)
-            prefix = "" if patch_type == STRATEGIC_MERGE_PATCH else "error decoding patch: "
-            raise BadRequestError(prefix + words) from None
+            raise BadRequestError("invalid JSON patch") from None
     try:
         return from_yaml(text)
     except ValueError as error:

@@ -17,15 +17,15 @@ from kubesim_fidelity.command import fidelity
 
 GOLDEN = Path(__file__).parents[1] / "golden" / "api" / "cases.jsonl.gz"
 # The seeds of the cases that are known to differ; tests/golden/README.md gives the reasons.
-KNOWN = {551, 1057, 1809, 3422, 3460, 3840, 3917, 3920, 4125, 4391, 4517, 4625, 5582, 5628, 5688, 5852, 5971}
+KNOWN = {1809, 3460, 3840, 3917, 4517, 4625, 5628}
 ACCEPTED = Outcome(201, object={"spec": {"replicas": 1}}, owners={"me Update": {"f:spec": {}}})
 REJECTED = Outcome(
     422, message='Pod "a" is invalid: …', causes=[("spec", "FieldValueInvalid", "Invalid value: {}: no")]
 )
 
 
-def differing_seeds(seeds: list[range]) -> set[int]:
-    recording = read_recording(GOLDEN, seeds=seeds)
+def differing_seeds(seeds: list[range], path: Path = GOLDEN) -> set[int]:
+    recording = read_recording(path, seeds=seeds)
     return {case.seed for case, ours in zip(recording.cases, play(recording), strict=True) if compare(case, ours)}
 
 
@@ -36,6 +36,11 @@ def test_a_sample_of_the_cases_is_identical() -> None:
 @pytest.mark.timeout(600)
 def test_all_cases_are_identical_except_the_known_ones() -> None:
     assert differing_seeds([]) <= KNOWN
+
+
+@pytest.mark.parametrize("name", ["new-fields", "new-kinds"])
+def test_all_cases_of_the_smaller_sets_are_identical(name: str) -> None:
+    assert differing_seeds([], GOLDEN.with_name(f"{name}.jsonl.gz")) == set()
 
 
 @pytest.mark.parametrize(

@@ -20,8 +20,6 @@ from kubesim.api.protobuf import MEDIA_TYPE as PROTOBUF
 from kubesim.api.resources import Resource
 from kubesim.api.wire import (
     APPLY_PATCH,
-    JSON_PATCH,
-    MERGE_PATCH,
 )
 from kubesim.apiserver.decoding import unrecognized_object
 from kubesim.apiserver.http import protobuf
@@ -65,6 +63,7 @@ JSON = "application/json"
 YAML = "application/yaml"
 YAML_TYPES = (YAML, "application/x-yaml", "text/yaml", APPLY_PATCH)
 TOO_DEEP = "exceeded max depth"
+NOT_YAML = "error converting YAML to JSON: "
 UNKNOWN_FORMAT = "the body of the request was in an unknown format - accepted media types include: "
 
 
@@ -76,7 +75,7 @@ def decode_body(body: bytes, content_type: str, *, patch: bool = False, expected
         check_patch_type(content_type, custom=expected is not None and expected.custom)
     elif content_type not in ("", JSON, PROTOBUF, *YAML_TYPES):
         raise UnsupportedMediaTypeError(f"{UNKNOWN_FORMAT}{JSON}, {YAML}, {PROTOBUF}")
-    if not body.strip():
+    if not body.strip() and (not patch or content_type in YAML_TYPES):
         return None
     if content_type == PROTOBUF:
         data = protobuf.decode(body, expected)
@@ -84,20 +83,19 @@ def decode_body(body: bytes, content_type: str, *, patch: bool = False, expected
             raise BadRequestError(f"unable to decode the protobuf message: {TOO_DEEP}")
         return data
     if content_type in YAML_TYPES:
-        return _read_yaml(body, "error decoding YAML: " if patch else "")
+        return _read_yaml(body, _patch_error_prefix(body) if patch else NOT_YAML)
     try:
         decoded = json_codec.loads(body)
         if may_nest_too_deep(body) and nests_too_deep(decoded):
             raise BadRequestError(f"couldn't get version/kind; json parse error: {TOO_DEEP}")
         return decoded
     except json_codec.JSONDecodeError as error:
-        message = syntax_error(body.decode(errors="replace")) or str(error)
-        if content_type in (JSON_PATCH, MERGE_PATCH):
-            raise BadRequestError(f"error decoding patch: {message}") from None
-        if not patch:
-            message = f"couldn't get version/kind; json parse error: {message}"
-            if expected is not None:
-                raise unrecognized_object(expected.kind, message, body) from None
+        if patch:
+            raise BadRequestError("invalid JSON patch") from None
+        problem = syntax_error(body.decode(errors="replace")) or str(error)
+        message = f"couldn't get version/kind; json parse error: {problem}"
+        if expected is not None:
+            raise unrecognized_object(expected.kind, message, body) from None
         raise BadRequestError(message) from None
 
 
@@ -112,7 +110,12 @@ def check_type_meta(resource: Resource, obj: Any, body: bytes) -> None:
         raise BadRequestError(f"{message} ({resource.api_version})")
 
 
-def _read_yaml(body: bytes, prefix: str = "") -> Any:
+def _patch_error_prefix(body: bytes) -> str:
+    """Upstream first converts an applied configuration for the audit log, unless it looks like JSON."""
+    return f"error decoding YAML: {NOT_YAML}" if body.lstrip().startswith(b"{") else "error encoding patch: "
+
+
+def _read_yaml(body: bytes, prefix: str = NOT_YAML) -> Any:
     if body.startswith(b"{") and not may_nest_too_deep(body):  # Most clients send JSON for apply, which parses faster.
         with suppress(json_codec.JSONDecodeError):
             return json_codec.loads(body)
@@ -121,7 +124,7 @@ def _read_yaml(body: bytes, prefix: str = "") -> Any:
         return go_yaml.load(body)
     except (yaml.YAMLError, UnicodeError, ValueError, TypeError) as error:
         message = TOO_DEEP if _nests_too_deep(body, error) else error
-        raise BadRequestError(f"{prefix}error converting YAML to JSON: yaml: {message}") from None
+        raise BadRequestError(f"{prefix}yaml: {message}") from None
 
 
 def _nests_too_deep(body: bytes, error: Exception) -> bool:

@@ -20,7 +20,7 @@ from kubesim.apiserver.crd.definition_rules import validate_definition, validate
 from kubesim.apiserver.crd.schema_rules import non_scalar_set_item_types, unrecognized_formats
 from kubesim.apiserver.crd.version import schema_of
 from kubesim.apiserver.defaulting import fill_defaults, map_field
-from kubesim.apiserver.kinds.columns import CREATED_AT, NAME, Column, Moment, Printer, wide
+from kubesim.apiserver.kinds.columns import CREATED_AT, NAME, Column, Moment, Printer, spec_of, wide
 from kubesim.apiserver.kinds.kind import Kind
 from kubesim.apiserver.registry.delete_plan import DeleteOptions, Deletion
 from kubesim.apiserver.registry.strategy import Strategy, reset_field
@@ -134,15 +134,16 @@ def _record_storage_version(obj: Object) -> None:
 
 
 def _cells(definition: Object, _now: Moment) -> list[Any]:
-    spec = definition["spec"]
-    served = [version for version in spec["versions"] if version.get("served")]
-    versions = [version["name"] + ("(storage)" if version.get("storage") else "") for version in served]
+    spec = spec_of(definition)
+    names = spec.get("names") or {}
+    served = [version for version in spec.get("versions") or () if version.get("served")]
+    versions = [version.get("name", "") + ("(storage)" if version.get("storage") else "") for version in served]
     return [
-        spec["scope"],
+        spec.get("scope", ""),
         ",".join(sorted(versions)),
-        spec["group"],
-        spec["names"].get("kind", ""),
-        ",".join(spec["names"].get("shortNames") or ()),
+        spec.get("group", ""),
+        names.get("kind", ""),
+        ",".join(names.get("shortNames") or ()),
         is_true(definition, ESTABLISHED),
     ]
 

@@ -51,11 +51,9 @@ async def proxy_to_service(connect: ConnectRequest) -> Session:
             raise ServiceUnavailableError(f'no service port {port} found for service "{service.name}"')
         port = names[port]
     slices = [each.object for each in connect.all_latest(ENDPOINT_SLICES) if _belongs_to(each, service)]
-    if not any(slice_.get("endpoints") for slice_ in slices):
-        raise ServiceUnavailableError(f'no endpoints available for service "{service.name}"')
     backends = [backend for slice_ in slices for backend in _ready_backends(connect, slice_, port)]
     if not backends:
-        raise ServiceUnavailableError(f'no endpoints available for service "{connect.request.name}"')
+        raise ServiceUnavailableError(f'no endpoints available for service "{service.name}"')
     pod, number = connect.sim.chance.stream("apiserver/service-proxy").choice(backends)
     return await _proxy_to_port(connect, pod, number)
 

@@ -1,6 +1,7 @@
 """Validation of a Pod's volumes, and of its containers' volume mounts and devices.
 
 Network and cloud storage is in volume_plugins.py.
+Left out: upstream lets an update keep an image volume without a `reference`.
 Upstream: ValidateVolumes, validateVolumeSource, ValidateVolumeMounts and ValidateVolumeDevices in
 pkg/apis/core/validation.
 """

@@ -121,6 +121,13 @@ def test_a_pinned_version_skips_checks_that_were_added_later() -> None:
     )
 
 
+@pytest.mark.parametrize("name", ["net.ipv4.tcp_slow_start_after_idle", "net.ipv4.tcp_notsent_lowat"])
+def test_a_sysctl_is_safe_from_the_version_that_added_it(name: str) -> None:
+    spec = {"securityContext": {"sysctls": [{"name": name}]}}
+    assert forbidden_detail(evaluate_pod(LevelVersion("baseline", 36), {}, spec)) == f"forbidden sysctls ({name})"
+    assert evaluate_pod(LevelVersion("baseline", 37), {}, spec) == []
+
+
 def test_every_level_and_version_reports_what_a_real_server_does() -> None:
     recording = Path(__file__).parents[2] / "golden" / "pod-security.json.gz"
     for case in json.loads(gzip.decompress(recording.read_bytes())):

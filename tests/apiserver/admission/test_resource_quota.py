@@ -204,11 +204,13 @@ async def test_a_pod_with_pod_level_resources_need_not_specify_the_others(sim: S
 
 
 async def test_the_best_effort_scope_follows_the_qos_class(sim: Simulation, boot: Any) -> None:
-    """Even empty Pod-level resources replace those of the containers."""
+    """Empty Pod-level resources do not replace those of the containers."""
     async with boot(sim) as api:
         await api.account()
         await quota(api, {"pods": "1"}, scopes=["BestEffort"])
         await api.create(PODS, pod("a", {"cpu": "1"}, resources={}))
+        assert await used(api) == {"pods": "0"}
+        await api.create(PODS, pod("b", resources={}))
         assert await used(api) == {"pods": "1"}
 
 

@@ -15,8 +15,9 @@ import pytest
 
 from kubesim.api import json_codec
 from kubesim.api.certificates import make_certificate
-from kubesim.api.errors import ApiError, BadRequestError, InternalError, TooManyRequestsError
+from kubesim.api.errors import ApiError, BadRequestError, InternalError, InvalidError, TooManyRequestsError
 from kubesim.api.resources import (
+    BY_KIND,
     CONFIG_MAPS,
     CUSTOM_RESOURCE_DEFINITIONS,
     DEPLOYMENTS,
@@ -494,7 +495,26 @@ async def test_a_namespace_selector_applies_to_the_status_of_a_namespace(sim: Si
         assert [each["name"] for each in requests] == ["default"]
 
 
-async def test_a_name_that_is_reserved_for_static_manifests_gets_a_warning(sim: Simulation, boot: Any) -> None:
+async def test_a_name_that_is_reserved_for_static_manifests_is_rejected(sim: Simulation, boot: Any) -> None:
     async with boot(sim) as api:
-        response = await api.call("create", VALIDATING_WEBHOOKS, "", {"metadata": {"name": "a.static.k8s.io"}})
-        assert "reserved for static manifest-based configurations" in response.warnings[0]
+        with pytest.raises(InvalidError, match="reserved for static manifest-based configurations"):
+            await api.create(VALIDATING_WEBHOOKS, {"metadata": {"name": "a.static.k8s.io"}})
+
+
+async def test_a_rule_for_a_review_gets_a_warning_and_has_no_effect(sim: Simulation, boot: Any) -> None:
+    rule = {"operations": ["*"], "apiGroups": ["authentication.k8s.io"], "apiVersions": ["*"]}
+    hook = {
+        "name": "reviews.example.com",
+        "clientConfig": {"service": {"namespace": "default", "name": "missing"}},
+        "rules": [{**rule, "resources": ["selfsubjectreviews"]}, {**rule, "resources": ["*"]}],
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+    }
+    async with boot(sim) as api:
+        response = await api.call("create", VALIDATING_WEBHOOKS, "", {"metadata": {"name": "a"}, "webhooks": [hook]})
+        assert response.warnings == (
+            "webhooks[0].rules[0]: selfsubjectreviews.authentication.k8s.io is excluded from admission webhooks; "
+            "this rule will have no effect",
+        )
+        review = await api.call("create", BY_KIND["authentication.k8s.io/v1", "SelfSubjectReview"], body={})
+        assert review.status["status"]["userInfo"]["username"] == "kubernetes-admin"

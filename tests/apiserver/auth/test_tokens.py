@@ -216,3 +216,14 @@ async def test_only_a_kubelet_gets_a_token_in_a_terminating_namespace(sim: Simul
             await api.call("create", SERVICE_ACCOUNTS, "default", body, namespace="a", subresource="token")
         api.credential = ClientCertificate("system:node:n1", ("system:nodes",))
         await api.call("create", SERVICE_ACCOUNTS, "default", body, namespace="a", subresource="token")
+
+
+async def test_a_token_cannot_have_attestations_or_be_bound_to_a_webhook(sim: Simulation, boot: Any) -> None:
+    attestations = {"admissionReviewAPIGroups": ["apps"]}
+    webhook = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration", "name": "a"}
+    async with boot(sim) as api:
+        await api.account()
+        with pytest.raises(InvalidError, match="attestations may only be specified with a webhook bound object"):
+            await token(api, attestations=attestations)
+        with pytest.raises(BadRequestError, match="feature gate APIServerWebhookAuthenticationToken is disabled"):
+            await token(api, attestations=attestations, boundObjectRef=webhook)

@@ -8,10 +8,11 @@ from typing import Any
 
 import pytest
 
+from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS
 from kubesim.api.stored import Object
 from kubesim.apiserver.crd.definition_rules import validate_definition, validate_definition_update
 from kubesim.apiserver.crd.schema_rules import validate_schema
-from kubesim.apiserver.kinds.apiextensions import _record_storage_version, default_definition
+from kubesim.apiserver.kinds.apiextensions import DefinitionStrategy, _record_storage_version, default_definition
 
 SCHEMA = "spec.validation.openAPIV3Schema"
 
@@ -172,3 +173,17 @@ def test_an_established_crd_cannot_get_an_invalid_ca_bundle(definitions: Any) ->
     assert not validate_definition_update(placeholder, injected, established=False)
     assert not validate_definition_update(placeholder, placeholder, established=True)
     assert not validate_definition_update(injected, with_bundle(b""), established=True)
+
+
+def test_a_set_of_objects_gets_a_warning_when_it_is_added() -> None:
+    def with_set_of(type_: str) -> Object:
+        members = {"type": "array", "x-kubernetes-list-type": "set", "items": {"type": type_}}
+        return {"spec": {"versions": [{"schema": {"openAPIV3Schema": {"properties": {"members": members}}}}]}}
+
+    strategy = DefinitionStrategy(CUSTOM_RESOURCE_DEFINITIONS)
+    assert strategy.warnings_on_create(with_set_of("string")) == []
+    assert strategy.warnings_on_update(with_set_of("object"), with_set_of("string")) == [
+        'x-kubernetes-list-type: set for items of type "object" is not supported by server-side apply or CEL '
+        "validation rules"
+    ]
+    assert strategy.warnings_on_update(with_set_of("object"), with_set_of("object")) == []

@@ -160,3 +160,20 @@ def test_a_client_that_expects_100_continue_receives_it(served: Any) -> None:
             assert (await http.call("POST", PATH, {"metadata": {"name": "a"}}, expect100=True))[0] == 201
 
     served(test)
+
+
+@pytest.mark.parametrize(
+    ("content_type", "body", "message"),
+    [
+        (MERGE_PATCH, '{"data": ', "invalid JSON patch"),
+        (STRATEGIC_MERGE_PATCH, "", "invalid JSON patch"),
+        (APPLY_PATCH, "data: [", "error encoding patch: yaml: "),
+    ],
+)
+def test_a_malformed_patch_is_rejected(served: Any, content_type: str, body: str, message: str) -> None:
+    async def test(http: Any) -> None:
+        async with send(http, "PATCH", f"{PATH}/a?fieldManager=me", body, content_type) as response:
+            assert response.status == 400
+            assert (await response.json())["message"].startswith(message)
+
+    served(test)

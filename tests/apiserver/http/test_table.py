@@ -11,6 +11,7 @@ import pytest
 
 from kubesim.api.durations import DAY, HOUR, MINUTE, SECOND, YEAR, duration
 from kubesim.api.resources import (
+    CUSTOM_RESOURCE_DEFINITIONS,
     DEPLOYMENTS,
     ENDPOINT_SLICES,
     ENDPOINTS,
@@ -27,7 +28,9 @@ from kubesim.api.resources import (
     STORAGE_CLASSES,
     Resource,
 )
+from kubesim.api.stored import Stored
 from kubesim.apiserver.http.table import printer_for
+from kubesim.apiserver.http.versions import storage_resource
 from kubesim.apiserver.kinds.autoscaling import SCALE_PRINTER
 from kubesim.apiserver.kinds.builtin import KINDS
 from kubesim.sim.clock import parse_timestamp_ns
@@ -131,8 +134,6 @@ def test_common_kinds_have_their_expected_columns() -> None:
     subjects = [{"kind": "User", "name": "joe"}, {"kind": "ServiceAccount", "name": "bob", "namespace": "n"}]
     row = cells(ROLE_BINDINGS, roleRef={"kind": "Role", "name": "r"}, subjects=subjects)
     assert (row["Role"], row["Users"], row["ServiceAccounts"]) == ("Role/r", "joe", "n/bob")
-    annotations = {"storageclass.kubernetes.io/is-default-class": "true"}
-    assert cells(STORAGE_CLASSES, metadata={"annotations": annotations})["Name"] == "x (default)"
     annotations = {"ingressclass.kubernetes.io/is-default-class": "true"}
     assert cells(INGRESS_CLASSES, metadata={"annotations": annotations})["Name"] == "x (default)"
     about = {"kind": "Pod", "name": "p"}
@@ -175,7 +176,7 @@ def test_endpoints_without_ready_addresses_show_an_empty_cell() -> None:
 
 def test_the_columns_are_those_of_a_real_server() -> None:
     recorded = json.loads(gzip.decompress((Path(__file__).parents[2] / "golden/table-columns.json.gz").read_bytes()))
-    printers = {f"{row.api_version} {row.plural}": printer_for(row) for row in SERVED}
+    printers = {f"{row.api_version} {row.plural}": printer_for(storage_resource(row)) for row in SERVED}
     assert {key: [list(column[:4]) for column in printers[key].columns] for key in recorded} == recorded
 
 
@@ -187,3 +188,24 @@ def test_ingress_rules_without_a_host_count_as_more_hosts() -> None:
 
 def test_an_endpoint_port_without_a_number_or_name_is_unset() -> None:
     assert cells(ENDPOINT_SLICES, ports=[{"name": ""}])["Ports"] == "<unset>"
+
+
+def test_only_the_newest_default_storage_class_is_marked_and_only_in_a_list() -> None:
+    def storage_class(name: str, day: int, is_default: str) -> Stored:
+        annotations = {"storageclass.kubernetes.io/is-default-class": is_default}
+        created = f"2024-01-0{day}T00:00:00Z"
+        return Stored(1, {"metadata": {"name": name, "creationTimestamp": created, "annotations": annotations}})
+
+    classes = [storage_class(*row) for row in (("a", 1, "true"), ("b", 2, "true"), ("c", 2, "true"), ("d", 3, "false"))]
+    printer = printer_for(STORAGE_CLASSES)
+    assert [printer.for_list(classes).cells(each.object, NOW)[0] for each in classes] == ["a", "b (default)", "c", "d"]
+    assert printer.cells(classes[1].object, NOW)[0] == "b"
+
+
+def test_a_crd_shows_its_served_versions_in_alphabetical_order() -> None:
+    versions = [{"name": "v2", "served": True}, {"name": "v1", "served": True, "storage": True}, {"name": "v0"}]
+    names = {"kind": "Vase", "shortNames": ["va", "vs"]}
+    spec = {"group": "example.com", "scope": "Cluster", "names": names, "versions": versions}
+    status = {"conditions": [{"type": "Established", "status": "True"}]}
+    row = cells(CUSTOM_RESOURCE_DEFINITIONS, spec=spec, status=status)
+    assert list(row.values()) == ["x", "Cluster", "v1(storage),v2", CREATED, "example.com", "Vase", "va,vs", True]

@@ -209,7 +209,8 @@ def test_workloads_get_their_defaults():
     daemon_set = of("apps/v1", "DaemonSet", spec={"updateStrategy": {"type": "OnDelete"}})
     assert daemon_set["spec"]["updateStrategy"] == {"type": "OnDelete"}
     stateful_set = of("apps/v1", "StatefulSet", spec={"volumeClaimTemplates": [{"metadata": {"name": "v"}}]})["spec"]
-    assert stateful_set["updateStrategy"] == {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}
+    rolling = {"partition": 0, "maxUnavailable": 1}
+    assert stateful_set["updateStrategy"] == {"type": "RollingUpdate", "rollingUpdate": rolling}
     claim = stateful_set["volumeClaimTemplates"][0]
     assert (claim["kind"], claim["spec"]["volumeMode"], claim["status"]) == (
         "PersistentVolumeClaim", "Filesystem", {"phase": "Pending"},

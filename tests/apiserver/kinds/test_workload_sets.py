@@ -40,13 +40,13 @@ def said(problems: Any) -> list[str]:
     return [f"{problem.field}: {problem.message}" for problem in problems]
 
 
-def test_most_fields_of_a_stateful_set_are_immutable() -> None:
+def test_each_changed_immutable_field_of_a_stateful_set_is_an_error() -> None:
     old = workload(serviceName="a", replicas=1)
     assert STATEFUL.validate_update(workload(serviceName="a", replicas=2), old) == []
-    assert said(STATEFUL.validate_update(workload(serviceName="b", replicas=1), old)) == [
-        "spec: Forbidden: updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', "
-        "'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' "
-        "are forbidden"
+    changed = workload(serviceName="b", replicas=1, podManagementPolicy="Parallel")
+    assert said(STATEFUL.validate_update(changed, old)) == [
+        'spec.serviceName: Invalid value: "b": field is immutable',
+        'spec.podManagementPolicy: Invalid value: "Parallel": field is immutable',
     ]
 
 

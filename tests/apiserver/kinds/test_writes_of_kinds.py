@@ -8,15 +8,19 @@ from typing import Any
 import pytest
 import yaml
 
+from kubesim.api import json_codec
 from kubesim.api.certificates import make_certificate
 from kubesim.api.errors import ApiError, InvalidError
 from kubesim.api.key_pair import key_pair_error
+from kubesim.api.meta import with_fields
 from kubesim.api.patch.json_patch import apply_merge_patch
 from kubesim.api.resources import BY_PLURAL, JOBS, NAMESPACES, RESOURCES, SERVICES
 from kubesim.api.stored import Object
 from kubesim.api.wire import APPLY_PATCH, MERGE_PATCH, Options, Request
 from kubesim.apiserver.http.api import to_storage_version
 from kubesim.apiserver.http.table import printer_for
+from kubesim.apiserver.storage import etcd_prefix
+from kubesim.etcd.messages import PutRequest
 from kubesim.sim import Simulation
 
 RESOURCE_OF = {resource.kind: resource for resource in RESOURCES}
@@ -63,6 +67,18 @@ Pod | spec: {os: {name: windows}, hostPID: true} | spec.hostPID: Forbidden: cann
 Pod | spec: {securityContext: {sysctls: [{name: "a b", value: "1"}]}} | sysctls[0].name: Invalid value
 Pod | metadata: {annotations: {controller.kubernetes.io/pod-deletion-cost: x}} | must be a 32bit integer
 StatefulSet | spec: {volumeClaimTemplates: [{metadata: {name: d}}]} | spec.accessModes: Required value
+StatefulSet | spec: {updateStrategy: {type: Recreate}} | must be 'RollingUpdate' or 'OnDelete'
+StatefulSet | spec: {updateStrategy: {rollingUpdate: {maxUnavailable: 0}}} | Invalid value: 0: cannot be 0
+StatefulSet | spec: {updateStrategy: {rollingUpdate: {maxUnavailable: 101%}}} | must not be greater than 100%
+Pod | spec: {shareProcessNamespace: true, hostPID: true} | spec.shareProcessNamespace: Invalid value: true
+Deployment | spec: {template: {spec: {volumes: [{name: v, image: {}}]}}} | image.reference: Required value
+HorizontalPodAutoscaler | spec: {minReplicas: 0} | at least one Object or External metric
+HorizontalPodAutoscaler | spec: {minReplicas: -1} | must be greater than or equal to 0
+DeviceClass | spec: {extendedResourceName: gpu} | a name must be a domain-prefixed path
+DeviceClass | spec: {config: [{opaque: {driver: a_b, parameters: {}}}]} | "a_b": an RFC 1123 subdomain must consist of
+ResourceSlice | spec: {devices: [{name: d, attributes: {a: {}}}]} | must specify one of: `int`, `bool`, `string`
+PriorityLevelConfiguration | spec: {exempt: {}} | spec.exempt: Forbidden
+PriorityLevelConfiguration | spec: {limited: {limitResponse: {type: Queue}}} | limitResponse.queuing: Required value
 Job | spec: {selector: {matchLabels: {a: b}}} | `selector` not auto-generated
 Job | spec: {backoffLimitPerIndex: 1} | requires indexed completion mode
 CronJob | spec: {timeZone: Local} | spec.timeZone: Invalid value
@@ -95,24 +111,27 @@ PriorityLevelConfiguration | spec: {type: Exempt} | must be 'Exempt' if and only
 PriorityLevelConfiguration | spec: {limited: {limitResponse: {type: Queue, queuing: {queues: 2}}}} | than queues (2)
 """
 INVALID_UPDATES = """
-StatefulSet | spec: {serviceName: other} | updates to statefulset spec for fields other than
+StatefulSet | spec: {serviceName: other} | spec.serviceName: Invalid value: "other": field is immutable
 Job | spec: {completionMode: Indexed} | spec.completionMode: Invalid value: "Indexed": field is immutable
 Service | spec: {clusterIP: None} | may not change once set
-EndpointSlice | {addressType: FQDN, endpoints: []} | addressType: Invalid value: "FQDN": field is immutable
+EndpointSlice | {addressType: FQDN, endpoints: []} | addressType: Invalid value: null: field is immutable
 ServiceCIDR | spec: {cidrs: [192.0.2.0/25]} | spec.cidrs[0]: Invalid value: "192.0.2.0/25": field is immutable
 ResourceQuota | spec: {scopes: [BestEffort]} | field is immutable
 Event | involvedObject: {namespace: other} | does not match event.namespace
 PersistentVolume | spec: {hostPath: {path: /e}} | spec.persistentvolumesource is immutable after creation
 PersistentVolumeClaim | spec: {accessModes: [ReadOnlyMany]} | spec is immutable after creation
-StorageClass | provisioner: a.example/c | provisioner: Invalid value: "a.example/c": field is immutable
+StorageClass | provisioner: a.example/c | provisioner: Invalid value: null: field is immutable
 CSIDriver | spec: {attachRequired: false} | field is immutable
-RuntimeClass | handler: crun | handler: Invalid value: "crun": field is immutable
+RuntimeClass | handler: crun | handler: Invalid value: null: field is immutable
 PriorityClass | value: 2 | may not be changed in an update
-ResourceClaim | spec: {devices: {requests: []}} | field is immutable
+ResourceClaim | spec: {devices: {requests: []}} | spec: Invalid value: null: field is immutable
 ResourceSlice | spec: {driver: b.example} | field is immutable
 """
 VALID_UPDATES = """
 StatefulSet | spec: {replicas: 2, minReadySeconds: 1}
+StatefulSet | spec: {updateStrategy: {rollingUpdate: {maxUnavailable: 50%}}}
+Deployment | spec: {template: {spec: {securityContext: {seLinuxChangePolicy: MountOption}}}}
+CSIDriver | spec: {preventPodSchedulingIfMissing: true}
 Job | spec: {parallelism: 2, suspend: true}
 Service | spec: {type: NodePort}
 ServiceCIDR | spec: {cidrs: [192.0.2.0/24, "2001:db8::/64"]}
@@ -126,10 +145,28 @@ Deployment | readyReplicas: 1 | status.readyReplicas: Invalid value: 1: cannot b
 ReplicaSet | {replicas: 1, availableReplicas: 1} | cannot be greater than readyReplicas
 StatefulSet | currentReplicas: 1 | cannot be greater than status.replicas
 DaemonSet | numberReady: -1 | must be greater than or equal to 0
+HorizontalPodAutoscaler | conditions: [{type: A, status: "True", observedGeneration: -1}] | greater than or equal to 0
 HorizontalPodAutoscaler | desiredReplicas: -1 | must be greater than or equal to 0
 PodDisruptionBudget | disruptionsAllowed: -1 | must be greater than or equal to 0
 Ingress | loadBalancer: {ingress: [{ip: localhost}]} | must be a valid IP address
 Ingress | loadBalancer: {ingress: [{hostname: 192.0.2.1}]} | must be a DNS name, not an IP address
+"""
+
+
+# Kind | a merge patch that sets a field whose feature gate is off | the name of that field.
+DISABLED_FIELDS = """
+Pod | spec: {volumes: [{name: v, emptyDir: {mode: 448}}]} | mode
+Job | spec: {scheduling: {schedulingPolicy: {basic: {}}}} | scheduling
+CronJob | spec: {jobTemplate: {spec: {scheduling: {}}}} | scheduling
+Node | spec: {podPreemptionPolicy: {disableResizePreemption: [a]}} | podPreemptionPolicy
+ResourceSlice | spec: {partitionTypeAttribute: a.example/type} | partitionTypeAttribute
+ResourceSlice | spec: {skipNodeOperations: ["*"]} | skipNodeOperations
+ResourceSlice | spec: {devices: [{name: d, nodeAllocatableResources: {cpu: {}}}]} | nodeAllocatableResources
+"""
+DISABLED_STATUS_FIELDS = """
+Pod | volumeHealth | [{name: v}]
+Pod | nodeAllocatableResourceClaimStatuses | [{resourceClaimName: a}]
+PersistentVolumeClaim | healthStatus | {healthConditions: [{status: Degraded, reason: Slow}]}
 """
 
 
@@ -394,3 +431,68 @@ async def test_a_status_update_does_not_change_the_labels(sim: Simulation, boot:
         assert not (await api.patch(resource, "x", patch, subresource="status")).metadata.labels
         assert (await api.patch(resource, "x", patch)).metadata.labels == {"a": "b"}
         assert created.object["status"] == {}
+
+
+@pytest.mark.parametrize(("kind", "change", "name"), rows(DISABLED_FIELDS))
+async def test_a_disabled_field_is_dropped(sim: Simulation, boot: Any, kind: str, change: str, name: str) -> None:
+    async with boot(sim) as api:
+        await api.account()
+        assert f"'{name}'" not in str((await create(api, kind, change))["spec"])
+
+
+@pytest.mark.parametrize(("kind", "name", "value"), rows(DISABLED_STATUS_FIELDS))
+async def test_a_disabled_status_field_is_dropped(sim: Simulation, boot: Any, kind: str, name: str, value: str) -> None:
+    async with boot(sim) as api:
+        await api.account()
+        created = await create(api, kind)
+        patch = {"status": {name: yaml.safe_load(value)}}
+        patched = await api.patch(RESOURCE_OF[kind], "x", patch, subresource="status")
+        assert patched.object["status"] == created["status"]
+
+
+@pytest.mark.parametrize(("provider", "change"), [("b", "modified"), (None, "cleared")])
+async def test_the_provider_id_can_be_set_only_once(sim: Simulation, boot: Any, provider: Any, change: str) -> None:
+    async with boot(sim) as api:
+        await create(api, "Node")
+        await api.patch(RESOURCE_OF["Node"], "x", {"spec": {"providerID": "a"}})
+        with pytest.raises(InvalidError, match=f"providerID: Invalid value: null: field cannot be {change} once set"):
+            await api.patch(RESOURCE_OF["Node"], "x", {"spec": {"providerID": provider}})
+
+
+async def store_without(api: Any, kind: str, path: str) -> Object:
+    """Creates an object, and removes a field from its value in etcd. Returns the object as it was created."""
+    created = await create(api, kind)
+    *parents, name = path.split(".")
+    stored = with_fields(with_fields(created, {name: None}, *parents), {"resourceVersion": None}, "metadata")
+    resource = RESOURCE_OF[kind]
+    key = etcd_prefix(resource) + ("default/x" if resource.namespaced else "x")
+    await api.etcd.put(PutRequest(key.encode(), json_codec.dumps(stored)))
+    return created
+
+
+@pytest.mark.parametrize(
+    ("kind", "path"),
+    [
+        ("StatefulSet", "spec.updateStrategy.rollingUpdate.maxUnavailable"),
+        ("CSIDriver", "spec.preventPodSchedulingIfMissing"),
+    ],
+)
+async def test_a_default_that_a_stored_object_lacks_is_set_on_reading_and_is_not_a_change(
+    sim: Simulation, boot: Any, kind: str, path: str
+) -> None:
+    async with boot(sim) as api:
+        created = await store_without(api, kind, path)
+        read = (await api.get(RESOURCE_OF[kind], "x")).object
+        assert read["spec"] == created["spec"]
+        body = {"metadata": {"name": "x", "resourceVersion": read["metadata"]["resourceVersion"]}, **VALID[kind]}
+        updated = (await api.update(RESOURCE_OF[kind], body)).object
+        assert updated["metadata"].get("generation") == created["metadata"].get("generation")
+
+
+async def test_a_stored_hpa_without_a_generation_gets_one_when_its_spec_changes(sim: Simulation, boot: Any) -> None:
+    resource = RESOURCE_OF["HorizontalPodAutoscaler"]
+    async with boot(sim) as api:
+        await store_without(api, resource.kind, "metadata.generation")
+        labeled = await api.patch(resource, "x", {"metadata": {"labels": {"a": "b"}}})
+        assert "generation" not in labeled.object["metadata"]
+        assert (await api.patch(resource, "x", {"spec": {"maxReplicas": 3}})).object["metadata"]["generation"] == 1

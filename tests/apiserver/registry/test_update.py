@@ -87,7 +87,7 @@ async def test_changing_the_endpoints_of_a_slice_increments_its_generation(sim: 
         assert two.object["metadata"]["generation"] == 2
         noted = with_fields(two.object, {"annotations": {"a": "b"}}, "metadata")
         assert (await api.update(ENDPOINT_SLICES, noted)).object["metadata"]["generation"] == 2
-        with pytest.raises(InvalidError, match=r'addressType: Invalid value: "IPv6": field is immutable$'):
+        with pytest.raises(InvalidError, match=r"addressType: Invalid value: null: field is immutable$"):
             await api.patch(ENDPOINT_SLICES, "s", {"addressType": "IPv6"})
 
 

@@ -84,7 +84,7 @@ def test_owner_references_must_be_complete_and_have_at_most_one_controller() -> 
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "r", "uid": "u", "controller": True}
     assert problems(ownerReferences=[owner]) == []
     assert problems(ownerReferences=[{**owner, "uid": ""}]) == [
-        'metadata.ownerReferences.uid: Invalid value: "": must not be empty'
+        "metadata.ownerReferences[0].uid: Required value: must not be empty"
     ]
     (message,) = problems(ownerReferences=[owner, {**owner, "name": "s"}])
     assert message.endswith(

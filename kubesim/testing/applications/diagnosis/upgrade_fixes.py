@@ -11,7 +11,7 @@ from kubesim.api.quantity import milli
 from kubesim.api.services import selects
 from kubesim.api.stored import Object
 from kubesim.testing.applications.installing.helm_hooks import is_helm_hook
-from kubesim.testing.applications.installing.upgrade_plan import IMMUTABLE_FIELDS, UpgradePlan
+from kubesim.testing.applications.installing.upgrade_plan import UpgradePlan
 from kubesim.testing.applications.model.findings import Fix
 from kubesim.testing.applications.model.workloads import Workload, containers_of, labels_of, pod_template
 
@@ -67,8 +67,6 @@ def for_rejection(subject: str, plan: UpgradePlan, error: ApiError) -> tuple[str
     cause: Object = next(iter((error.details or {}).get("causes") or ()), {})
     path = cause.get("field") or "spec"
     reason = f"{path}: {_without_long_value(cause['message'])}" if cause.get("message") else error.message
-    if (obj["kind"], path) == ("StatefulSet", "spec") and subject in plan.old:
-        path = next((f"spec.{each}" for each in _changed(plan, subject, IMMUTABLE_FIELDS)), path)
     rows = REJECTED_FIELDS.items()
     advice = next((text for (kind, start), text in rows if kind in ("", obj["kind"]) and path.startswith(start)), "")
     if path == "spec.volumeClaimTemplates":
@@ -135,13 +133,6 @@ def for_recreation(subject: str, obj: Object) -> tuple[str, Fix]:
         cause = f"An annotation makes Argo CD or Flux delete {subject} before it is applied."
         advice = "Remove the annotation that makes it a hook or forces its replacement."
     return cause, Fix(subject, "metadata.annotations", advice)
-
-
-def _changed(plan: UpgradePlan, subject: str, names: Sequence[str]) -> list[str]:
-    """Those of the fields in an object's spec that differ between the releases."""
-    old = plan.old[subject]["spec"]
-    new = plan.new[subject]["spec"]
-    return [name for name in names if old.get(name) != new.get(name)]
 
 
 def _target_ports(service: Object) -> set[object]:

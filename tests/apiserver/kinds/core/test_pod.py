@@ -214,3 +214,19 @@ def test_invalid_tolerations_and_deadlines_are_rejected() -> None:
         "spec.tolerations[2].effect: Invalid value: \"NoSchedule\": effect must be 'NoExecute' when "
         "`tolerationSeconds` is set",
     ]
+
+
+async def test_a_status_update_that_omits_the_resource_claims_keeps_them(sim: Simulation, boot: Any) -> None:
+    claims = [{"name": "gpu", "resourceClaimName": "web-gpu"}]
+    async with boot(sim) as api:
+        await api.pod(resourceClaims=[{"name": "gpu", "resourceClaimTemplateName": "gpu"}])
+        await api.patch(PODS, "web", {"status": {"resourceClaimStatuses": claims}}, subresource="status")
+        pod = await api.patch(PODS, "web", {"status": {"resourceClaimStatuses": None}}, subresource="status")
+    assert pod.object["status"]["resourceClaimStatuses"] == claims
+
+
+async def test_a_pod_cannot_be_bound_to_an_invalid_node_name(sim: Simulation, boot: Any) -> None:
+    async with boot(sim) as api:
+        await api.pod()
+        with pytest.raises(InvalidError, match=r'target\.name: Invalid value: "Node_1"'):
+            await api.bind("web", "Node_1")
