@@ -62,6 +62,12 @@ def budget(healthy: int, name: str = "b", policy: str = "IfHealthyBudget", **sta
 SYNC_FAILED = [{"type": "DisruptionAllowed", "reason": "SyncFailed", "message": "no scale subresource"}]
 
 
+def test_an_eviction_that_a_broken_status_refuses_names_the_pdb_as_its_cause() -> None:
+    error = plan_eviction(running_pod(), [budget(2, disruptionsAllowed=-1)]).error
+    message = "The disruption budget b does not allow evicting pods currently: pdb disruptions allowed is negative"
+    assert error.details["causes"] == [{"reason": "DisruptionBudget", "message": message}]
+
+
 @pytest.mark.parametrize(
     ("subject", "budgets", "rule", "values", "code"),
     [

@@ -130,7 +130,7 @@ REJECTED = {
     "rollout status deployment/missing": "not found",
     "rollout status node/node-1": "no status viewer",
     "scale deployments -l app=none --replicas=1": "no objects passed to scale",
-    "patch deployment/web -p '{spec: {replicas: 1}}'": "invalid character",
+    "patch deployment/web -p '{spec: {replicas: 1}}'": "invalid JSON patch",
     "label deployments b=1 --all -l a=1": "cannot set --all and --selector",
     "apply -f web.yaml -n kube-public": "does not match the namespace",
     "taint node/node-1 a=1:PreferNoSchedule": "doesn't have a resource type",

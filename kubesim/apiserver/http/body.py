@@ -112,7 +112,7 @@ def check_type_meta(resource: Resource, obj: Any, body: bytes) -> None:
 
 def _patch_error_prefix(body: bytes) -> str:
     """Upstream first converts an applied configuration for the audit log, unless it looks like JSON."""
-    return f"error decoding YAML: {NOT_YAML}" if body.lstrip().startswith(b"{") else "error encoding patch: "
+    return f"error decoding patch: {NOT_YAML}" if body.lstrip().startswith(b"{") else "error encoding patch: "
 
 
 def _read_yaml(body: bytes, prefix: str = NOT_YAML) -> Any:

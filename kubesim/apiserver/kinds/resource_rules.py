@@ -56,7 +56,8 @@ POOL_NAME_LENGTH_MAX = 253
 IDENTIFIER_LENGTH_MAX = 32
 VALUE_LENGTH_MAX = 64
 EFFECTS = ("NoExecute", "NoSchedule", "None")
-ATTRIBUTE_TYPES = ("int", "bool", "string", "version", "ints", "bools", "strings", "versions")
+SCALAR_TYPES = ("int", "bool", "string", "version")
+ATTRIBUTE_TYPES = (*SCALAR_TYPES, "ints", "bools", "strings", "versions")
 ONE_FORM = "exactly one of `exactly` or `firstAvailable` is required"
 UNKNOWN_REQUEST = (
     "must be the name of a request in the claim or the name of a request and a subrequest separated by '/'"
@@ -118,7 +119,7 @@ def _validate_list(
         return too_many
     problems = [problem for index, item in enumerate(items) for problem in rule(item, f"{path}[{index}]")]
     if key is not None:
-        problems += validate_unique(path, [item.get(key, "") for item in items] if key else items)
+        problems += declarative.unique(path, items, key) if key else validate_unique(path, items)
     return problems
 
 
@@ -189,14 +190,17 @@ def _validate_selector(selector: Object, path: str) -> list[FieldError]:
 
 
 def _validate_constraint(constraint: Object, path: str) -> list[FieldError]:
-    for kind in ("matchAttribute", "distinctAttribute"):
-        name = constraint.get(kind)
-        if name is not None:
-            problems = _validate_attribute_name(name, f"{path}.{kind}")
-            message = "a fully qualified name must be a domain and a name separated by a slash"
-            return problems if "/" in name else [*problems, invalid(f"{path}.{kind}", name, message)]
-    message = 'exactly one of "matchAttribute" or "distinctAttribute" is required, but multiple fields are set'
-    return [required(path, message)]
+    given = [kind for kind in ("matchAttribute", "distinctAttribute") if constraint.get(kind) is not None]
+    if not given:
+        message = 'exactly one of "matchAttribute" or "distinctAttribute" is required, but multiple fields are set'
+        return [required(path, message)]
+    return [problem for kind in given for problem in _validate_fully_qualified_name(constraint[kind], f"{path}.{kind}")]
+
+
+def _validate_fully_qualified_name(name: str, path: str) -> list[FieldError]:
+    problems = _validate_attribute_name(name, path)
+    message = "a fully qualified name must be a domain and a name separated by a slash"
+    return problems if "/" in name else [*problems, invalid(path, name, message)]
 
 
 def _validate_attribute_name(name: str, path: str) -> list[FieldError]:
@@ -251,7 +255,8 @@ def validate_resource_slice(spec: Object) -> list[FieldError]:
     is_advanced = any(device.get("taints") or device.get("consumesCounters") for device in spec.get("devices") or ())
     maximum = DEVICES_WITH_TAINTS_OR_COUNTERS_MAX if is_advanced else DEVICES_MAX
     device_rule = partial(_validate_device, has_own_nodes=bool(spec.get("perDeviceNodeSelection")))
-    problems += _validate_list(spec, "devices", "spec", maximum, device_rule, key="name")
+    problems += _validate_list(spec, "devices", "spec", maximum, device_rule)
+    problems += validate_unique("spec.devices", (device.get("name", "") for device in spec.get("devices") or ()))
     counter_rule = partial(_validate_counters, name_field="name")
     return problems + _validate_list(spec, "sharedCounters", "spec", COUNTER_SETS_MAX, counter_rule, key="name")
 
@@ -344,7 +349,7 @@ def _validate_attribute(attribute: Object, path: str) -> list[FieldError]:
         problems.append(invalid(f"{path}.version", version, "must be a string compatible with semver.org spec 2.0.0"))
     texts = [name for name in ("string", "version") if len(attribute.get(name) or "") > VALUE_LENGTH_MAX]
     problems += [too_long(f"{path}.{name}", VALUE_LENGTH_MAX) for name in texts]
-    given = [name for name in ATTRIBUTE_TYPES if attribute.get(name) is not None]
+    given = [name for name in SCALAR_TYPES if attribute.get(name) is not None]
     if len(given) != 1:
         problems.append(declarative.union_error(path, given, ATTRIBUTE_TYPES, "exactly one" if given else "one"))
     return problems

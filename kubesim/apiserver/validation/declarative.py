@@ -12,7 +12,7 @@ from typing import Any
 
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
-from kubesim.api.validation.field import IMMUTABLE, Problems, each, forbidden, invalid, required
+from kubesim.api.validation.field import IMMUTABLE, Problems, Struct, duplicate, each, forbidden, invalid, required
 from kubesim.api.validation.metadata import LABEL_LENGTH_MAX, SUBDOMAIN_RULE, dns_label, dns_subdomain, qualified_name
 
 CASELESS_RULE = (
@@ -60,6 +60,13 @@ def driver_name(path: str, name: str | None) -> list[FieldError]:
         message = f"Too long: may not be more than {LABEL_LENGTH_MAX} characters"
         problems.append(FieldError("FieldValueTooLong", path, message))
     return problems
+
+
+def unique(path: str, items: Sequence[Object], key: str) -> list[FieldError]:
+    """Returns an error for each item that has the same value of `key` as an earlier one. It prints the whole item."""
+    keys = [item.get(key, "") for item in items]
+    repeated = [index for index, value in enumerate(keys) if value in keys[:index]]
+    return [duplicate(f"{path}[{index}]", Struct(items[index])) for index in repeated]
 
 
 def discriminated(holder: Object, path: str, member: str, type_: str, *, is_required: bool) -> list[FieldError]:

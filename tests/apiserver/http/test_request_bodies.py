@@ -168,6 +168,7 @@ def test_a_client_that_expects_100_continue_receives_it(served: Any) -> None:
         (MERGE_PATCH, '{"data": ', "invalid JSON patch"),
         (STRATEGIC_MERGE_PATCH, "", "invalid JSON patch"),
         (APPLY_PATCH, "data: [", "error encoding patch: yaml: "),
+        (APPLY_PATCH, '{"data": [', "error decoding patch: error converting YAML to JSON: yaml: "),
     ],
 )
 def test_a_malformed_patch_is_rejected(served: Any, content_type: str, body: str, message: str) -> None:

@@ -74,6 +74,8 @@ Pod | spec: {shareProcessNamespace: true, hostPID: true} | spec.shareProcessName
 Deployment | spec: {template: {spec: {volumes: [{name: v, image: {}}]}}} | image.reference: Required value
 HorizontalPodAutoscaler | spec: {minReplicas: 0} | at least one Object or External metric
 HorizontalPodAutoscaler | spec: {minReplicas: -1} | must be greater than or equal to 0
+ResourceClaim | spec: {devices: {requests: [{name: r}, {name: r}]}} | requests[1]: Duplicate value: {"name":"r"}
+ResourceClaim | spec: {devices: {constraints: [{matchAttribute: a/b, distinctAttribute: c}]}} | distinctAttribute: Inv
 DeviceClass | spec: {extendedResourceName: gpu} | a name must be a domain-prefixed path
 DeviceClass | spec: {config: [{opaque: {driver: a_b, parameters: {}}}]} | "a_b": an RFC 1123 subdomain must consist of
 ResourceSlice | spec: {devices: [{name: d, attributes: {a: {}}}]} | must specify one of: `int`, `bool`, `string`

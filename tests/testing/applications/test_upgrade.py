@@ -8,7 +8,8 @@ import pytest
 from click.testing import CliRunner
 
 from kubesim.api import json_codec
-from kubesim.api.errors import ApiError
+from kubesim.api.errors import ApiError, FieldError, invalid
+from kubesim.api.resources import STATEFUL_SETS
 from kubesim.cli.main import kubesim
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.scenario import load_scenario, run_scenario
@@ -281,6 +282,10 @@ def test_a_missing_service_of_an_ingress_is_a_finding_only_if_that_route_had_one
     assert "Service blog" in warning["summary"]
 
 
+def immutable_error(path: str) -> ApiError:
+    return invalid(STATEFUL_SETS, "db", [FieldError("FieldValueInvalid", path, "Invalid value: x: field is immutable")])
+
+
 @pytest.mark.parametrize(("size", "advice"), [("2Gi", "Resize the"), ("1M", "cannot shrink"), ("1024Mi", "labels")])
 def test_the_advice_for_a_rejected_volume_claim_template_depends_on_its_size(size, advice) -> None:
     def release(storage: str):
@@ -289,7 +294,7 @@ def test_the_advice_for_a_rejected_volume_claim_template_depends_on_its_size(siz
         return Installation(({"kind": "StatefulSet", "metadata": {"name": "db"}, "spec": spec},), ())
 
     plan = plan_upgrade(release("1Gi"), release(size), [])
-    _, fix = for_rejection("StatefulSet db", plan, ApiError("updates are forbidden"))
+    _, fix = for_rejection("StatefulSet db", plan, immutable_error("spec.volumeClaimTemplates"))
     assert advice in fix.advice
 
 
@@ -353,7 +358,7 @@ def test_the_only_workload_can_be_rejected_when_it_changes_its_kind(tmp_path) ->
 def test_the_advice_for_a_changed_selector_also_applies_to_a_stateful_set() -> None:
     old = WEB.replace("Deployment", "StatefulSet")
     plan = plan_of(old, old.replace("app: web", "app: shop"))
-    _, fix = for_rejection("StatefulSet default/web", plan, ApiError("updates are forbidden"))
+    _, fix = for_rejection("StatefulSet default/web", plan, immutable_error("spec.selector"))
     assert fix.advice.startswith("Keep the old selector")
 
 
