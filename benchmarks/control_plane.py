@@ -8,14 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import json
-import os
-import shutil
 import ssl
 import subprocess
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import Any
 
 import aiohttp
@@ -23,7 +20,8 @@ import aiohttp
 from benchmarks.https import session
 from benchmarks.measure import Figure, now, resident_megabytes
 from benchmarks.user import DEPLOYMENTS, PODS, credentials, deployment, new_user
-from tools.real_control_plane import PROGRAMS, real_control_plane
+from tools.kubernetes_programs import find_program, release_of
+from tools.real_control_plane import real_control_plane
 
 NODES = 500
 REPLICAS = 5000
@@ -35,17 +33,13 @@ TIMEOUT_SECONDS = 600
 
 def control_plane() -> list[Figure]:
     """Fails without the real programs, so that the ratio is never left unchecked without notice."""
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    os.environ["PATH"] += f"{os.pathsep}{cache}/kubesim/kubernetes-server/bin"
-    if missing := [program for program in PROGRAMS if not shutil.which(program)]:
-        raise SystemExit(f"not in PATH: {', '.join(missing)}; .ci/install installs them")
+    kubernetes = f"Kubernetes {release_of(find_program('kube-apiserver'))}"
+    etcd = subprocess.check_output([find_program("etcd"), "--version"], text=True).split()[2]
     with new_user() as user:
         user.run("start", "--nodes", 0, "--behavior", "hollow", "--no-rate-limits")
         rate, megabytes = asyncio.run(work(*credentials(user.home), [user.pid]))
     with real_control_plane("--kube-api-qps=5000", "--kube-api-burst=5000") as plane:
         real_rate, real_megabytes = asyncio.run(work(plane.url, plane.ssl_context, plane.pids))
-    kubernetes = subprocess.check_output(["kube-apiserver", "--version"], text=True).strip()
-    etcd = subprocess.check_output(["etcd", "--version"], text=True).split()[2]
     return [
         Figure("kubesim: scheduled", rate, "Pods per s"),
         Figure("kubesim: memory", megabytes, "MB"),

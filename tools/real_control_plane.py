@@ -10,14 +10,21 @@ import tempfile
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from kubesim.serve.profiles import certificates
+from tools.kubernetes_programs import find_program
 
-PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+COMPONENTS = ("kube-controller-manager", "kube-scheduler")
+OWN_FLAGS = {
+    "kube-controller-manager": (
+        "--root-ca-file=ca.crt", "--service-account-private-key-file=ca.key",
+        "--cluster-signing-cert-file=ca.crt", "--cluster-signing-key-file=ca.key",
+    ),
+}  # fmt: skip
 CONTEXT = "real"
 START_SECONDS_MAX = 180
 
@@ -29,24 +36,28 @@ class ControlPlane(NamedTuple):
     kubeconfig: Path
     ssl_context: ssl.SSLContext
     pids: list[int]
+    log: Path  # Of all programs.
 
 
 @contextmanager
-def real_control_plane(*component_flags: str) -> Iterator[ControlPlane]:
-    """Runs the four programs from PATH. `component_flags` are passed to the controller manager and the scheduler."""
+def real_control_plane(
+    *component_flags: str, components: Sequence[str] = COMPONENTS, api_flags: Sequence[str] = ()
+) -> Iterator[ControlPlane]:
+    """Runs etcd, the API server and the `components`, which get `component_flags`."""
     with tempfile.TemporaryDirectory() as name, ExitStack() as running:
         directory = Path(name)
         files = certificates.ensure(directory)
         port = free_port()
         context = ssl.create_default_context(cafile=directory / "ca.crt")
         context.load_cert_chain(files.admin, files.admin_key)
-        plane = ControlPlane(f"https://127.0.0.1:{port}", directory / "config", context, [])
-        plane.kubeconfig.write_text(json.dumps(kubeconfig(plane.url)))
-        log = running.enter_context((directory / "log").open("w"))
+        plane = ControlPlane(f"https://127.0.0.1:{port}", directory / "config", context, [], directory / "log")
+        plane.kubeconfig.write_text(json.dumps(kubeconfig(plane.url, directory)))
+        log = running.enter_context(plane.log.open("w"))
         processes = []
 
         def start(command: str, *flags: str) -> None:
-            process = subprocess.Popen([*command.split(), *flags], cwd=directory, stderr=log)
+            program, *words = command.split()
+            process = subprocess.Popen([find_program(program), *words, *flags], cwd=directory, stderr=log)
             running.enter_context(process)
             running.callback(process.kill)
             processes.append(process)
@@ -59,14 +70,29 @@ def real_control_plane(*component_flags: str) -> Iterator[ControlPlane]:
             f"kube-apiserver --etcd-servers={etcd} --bind-address=127.0.0.1 --secure-port={port}"
             " --tls-cert-file=apiserver.crt --tls-private-key-file=apiserver.key --authorization-mode=Node,RBAC"
             " --service-account-issuer=https://kubernetes.default.svc --service-account-key-file=ca.crt"
-            " --service-account-signing-key-file=ca.key --service-cluster-ip-range=10.96.0.0/16"
-            " --client-ca-file=ca.crt --advertise-address=127.0.0.1 --endpoint-reconciler-type=none"
+            " --service-account-signing-key-file=ca.key --service-cluster-ip-range=10.96.0.0/12"
+            " --client-ca-file=ca.crt --advertise-address=127.0.0.1 --endpoint-reconciler-type=none",
+            "--allow-privileged",
+            *api_flags,
         )
         wait_for(plane, "/readyz", processes)
-        for component in ("kube-controller-manager", "kube-scheduler"):
-            start(f"{component} --kubeconfig=config --secure-port=0 --leader-elect=false", *component_flags)
-        wait_for(plane, "/api/v1/namespaces/default/serviceaccounts/default", processes)
+        for component in components:
+            common = f"{component} --kubeconfig=config --secure-port=0 --leader-elect=false"
+            start(common, *OWN_FLAGS.get(component, ()), *component_flags)
+        if "kube-controller-manager" in components:
+            wait_for(plane, "/api/v1/namespaces/default/serviceaccounts/default", processes)
         yield plane
+
+
+def wait_for_nodes(plane: ControlPlane, names: Sequence[str]) -> None:
+    """Waits until these nodes are registered and have lost their not-ready taint."""
+    template = "jsonpath={range .items[*]}{.metadata.name}{.spec.taints} {end}"
+    command = [find_program("kubectl"), f"--kubeconfig={plane.kubeconfig}", "get", "nodes", "-o", template]
+    deadline = time.monotonic() + START_SECONDS_MAX
+    while subprocess.check_output(command, text=True).split() != sorted(names):
+        if time.monotonic() > deadline:
+            raise SystemExit("the nodes have not become Ready")
+        time.sleep(1)
 
 
 def wait_for(plane: ControlPlane, path: str, processes: list[subprocess.Popen[bytes]]) -> None:
@@ -83,15 +109,16 @@ def wait_for(plane: ControlPlane, path: str, processes: list[subprocess.Popen[by
             except urllib.error.HTTPError as response:
                 response.close()
         time.sleep(0.5)
-    log = plane.kubeconfig.with_name("log").read_text()
+    log = plane.log.read_text()
     raise SystemExit(f"the control plane has not started:\n{log[-1000:]}")
 
 
-def kubeconfig(url: str) -> dict[str, object]:
-    """The administrator's kubeconfig. Its paths are relative to the directory with the certificates."""
+def kubeconfig(url: str, directory: Path) -> dict[str, object]:
+    """The administrator's kubeconfig. `directory` has the certificates."""
+    user = {"client-certificate": str(directory / "admin.crt"), "client-key": str(directory / "admin.key")}
     return {
-        "clusters": [{"name": CONTEXT, "cluster": {"server": url, "certificate-authority": "ca.crt"}}],
-        "users": [{"name": "admin", "user": {"client-certificate": "admin.crt", "client-key": "admin.key"}}],
+        "clusters": [{"name": CONTEXT, "cluster": {"server": url, "certificate-authority": str(directory / "ca.crt")}}],
+        "users": [{"name": "admin", "user": user}],
         "contexts": [{"name": CONTEXT, "context": {"cluster": CONTEXT, "user": "admin"}}],
         "current-context": CONTEXT,
     }

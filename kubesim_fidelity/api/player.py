@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 import json
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 from urllib.parse import parse_qs
@@ -40,6 +40,9 @@ class RawResponse(NamedTuple):
     warnings: Sequence[str] = ()
 
 
+Sender = Callable[[RecordedRequest], Awaitable[RawResponse]]
+
+
 def play(recording: Recording) -> list[Outcome]:
     """Returns kubesim's outcome for each case, in order."""
     return run(partial(_play, recording))
@@ -47,26 +50,35 @@ def play(recording: Recording) -> list[Outcome]:
 
 async def _play(recording: Recording) -> list[Outcome]:
     async with SimCluster(0, seed=1, without=ONLY_API_SERVER, default_storage=False) as cluster:
-        server = cluster.apiservers[0]
-        for request in recording.fixtures:
-            response = await send(server, request)
-            if response.code >= 300:
-                raise RecordingError(f"cannot create the fixture {request.path}: {response.body['message']}")
-        return [await _play_case(server, case) for case in recording.cases]
+        sender = partial(_send_or_fail, cluster.apiservers[0])
+        await create_fixtures(sender, recording)
+        return [await play_case(sender, case) for case in recording.cases]
 
 
-async def _play_case(server: ApiServer, case: Case) -> Outcome:
+async def create_fixtures(sender: Sender, recording: Recording) -> None:
+    """Raises RecordingError if the server rejects one."""
+    for request in recording.fixtures:
+        response = await sender(request)
+        if response.code >= 300:
+            raise RecordingError(f"cannot create the fixture {request.path}: {response.body['message']}")
+
+
+async def play_case(sender: Sender, case: Case) -> Outcome:
+    """Returns a server's outcome for one case."""
     request = case.request
     if request.method == "PUT":
-        stored = await send(server, RecordedRequest("GET", request.path.partition("?")[0]))
+        stored = await sender(RecordedRequest("GET", request.path.partition("?")[0]))
         for path, value in case.edits:
             edit(stored.body, path, value)
         request = RecordedRequest("PUT", request.path, stored.body)
+    return normalize(case, *await sender(request))
+
+
+async def _send_or_fail(server: ApiServer, request: RecordedRequest) -> RawResponse:
     try:
-        response = await send(server, request)
+        return await send(server, request)
     except Exception as error:  # The HTTP server also responds with a 500, and one bug must not hide the others.
-        response = RawResponse(500, {"message": f"unexpected error in kubesim: {error!r}"})
-    return normalize(case, *response)
+        return RawResponse(500, {"message": f"unexpected error in kubesim: {error!r}"})
 
 
 async def send(server: ApiServer, request: RecordedRequest) -> RawResponse:

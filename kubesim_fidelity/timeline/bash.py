@@ -20,7 +20,8 @@ from typing import Self
 from kubesim.cluster import SimCluster
 from kubesim.sim import SimLoop
 from kubesim_fidelity.timeline.kubectl_program import KubectlProgram
-from kubesim_fidelity.timeline.player import Commands, Opener
+from kubesim_fidelity.timeline.player import Opener
+from kubesim_fidelity.timeline.steps import Commands
 
 # Serves a cluster as long as it is entered; writes the kubeconfig, whose namespace is given.
 Serve = Callable[[SimCluster, Path, str], AbstractAsyncContextManager[None]]

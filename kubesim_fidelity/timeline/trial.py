@@ -12,7 +12,8 @@ from kubesim.api.stored import Object
 from kubesim.history.compare import Comparison, compare_timelines
 from kubesim.history.recording import ordered_outcome, read_recording
 from kubesim.sim import run
-from kubesim_fidelity.timeline.player import KNOWN_FIELDS, Opener, TimelineError, emulated, play_timeline
+from kubesim_fidelity.timeline.player import KNOWN_FIELDS, Opener, emulated, play_timeline
+from kubesim_fidelity.timeline.steps import TimelineError
 
 OUTPUT_SHOWN = 160
 

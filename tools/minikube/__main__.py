@@ -9,6 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tools.kubernetes_programs import release_of
 from tools.minikube import cluster, images, machine, packages, prerequisites
 
 OWN_NODE = Path(__file__).parents[1] / "own_node.sh"
@@ -30,12 +31,13 @@ def main() -> int:
     os.umask(0o022)  # The machine's other users need to read its files.
     debian = packages.debian_root()
     conda = packages.conda_environment()
-    registry = images.registry_directory(debian, conda)
+    kubernetes = packages.kubernetes_directory(conda)
+    registry = images.registry_directory(debian, conda, kubernetes)
     if "KUBESIM_OWN_NODE" not in os.environ:
         os.execv(OWN_NODE, [str(OWN_NODE), sys.executable, *sys.orig_argv[1:]])
 
-    host = machine.boot(debian, conda, registry)
-    cluster.start(host, arguments.nodes, arguments.extra_config)
+    host = machine.boot(debian, conda, kubernetes, registry)
+    cluster.start(host, release_of(kubernetes / "kubelet"), arguments.nodes, arguments.extra_config)
     return cluster.run(host, arguments.command)
 
 

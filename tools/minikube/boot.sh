@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Process 1 of the machine's namespaces: assembles the root file system and switches to it.
-# Usage: boot.sh STATE DEBIAN CONDA IMAGES, where STATE is a directory for everything that the machine writes.
+# Usage: boot.sh STATE DEBIAN CONDA KUBERNETES IMAGES, where STATE is a directory for everything that the machine writes.
 set -euo pipefail
 state=$1
 debian=$2
 conda=$3
-images=$4
+kubernetes=$4
+images=$5
 root=$state/root
 
 mkdir -p "$state"/{root,upper,work}
@@ -18,6 +19,7 @@ cd "$root"
 mkdir opt/node
 mount -t overlay -o "lowerdir=$overlay:$debian" overlay opt/node
 mount --bind -o ro "$conda" opt/conda
+mount --bind -o ro "$kubernetes" opt/kubernetes
 mount --bind -o ro "$images" srv
 mount --bind "$state/home" root
 mount -t proc proc proc

@@ -11,11 +11,10 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from tools.minikube.machine import HOME, STATE, Machine
-from tools.minikube.packages import KUBERNETES_VERSION
 
 BASE_IMAGE = "localhost/node:latest"
 START_OPTIONS = (
-    f"--kubernetes-version=v{KUBERNETES_VERSION}",
+    "--force",  # minikube may not know the release, and does not run the docker driver as root otherwise.
     "--container-runtime=containerd",
     "--cache-images=false",
     "--preload=false",
@@ -23,8 +22,7 @@ START_OPTIONS = (
     "--interactive=false",
     "--extra-config=kubeadm.ignore-preflight-errors=SystemVerification",
 )
-# Without --force, minikube does not run the docker driver as root.
-DOCKER_OPTIONS = ("--driver=docker", "--force", f"--base-image={BASE_IMAGE}", "--memory=3g")
+DOCKER_OPTIONS = ("--driver=docker", f"--base-image={BASE_IMAGE}", "--memory=3g")
 # The stand-in for minikube's kicbase image is the machine's root file system before its first boot.
 IMPORT_BASE_IMAGE = f"""
 tar --create --directory=/opt/node . | docker import \
@@ -37,12 +35,12 @@ kubectl -n kube-system delete pods -l k8s-app=kube-dns --wait=false
 """
 
 
-def start(machine: Machine, nodes: int, extra_config: Sequence[str]) -> None:
+def start(machine: Machine, release: str, nodes: int, extra_config: Sequence[str]) -> None:
     """Starts the registry and minikube, and waits until the nodes and the cluster DNS are ready."""
     machine.run("nginx", "-c", "/etc/nginx/registry.conf")
-    _fill_download_cache()
+    _fill_download_cache(release)
     machine.run("minikube", "config", "set", "WantUpdateNotification", "false")
-    options = (*START_OPTIONS, *(f"--extra-config={flag}" for flag in extra_config))
+    options = (*START_OPTIONS, f"--kubernetes-version={release}", *(f"--extra-config={flag}" for flag in extra_config))
     if nodes == 1:
         machine.run("minikube", "start", "--driver=none", *options)
     else:
@@ -67,8 +65,8 @@ def run(machine: Machine, command: Sequence[str]) -> int:
     return subprocess.run(command, env=environment).returncode
 
 
-def _fill_download_cache() -> None:
-    cache = HOME / f".minikube/cache/linux/amd64/v{KUBERNETES_VERSION}"
+def _fill_download_cache(release: str) -> None:
+    cache = HOME / f".minikube/cache/linux/amd64/{release}"
     cache.mkdir(parents=True)
     for program in ("kubeadm", "kubelet", "kubectl"):
-        (cache / program).symlink_to(Path("/opt/conda/bin", program))
+        (cache / program).symlink_to(Path("/opt/kubernetes", program))

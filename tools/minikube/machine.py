@@ -13,7 +13,8 @@ from pathlib import Path
 
 STATE = Path("/var/lib/machine")  # tools/own_node.sh has mounted an empty tmpfs on /var/lib.
 HOME = STATE / "home"
-ENVIRONMENT = ("HOME=/root", "LANG=C.UTF-8", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/opt/conda/bin")
+PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/opt/kubernetes:/opt/conda/bin"
+ENVIRONMENT = ("HOME=/root", "LANG=C.UTF-8", f"PATH={PATH}")
 BOOT_SECONDS_MAX = 120
 
 
@@ -43,12 +44,12 @@ class Machine:
         script.chmod(0o755)
 
 
-def boot(debian: Path, conda: Path, images: Path) -> Machine:
+def boot(debian: Path, conda: Path, kubernetes: Path, images: Path) -> Machine:
     """Boots the machine, and waits until systemd accepts commands."""
     HOME.mkdir(parents=True)
     script = Path(__file__).with_name("boot.sh")
     unshare = subprocess.Popen(
-        ["unshare", "--mount", "--uts", "--pid", "--fork", script, STATE, debian, conda, images],
+        ["unshare", "--mount", "--uts", "--pid", "--fork", script, STATE, debian, conda, kubernetes, images],
         stdin=subprocess.DEVNULL,
         start_new_session=True,  # systemd would take Ctrl-C as a request to reboot.
     )

@@ -5,14 +5,18 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
+from tools.kubernetes_programs import given_directory
 from tools.minikube.cache import cached
 
-KUBERNETES_VERSION = "1.34.3"
+KUBERNETES_PROGRAMS = (
+    "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubeadm", "kubectl",
+)  # fmt: skip
+CONDA_KUBERNETES = "1.34.3"
 CONDA_PACKAGES = (
     "minikube=1.38.1",
-    f"kubernetes-server={KUBERNETES_VERSION}",
-    f"kubernetes-node={KUBERNETES_VERSION}",
-    f"kubernetes-client={KUBERNETES_VERSION}",
+    f"kubernetes-server={CONDA_KUBERNETES}",
+    f"kubernetes-node={CONDA_KUBERNETES}",
+    f"kubernetes-client={CONDA_KUBERNETES}",
     "etcd=3.4.16",
     "coredns=1.8.4",
 )
@@ -30,7 +34,7 @@ find /etc/systemd/system -path '*.wants/*' ! -name ssh.service -delete
 useradd --create-home --gid docker --shell /bin/bash docker
 install -d -o docker -g docker -m 700 /home/docker/.ssh
 echo 'docker ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/docker
-mkdir -p /opt/cni /opt/conda /lib/modules /etc/cni/net.d
+mkdir -p /opt/cni /opt/conda /opt/kubernetes /lib/modules /etc/cni/net.d
 ln -s /usr/lib/cni /opt/cni/bin
 rm -f /etc/cni/net.d/* /var/lib/dbus/machine-id
 : >/etc/machine-id
@@ -45,6 +49,14 @@ def debian_root() -> Path:
 def conda_environment() -> Path:
     """The directory whose `bin` contains minikube and the Kubernetes components."""
     return cached("conda", CONDA_PACKAGES, _install_conda)
+
+
+def kubernetes_directory(conda: Path) -> Path:
+    """The directory with the Kubernetes programs. Exits if the user's lacks one."""
+    directory = given_directory() or conda / "bin"
+    if missing := [name for name in KUBERNETES_PROGRAMS if not (directory / name).is_file()]:
+        raise SystemExit(f"{directory} does not contain {', '.join(missing)}")
+    return directory
 
 
 def _install_debian(root: Path) -> None:

@@ -1,15 +1,7 @@
-"""Records tests/golden/scheduler-defaults.json.gz: the default configuration and plugins of a real kube-scheduler.
-
-    python -m tools.recorders.scheduler_defaults DIRECTORY
-
-DIRECTORY contains the program `kube-scheduler`. It exits before it connects to an API server.
-"""
+"""Records the default configuration and plugins of kube-scheduler, which exits before it connects to an API server."""
 
 from __future__ import annotations
 
-import argparse
-import gzip
-import json
 import subprocess
 import tempfile
 import textwrap
@@ -18,19 +10,20 @@ from pathlib import Path
 from typing import Any
 
 from kubesim.api import go_yaml
+from tools.kubernetes_programs import find_program
 from tools.real_control_plane import free_port
+from tools.recorders.golden import GOLDEN, write_json
 
-RECORDING = Path(__file__).parents[2] / "tests" / "golden" / "scheduler-defaults.json.gz"
 RUN_SECONDS_MAX = 120
 CONFIGURATION_LOGGED = '"Using component config"'
 
 
-def record(programs: Path) -> dict[str, Any]:
-    """The configuration that the scheduler writes, and the enabled plugins that it logs for each extension point."""
+def record() -> None:
+    """The default configuration of the scheduler, and its plugins."""
     with tempfile.TemporaryDirectory() as directory:
         written = Path(directory) / "configuration.yaml"
         command = [
-            str(programs / "kube-scheduler"),
+            find_program("kube-scheduler"),
             f"--master=https://127.0.0.1:{free_port()}",
             "--secure-port=0",
             f"--write-config-to={written}",
@@ -40,7 +33,8 @@ def record(programs: Path) -> dict[str, Any]:
         if result.returncode:
             raise SystemExit(f"kube-scheduler has failed:\n{result.stderr[-1000:]}")
         configuration = go_yaml.load(written.read_bytes())
-    return {"configuration": configuration, "plugins": logged_plugins(result.stderr)}
+    defaults = {"configuration": configuration, "plugins": logged_plugins(result.stderr)}
+    write_json(GOLDEN / "scheduler-defaults.json.gz", defaults)
 
 
 def logged_plugins(log: str) -> dict[str, Any]:
@@ -51,17 +45,3 @@ def logged_plugins(log: str) -> dict[str, Any]:
     lines = takewhile(lambda line: line.startswith("\t"), rest.splitlines()[1:])
     (profile,) = go_yaml.load(textwrap.dedent("\n".join(lines)))["profiles"]
     return {point: plugins["enabled"] for point, plugins in profile["plugins"].items() if plugins.get("enabled")}
-
-
-def main() -> None:
-    """Replaces the recording."""
-    parser = argparse.ArgumentParser(description="Records the defaults of a real kube-scheduler.")
-    parser.add_argument("programs", type=Path, help="a directory of Kubernetes programs")
-    programs = parser.parse_args().programs
-    if not (programs / "kube-scheduler").is_file():
-        parser.error(f"{programs} does not contain kube-scheduler")
-    RECORDING.write_bytes(gzip.compress(json.dumps(record(programs)).encode(), mtime=0))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs etcd 3.4 with the flags and probes that kubeadm writes for etcd 3.6. The probes always succeed.
+# Runs etcd 3.4 or later with the flags and probes that kubeadm writes for a newer one. The probes always succeed.
 mkdir -p /probes
 touch /probes/livez /probes/readyz
 httpd -p 127.0.0.1:2381 -h /probes
