@@ -17,7 +17,7 @@ FAILURES = (
     "admission.", "kubelet.container.crash-loop", "kubelet.container.image-pull-back-off",
     "kubelet.container.invalid-", "kubelet.container.missing-config", "kubelet.container.never-pull",
     "kubelet.container.pull-secret-missing", "kubelet.container.pulling-again", "kubelet.container.start-failed",
-    "kubelet.volume.missing-source",
+    "kubelet.volume.certificate-", "kubelet.volume.missing-source", "kubelet.volume.no-trust-bundle",
 )  # fmt: skip
 
 

@@ -84,6 +84,7 @@ TITLES = {
     "node.no-execute": "Eviction delayed", "node.no-execute.add": "NoExecute taint",
     "node.no-execute.rate-zero": "No eviction", "node.pod-readiness": "Pods not ready",
     "node_cordoned": "Node cordoned", "node_tainted": "NoExecute taint", "node_uncordoned": "Node uncordoned",
+    "pod-certificate-cleaner": "Request deleted",
     "pdb": "PodDisruptionBudget", "pod-gc": "Pod garbage collection", "pod-gc.kubelet": "Still Terminating",
     "pod-ranking": "Pod deletion", "pod_bound": "Scheduling", "pod_ended": "Pod terminated", "pod_ready": "Ready",
     "pod_restarted": "Container restart", "pod_unready": "Not ready", "pod_waits": "The Pod waits",

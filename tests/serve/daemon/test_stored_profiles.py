@@ -28,6 +28,16 @@ def test_a_profile_keeps_its_rate_limits_its_chosen_durability_and_the_tag_that_
     assert serve(profile, lambda running: running.type(script)) == "Running Running Pending"
 
 
+def test_a_profile_gets_the_bootstrap_objects_and_rules_that_its_release_lacked(home):
+    profile = Profile(home / "state", "minikube")
+    unpack_state("0.7.0/minikube-state.tar.gz", profile.home, home)
+    script = """kubectl get apiservice v1.storagemigration.k8s.io -o name
+        kubectl auth can-i list clustertrustbundles -A --as system:serviceaccount:default:default
+        kubectl auth can-i get leases -n kube-node-lease --as system:serviceaccount:kube-system:node-controller"""
+    output = serve(profile, lambda running: running.type(script))
+    assert output.split() == ["apiservice.apiregistration.k8s.io/v1.storagemigration.k8s.io", "yes", "yes"]
+
+
 def test_a_stopped_exercise_stays_solved_and_keeps_its_late_watch_and_the_calls_of_its_container(home):
     shutil.copytree(STORED / "0.7.0/class-10", home / "class-10")
     profile = Profile(home / "state", "exercise")
