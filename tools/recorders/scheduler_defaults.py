@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import json
+import re
 import subprocess
 import tempfile
-import textwrap
-from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +15,7 @@ from tools.real_control_plane import free_port
 from tools.recorders.golden import GOLDEN, write_json
 
 RUN_SECONDS_MAX = 120
-CONFIGURATION_LOGGED = '"Using component config"'
+PLUGINS_LOGGED = re.compile(r'"the scheduler starts to work with those plugins" Plugins=(.*)')
 
 
 def record() -> None:
@@ -38,10 +38,13 @@ def record() -> None:
 
 
 def logged_plugins(log: str) -> dict[str, Any]:
-    """The plugins by extension point. Only the logged configuration has `multiPoint` expanded."""
-    _, found, rest = log.partition(CONFIGURATION_LOGGED)
-    if not found:
-        raise SystemExit(f"kube-scheduler has not logged {CONFIGURATION_LOGGED}")
-    lines = takewhile(lambda line: line.startswith("\t"), rest.splitlines()[1:])
-    (profile,) = go_yaml.load(textwrap.dedent("\n".join(lines)))["profiles"]
-    return {point: plugins["enabled"] for point, plugins in profile["plugins"].items() if plugins.get("enabled")}
+    """The plugins by extension point, with the field names of a configuration file. `multiPoint` is expanded."""
+    logged = PLUGINS_LOGGED.search(log)
+    if logged is None:
+        raise SystemExit(f"kube-scheduler has not logged its plugins:\n{log[-1000:]}")
+    plugins = {}
+    for point, plugin_set in json.loads(logged[1]).items():
+        if enabled := plugin_set["Enabled"]:
+            name = point[0].lower() + point[1:]
+            plugins[name] = [{"name": each["Name"], "weight": each["Weight"]} for each in enabled]
+    return plugins
