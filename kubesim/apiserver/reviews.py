@@ -4,8 +4,8 @@ The access and rules reviews (`kubectl auth can-i`) query the authorizer. SelfSu
 returns the authenticated user, and TokenReview authenticates a token.
 Admission webhooks and policies never see a review.
 
-Left out: field and label selectors in access reviews. Validation errors print values as they were sent,
-and a rules review returns its spec, which upstream clears.
+Left out: field and label selectors in access reviews. Validation errors print values as they were sent, and a rules
+review returns its spec, which upstream clears.
 Upstream: pkg/registry/{authorization,authentication}, pkg/apis/authorization/validation.
 """
 

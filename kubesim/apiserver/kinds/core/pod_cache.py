@@ -1,8 +1,8 @@
 """Caches that avoid decoding and validating the same Pod spec repeatedly.
 
 All Pods of one template have the same spec. The cache key is the encoded spec without the random suffix of the
-ServiceAccount token volume, which affects neither validation, warnings nor the QoS class. Only specs without errors are
-cached. Upstream validates every Pod.
+ServiceAccount token volume, which affects none of the cached results. Only specs without errors count as validated.
+Upstream validates every Pod.
 """
 
 from __future__ import annotations
