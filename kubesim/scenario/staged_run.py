@@ -134,22 +134,7 @@ class StagedRun:
     async def play(self) -> RunResult:
         """Runs all steps and returns the verdicts."""
         cluster = self.stage
-        waited_for = [parse_check(step.when) for step in self.scenario.spec.steps if step.when is not None]
-        checks = (*(one.check for one in self.judged), *waited_for)
-        await cluster.observer.follow_all(resource for check in checks for resource in check.resources)
-        await cluster.observer.follow_all(filter(None, self._more_kinds().values()))
-        self.origin_ns = cluster.sim.clock.now_ns()
-        self.has_started.set()
-        if self._is_imported:
-            cluster.sim.trace.imported_from = str(self.loaded.folder.absolute())
-        self._start_recording()
-        self.narrator.start(self.origin_ns)
-        checks_leases = any(LEASES in check.resources for check in checks)
-        looking_on = [
-            follow(cluster.observer, self.narrator.ingest),
-            cluster.observer.listen(self._changed, needs_heartbeats=self._shows_heartbeats or checks_leases),
-        ]
-        looking_on += [timer.cancel for timer in self._schedule_judging()]
+        looking_on = await self._start_observing()
         loads = self._loads()
         if self._meter is not None:
             looking_on.append(self._meter.start(loads, self.scenario.spec.until))
@@ -192,6 +177,26 @@ class StagedRun:
         if in_vain:
             raise StepTimeoutError(in_vain, self._result())
         return self._result()
+
+    async def _start_observing(self) -> list[Callable[[], None]]:
+        """Sets the run's second 0, and starts to record, narrate and judge. Returns the functions that stop this."""
+        cluster = self.stage
+        waited_for = [parse_check(step.when) for step in self.scenario.spec.steps if step.when is not None]
+        checks = (*(one.check for one in self.judged), *waited_for)
+        await cluster.observer.follow_all(resource for check in checks for resource in check.resources)
+        await cluster.observer.follow_all(filter(None, self._more_kinds().values()))
+        self.origin_ns = cluster.sim.clock.now_ns()
+        self.has_started.set()
+        if self._is_imported:
+            cluster.sim.trace.imported_from = str(self.loaded.folder.absolute())
+        self._start_recording()
+        self.narrator.start(self.origin_ns)
+        checks_leases = any(LEASES in check.resources for check in checks)
+        return [
+            follow(cluster.observer, self.narrator.ingest),
+            cluster.observer.listen(self._changed, needs_heartbeats=self._shows_heartbeats or checks_leases),
+            *(timer.cancel for timer in self._schedule_judging()),
+        ]
 
     def _conclude(self, conclusion: Conclusion) -> Object:
         """Reports what the run says about its counterexample. Returns the last row of the recording."""
