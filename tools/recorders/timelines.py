@@ -113,6 +113,7 @@ async def _play(
     try:
         async with Tasks("recorder") as tasks:
             tasks.spawn(observer.run(), "observer")
+            await observer.wait_synced()
             await observer.client.create(NAMESPACES, {"metadata": {"name": namespace_of(scenario)}})
             await asyncio.sleep(SETTLING_SECONDS)
             await observer.client.get(SERVICE_ACCOUNTS, "default", namespace_of(scenario))
