@@ -75,6 +75,21 @@ async def replicas(target, flags, *, seconds=90, unready=0, others=None):
         return cluster.get(DEPLOYMENTS, "default/web").object["spec"]["replicas"]
 
 
+async def second_sync(flags):
+    """The time between the first two syncs of an HPA, each of which raises the replicas to its minimum."""
+    async with SimCluster(1, extra_config=flags) as cluster:
+
+        def is_raised():
+            return cluster.get(DEPLOYMENTS, "default/web").object["spec"]["replicas"] == 2
+
+        await cluster.kubectl.run("create deployment web --image=nginx")
+        await cluster.kubectl.run("autoscale deployment web --min=2 --max=3")
+        await cluster.run_for(1)
+        await cluster.kubectl.run("scale deployment web --replicas=1")
+        await cluster.run_for(0.5)
+        return round(1.5 + await seconds_until(cluster, is_raised))
+
+
 async def take_over(component, flags):
     async with SimCluster(1, extra_config=flags) as cluster:
         cluster.faults.crash(component)
@@ -159,7 +174,7 @@ EFFECTS = {
     SECONDARY: (1, partial(tainted, 3, others={LARGE: 3}), 3, 3),
     LARGE: (3, partial(tainted, 3, others={SECONDARY: 1}), 3, 3),
     f"{MANAGER}.unhealthy-zone-threshold": (0.8, partial(tainted, 3), 3, 3),
-    f"{HPA}-sync-period": ("2s", partial(replicas, 50, seconds=3), 3, 3),
+    f"{HPA}-sync-period": ("2s", second_sync, 2, 2),
     f"{HPA}-tolerance": (0.5, partial(replicas, 80), 2, 2),
     f"{HPA}-downscale-stabilization": ("30s", partial(replicas, 300), 1, 1),
     INITIALIZATION: ("10s", partial(replicas, 50, unready=1, others={READINESS: "0s"}), 3, 3),

@@ -31,7 +31,7 @@ async def test_an_idle_sidecar_is_named_and_a_container_metric_then_scales_up(cl
     source = {"name": "cpu", "container": "app", "target": {"type": "Utilization", "averageUtilization": 70}}
     patch = {"spec": {"metrics": [{"type": "ContainerResource", "containerResource": source}]}}
     await cluster.kubectl.run(f"patch hpa web --type=merge -p '{json.dumps(patch)}'")
-    await cluster.run_for(15)
+    await cluster.run_for(1)
     answer = ask(cluster, "hpa/web")
     stated(answer, "hpa.scale", usage="120%", containers=["app"], replicas=4)
     assert "ContainerResource" not in str(answer["remedies"])

@@ -162,9 +162,11 @@ async def test_an_unreachable_node_leads_with_the_time_until_its_pods_are_evicte
     assert "evicts" not in (await ask(cluster, "node/node-2"))["now"]
 
 
-async def test_a_new_hpa_has_not_been_evaluated_yet(cluster):
+async def test_a_new_hpa_has_not_been_evaluated_while_the_controller_manager_is_down(cluster):
+    await cluster.faults.stop("controller-manager")
     await run_commands(cluster, "create deployment web --image=nginx", "autoscale deployment web --max=3", seconds=1)
-    assert "has not evaluated it yet" in (await ask(cluster, "hpa/web"))["summary"]["headline"]
+    assert "has not evaluated it yet" in (await ask(cluster, "hpa/web"))["now"]
+    cluster.faults.restart("controller-manager")
     await cluster.run_for(20)
     assert "evaluated" not in printed(await ask(cluster, "hpa/web"))
 
