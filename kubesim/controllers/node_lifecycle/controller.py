@@ -124,16 +124,16 @@ class NodeLifecycleController(Controller):
         if were_checks_skipped or (self.sim.loop.idle.has_skipped_since(since_ns) and self._is_idle()):
             # The heartbeats of healthy nodes were skipped too. They must not count as missed.
             for health in self._health.values():
-                if not health.is_unreachable:
+                if not health.has_expired:
                     health.probe_ns = self.sim.loop.now_ns
 
     def _is_idle(self) -> bool:
-        """Whether every node is marked as unreachable, or has sent a heartbeat since the last possible fault.
+        """Whether every node has expired, or has sent a heartbeat since the last possible fault.
 
         A grace period that can expire between two heartbeats needs every check.
         """
         since_ns = self.sim.loop.idle.last_activity_ns + round(self._config.monitor_period * NANOSECONDS_PER_SECOND)
-        is_known = all(health.is_unreachable or health.probe_ns > since_ns for health in self._health.values())
+        is_known = all(health.has_expired or health.probe_ns > since_ns for health in self._health.values())
         can_expire = any(health.grace_seconds < health.overdue_seconds for health in self._health.values())
         return is_known and not can_expire and not self._nodes_to_retry
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node
+from kubesim.controllers.node_lifecycle.rules import LEASE_NOT_LATER
 from kubesim.controllers.node_lifecycle.zones import EXCLUDED_LABEL, get_zone_key
 from kubesim.flags.configuration import (
     OVERDUE_INTERVALS,
@@ -83,6 +84,11 @@ class NodeHealth:
         """Whether the node has been marked Ready=Unknown."""
         return self.ready == "Unknown" and self.heartbeat is not None
 
+    @property
+    def has_expired(self) -> bool:
+        """Whether the grace period is over, and further checks change nothing until the node or its Lease changes."""
+        return self.is_unreachable or (self.objection is not None and self.objection.rule is LEASE_NOT_LATER)
+
     def is_overdue(self, now_ns: int) -> bool:
         """Whether the node has missed a heartbeat, or its grace period has expired even earlier."""
         return now_ns - self.probe_ns >= round(min(self.overdue_seconds, self.grace_seconds) * NANOSECONDS_PER_SECOND)
@@ -108,6 +114,8 @@ class NodeHealth:
             self.renew_time = renew_time
             self.renewal_revision = lease.revision
             self.probe_ns = now_ns
+        elif lease.revision < self.renewal_revision:  # An etcd restore has undone the last renewals.
+            self.renewal_revision = lease.revision
 
     def observe_node(self, node: Stored, now_ns: int) -> None:
         """Records the node's status. A changed lastHeartbeatTime counts as a heartbeat."""

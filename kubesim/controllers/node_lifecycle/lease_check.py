@@ -3,7 +3,8 @@
 Heartbeats are read from the informer cache, so a stalled watch looks like a failure of all nodes. If the API server has
 another version of the Lease, the controller checks no node until its cache contains that version.
 
-Left out: upstream also reads the Lease of a node that is already Ready=Unknown, at every check.
+Left out: upstream also reads the Lease of a node that is already Ready=Unknown, at every check. If an etcd
+restore has undone renewals of a failed node, upstream needs a restart to mark it; this controller only needs a relist.
 Upstream: the NodeControllerLeaseCircuitBreaker parts of tryUpdateNodeHealth in pkg/controller/nodelifecycle.
 """
 

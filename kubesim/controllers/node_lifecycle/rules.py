@@ -28,8 +28,8 @@ LEASE_CACHE_STALE = Rule(
     "node.heartbeat.lease-cache-stale",
     Effect.WAITS,
     brief="the controller's Lease cache is stale, so it checks no node",
-    text="The node controller has seen no recent heartbeat of Node {name}, but the API server has a newer Lease than "
-    "the controller's informer cache. It marks no node Ready=Unknown until the cache has caught up.",
+    text="The node controller has seen no recent heartbeat of Node {name}, but its informer cache lacks the Lease "
+    "that the API server has. It marks no node Ready=Unknown until the cache has caught up.",
     remedy="Wait for the controller manager to receive its watch events.",
 )
 LEASE_UNREADABLE = Rule(

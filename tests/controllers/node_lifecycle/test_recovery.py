@@ -13,6 +13,7 @@ from kubesim.controllers.node_lifecycle.health import NodeHealth, is_later
 from kubesim.controllers.node_lifecycle.zones import EXCLUDED_LABEL, get_zone_key
 from kubesim.flags.configuration import NodeLifecycleConfiguration
 from tests.controllers.requests import create, patch, patch_status
+from tests.decided import deciding
 
 CONTROLLERS = (NodeLifecycleController,)
 ZONE = "topology.kubernetes.io/zone"
@@ -171,12 +172,28 @@ async def test_a_queued_node_can_change_its_zone_and_recover(sim, plane):
         assert [no_execute(await cluster.get(NODES, name)) for name in "abc"] == [["not-ready"], [], ["not-ready"]]
 
 
-async def test_a_failed_node_is_marked_again_after_an_etcd_restore():
+@pytest.mark.parametrize("seconds_of_undone_renewals", [0, 30])
+async def test_a_failed_node_is_marked_again_after_an_etcd_restore(seconds_of_undone_renewals):
     async with SimCluster(nodes=2, etcd_members=3, without=["leader-election"]) as cluster:
         snapshot = cluster.etcd.cluster.take_snapshot()
+        await cluster.run_for(seconds_of_undone_renewals)
         cluster.faults.crash("node-2")
         await cluster.run_for(60)
         await cluster.etcd.cluster.restore(snapshot, bump=1000)
         await cluster.run_for(70)
         node = (await cluster.client.get(NODES, "node-2")).object
         assert (ready(node), no_execute(node)) == ("Unknown", ["unreachable"])
+
+
+async def test_idle_time_is_skipped_while_a_lease_keeps_a_failed_node_ready():
+    async with SimCluster(nodes=2) as cluster:
+        await cluster.run_for(20)
+        cluster.faults.skew("node-2", -90)
+        await cluster.run_for(20)
+        cluster.faults.crash("node-2")
+        await cluster.run_for(3600)
+        assert sum(end_ns - start_ns for start_ns, end_ns in cluster.sim.loop.idle.skips) / 1e9 > 3000
+        deciding(cluster.sim, "Node node-2", "node.heartbeat.lease-not-later")
+        await cluster.client.delete(LEASES, "node-2", "kube-node-lease")
+        await cluster.run_for(6)
+        assert ready((await cluster.client.get(NODES, "node-2")).object) == "Unknown"
