@@ -20,6 +20,7 @@ from kubesim.testing import WholeClusterMachine
 from kubesim.testing.checks.placement import REQUIRED
 from kubesim.testing.whole_cluster import recovery
 from kubesim.testing.whole_cluster.generators.commands import is_target, patch
+from kubesim.testing.whole_cluster.generators.faults import Fault
 from kubesim.testing.whole_cluster.generators.pods import GENERATED
 from kubesim.testing.whole_cluster.generators.workloads import CLAIM, manifest
 
@@ -66,6 +67,15 @@ async def do_nothing(*_):
 
 def test_correct_components_break_no_property():
     taint_and_roll_out()
+
+
+def test_a_node_that_fails_after_its_clock_was_set_back_breaks_no_property(monkeypatch):
+    monkeypatch.setattr(recovery, "RECOVERY_SECONDS_MAX", 600)  # Longer than the eviction.
+    with started() as machine:
+        machine.wait(20)
+        machine.fault("skew", "node-2", -90)
+        machine.wait(20)
+        machine._minority = [Fault("crash", ("node-2",))]
 
 
 @pytest.mark.parametrize(

@@ -76,6 +76,7 @@ def workarounds(situation: Situation) -> Iterator[str]:
             for replica_set in state.owned(deployment, "ReplicaSet"):
                 yield f"annotate replicaset {replica_set.name} --overwrite {desired}"
             yield f"patch deployment {deployment.name} {patch(strategy={'type': 'RollingUpdate'})}"
+    yield from after_clocks_set_back(situation, history)
     yield from after_registrations(situation)
     yield from after_lost_sandboxes(situation)
 
@@ -96,6 +97,16 @@ def after_failed_surges(state: State) -> Iterator[str]:
             yield f"patch daemonset {daemon_set.name} {patch(updateStrategy={'rollingUpdate': WITHOUT_SURGE})}"
         if nodes:
             yield f"delete pod {' '.join(pod.name for pod in failed)} --wait=false --ignore-not-found"
+
+
+def after_clocks_set_back(situation: Situation, history: ClusterHistory) -> Iterator[str]:
+    """Deletes the Lease of a lost node whose last renewal had an earlier time. Such a node stays Ready."""
+    for node in situation.lost_nodes:
+        if not situation.history.faults.has_had("skew", targets=[node]):
+            continue
+        rules = [each.rule.id for each in history.decisions(f"Node {node}") if each.rule.topic == "node.heartbeat"]
+        if rules[-1:] == ["node.heartbeat.lease-not-later"]:
+            yield f"delete lease {node} -n kube-node-lease --ignore-not-found"
 
 
 def after_registrations(situation: Situation) -> Iterator[str]:
