@@ -102,3 +102,15 @@ async def test_a_limited_decision_says_that_its_usage_is_an_estimate(cluster):
     await cluster.run_until(lambda: cluster.get("deployment", "web").object["spec"]["replicas"] == 8)
     stated(ask(cluster, "hpa/web"), "hpa.scale-limited", is_adjusted=True)
     assert "counted conservatively" in said(cluster, "hpa/web")
+
+
+async def test_pending_pods_that_hold_back_a_scale_up_are_counted_beside_the_measured_usage(cluster):
+    manifest = deployment(3, app={"cpu": "1400m"})
+    manifest["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["cpu"] = "1500m"
+    await cluster.apply(manifest)
+    await cluster.kubectl.run("autoscale deployment web --min=3 --max=10 --cpu=50%")
+    await cluster.run_for(400)
+    answer = ask(cluster, "hpa/web")
+    stated(answer, "hpa.tolerance", usage="46%", measured="93%", assumed=3)
+    assert "The measured value is 93%, but 3 Pods are unready" in said(cluster, "hpa/web")
+    assert "ask `kubesim why` about Deployment web" in answer["remedies"][0]

@@ -8,7 +8,7 @@ from typing import Any
 from kubesim.api.quantity import format_quantity, milli
 from kubesim.api.views import HorizontalPodAutoscalerSpec, MetricSpec, MetricTarget, deref
 from kubesim.controllers.horizontal_pod_autoscaler import limits, rules
-from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import Basis, Proposal, Tolerances
+from kubesim.controllers.horizontal_pod_autoscaler.replica_calculator import Basis, Proposal, Tolerances, Usage
 from kubesim.phrases import join_names
 from kubesim.sim import Decision
 
@@ -92,7 +92,7 @@ def _decide_no_change(tolerances: Tolerances, proposal: Proposal, values: dict[s
     if proposal.basis is Basis.FORMULA:
         return rules.STEADY(**values)
     if proposal.basis is Basis.UNCERTAIN:
-        return rules.UNCERTAIN(assumed=proposal.assumed, **values)
+        return rules.UNCERTAIN(**values)
     ratio = (proposal.estimate or proposal.usage).ratio
     return rules.TOLERANCE(ratio=round(ratio, 2), tolerance=tolerances.up if ratio > 1 else tolerances.down, **values)
 
@@ -102,10 +102,8 @@ def _metric_values(spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, propos
     name, target = _name_and_target(metric)
     usage = proposal.estimate or proposal.usage
     if usage.percent is not None:
-        used = f"{usage.percent}%"
         target_value = f"{target.average_utilization}%"
     else:
-        used = _format_value(name, usage.average)
         quantity = target.average_value or target.value
         if metric.object is not None and target.type == "Value":  # Other metrics ignore the target's type.
             quantity = target.value
@@ -114,7 +112,9 @@ def _metric_values(spec: HorizontalPodAutoscalerSpec, metric: MetricSpec, propos
     values = {
         "metric": name,
         "metrics": len(spec.metrics),
-        "usage": used,
+        "usage": _format_usage(name, usage),
+        "measured": _format_usage(name, proposal.usage),
+        "assumed": proposal.assumed,
         "target_value": target_value,
         "recommended": proposal.replicas,
         "is_adjusted": proposal.estimate is not None,
@@ -156,6 +156,10 @@ def _name_and_target(metric: MetricSpec) -> tuple[str, MetricTarget]:
     source = metric.pods or metric.object or metric.external
     assert source is not None, "validation requires one metric source"
     return source.metric.name, source.target
+
+
+def _format_usage(name: str, usage: Usage) -> str:
+    return _format_value(name, usage.average) if usage.percent is None else f"{usage.percent}%"
 
 
 def _format_value(name: str, milli_units: int) -> str:

@@ -13,7 +13,10 @@ DOES_NOT_SCALE = "HorizontalPodAutoscaler {hpa} does not scale {target}, because
 MEASURED = "{metric} is at {usage} with a target of {target_value}"
 ARITHMETIC = "{pods} \N{MULTIPLICATION SIGN} {usage} / {target_value} = {exact:.2f}, rounded up to {recommended}"
 SEVERAL = "{metrics:?| This is the highest recommendation of the HPA's metrics.}"
-ADJUSTED = "{is_adjusted:? Pods that are unready or have no metrics are counted conservatively.|}"
+ADJUSTED = (
+    "{is_adjusted:? The measured value is {measured}, but {assumed:#Pod} {assumed:?is|are} unready or without metrics, "
+    "and counted conservatively.|}"
+)
 CONTAINERS = "{is_split:? The metric covers {containers:?only container|the containers} {containers:list}.|}"
 COVERAGE = CONTAINERS + ADJUSTED
 DETAILS = COVERAGE + SEVERAL
@@ -22,6 +25,7 @@ FORMULA = ". For {metric}, the formula is Pods times usage divided by target: " 
 RECOMMENDS = ", although " + MEASURED + " and recommends {recommended}"
 OWNS_REPLICAS = "The HPA overwrites manual changes to the replicas; change its metrics or its replica range instead."
 ONE_CONTAINER = "To scale on the usage of container {busiest} alone, use a ContainerResource metric."
+WAIT_FOR_PODS = "The HPA needs ready Pods that report metrics. If some stay unready, ask `kubesim why` about {target}."
 CHANGE_METRICS = "{is_hidden:?" + ONE_CONTAINER + "|" + OWNS_REPLICAS + "}"
 
 SCALE = Rule(
@@ -69,7 +73,7 @@ TOLERANCE = Rule(
     + MEASURED
     + ". The ratio {ratio:.2f} is within the tolerance of {tolerance:percent}."
     + DETAILS,
-    remedy=CHANGE_METRICS,
+    remedy="{is_adjusted:?" + WAIT_FOR_PODS + " |}" + CHANGE_METRICS,
     controlled_by="spec.behavior.scaleUp.tolerance, spec.behavior.scaleDown.tolerance",
 )
 UNCERTAIN = Rule(
