@@ -168,3 +168,9 @@ def tolerates(toleration: Toleration, taint: Taint) -> bool:
     if toleration.operator == "Exists":
         return True
     return toleration.operator in ("", "Equal") and toleration.value == taint.value
+
+
+def taint_text(taint: Taint) -> str:
+    """A taint as `kubectl taint` takes it, such as `team=a:NoSchedule`."""
+    value = f"={taint.value}" if taint.value else ""
+    return f"{taint.key}{value}:{taint.effect}"

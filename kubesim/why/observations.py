@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from kubesim.api.conditions import is_active, is_ready
 from kubesim.api.meta import field
 from kubesim.api.quantity import BINARY_SI, DECIMAL_SI, format_quantity, milli, value
-from kubesim.api.scheduling import CPU, pod_requests, tolerates
+from kubesim.api.scheduling import CPU, pod_requests, taint_text, tolerates
 from kubesim.api.selectors import equality_selector
 from kubesim.api.services import TERMINAL_PHASES, pod_labels, selector_of, selects
 from kubesim.api.stored import Object, Stored
@@ -237,7 +237,7 @@ def _node_restrictions(node: Stored, standing: Standing, waiting: Stored | None)
         yield Statement(text, f"`kubectl uncordon {node.name}` makes the node schedulable.")
     tolerations = _tolerations(waiting)
     taints = [
-        f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
+        taint_text(taint)
         for taint in node.view(Node).spec.taints
         if taint.effect != "PreferNoSchedule"
         and not taint.key.startswith("node.kubernetes.io/")

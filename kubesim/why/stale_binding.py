@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from kubesim.api.meta import field
-from kubesim.api.scheduling import tolerates
+from kubesim.api.scheduling import taint_text, tolerates
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node, Pod, Taint
 from kubesim.scheduler.plugins.taints import UNSCHEDULABLE_TAINT
@@ -52,6 +52,6 @@ def _missed(pod: Stored, node: Stored, known_taints: Collection[str], *, is_cord
     if spec.unschedulable and not is_cordon_known and not is_tolerated(UNSCHEDULABLE_TAINT):
         yield "was already cordoned"
     for taint in spec.taints:
-        name = f"{taint.key}:{taint.effect}"
+        name = taint_text(taint)
         if taint.effect != "PreferNoSchedule" and name not in known_taints and not is_tolerated(taint):
             yield f"already had the taint {name}"

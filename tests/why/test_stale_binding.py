@@ -12,7 +12,7 @@ POD = """run web --image=nginx --overrides='{"spec": {"nodeSelector": {"disk": "
     ("change", "fact"),
     [
         ("cordon node-1", "was already cordoned"),
-        ("taint node node-1 team=a:NoSchedule", "already had the taint team:NoSchedule"),
+        ("taint node node-1 team=a:NoSchedule", "already had the taint team=a:NoSchedule"),
     ],
 )
 async def test_the_answer_names_the_change_that_the_cache_lacked(cluster, change, fact):
@@ -44,3 +44,14 @@ async def test_the_stale_cache_is_named_from_the_binding_until_the_uncordon(clus
     await cluster.run_for(30)
     await cluster.kubectl.run("uncordon node-1")
     assert "stale" not in said(cluster, "pod/web")
+
+
+async def test_a_new_value_of_a_tolerated_taint_is_a_change_that_the_cache_lacked(cluster):
+    await cluster.kubectl.run("taint node node-1 team=a:NoSchedule")
+    await cluster.run_for(1)
+    cluster.faults.late_events("scheduler", 5, only="nodes")
+    await cluster.kubectl.run("taint node node-1 team=b:NoSchedule --overwrite")
+    tolerating = """'{"spec": {"tolerations": [{"key": "team", "value": "a"}]}}'"""
+    await cluster.kubectl.run(f"run web --image=nginx --overrides={tolerating}")
+    await cluster.run_for(30)
+    assert "already had the taint team=b:NoSchedule when the scheduler selected it" in said(cluster, "pod/web")

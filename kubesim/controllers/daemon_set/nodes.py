@@ -15,7 +15,7 @@ from collections.abc import Sequence
 import msgspec
 
 from kubesim.api.meta import with_fields
-from kubesim.api.scheduling import compile_terms, tolerates
+from kubesim.api.scheduling import compile_terms, taint_text, tolerates
 from kubesim.api.services import CONTROLLER_REVISION_HASH, TEMPLATE_GENERATION
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import DaemonSet, Node, NodeSelectorTerm, Pod, PodSpec, Toleration, read
@@ -116,8 +116,7 @@ def node_should_run_daemon_pod(owner: Stored, node: Stored) -> NodeEligibility:
     if not untolerated:
         return NodeEligibility(should_run=True, should_continue_running=True)
     taint = next((taint for taint in untolerated if taint.effect == NO_EXECUTE), untolerated[0])
-    value = f"={taint.value}" if taint.value else ""
-    reason = f"untolerated taint {taint.key}{value}:{taint.effect}"
+    reason = f"untolerated taint {taint_text(taint)}"
     is_down = taint.key in (NOT_READY, UNREACHABLE)
     change = RESTORE_NODE if is_down else "add a toleration for the taint to the Pod template"
     may_stay = taint.effect != NO_EXECUTE

@@ -7,6 +7,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from kubesim.api.scheduling import taint_text
 from kubesim.api.stored import Stored
 from kubesim.api.views import Node
 from kubesim.scheduler.decisions import placement, preemption, queueing
@@ -82,7 +83,7 @@ class DecisionRecorder:
         self._supersede_preemption(pod.stored)
         decision = placement.placement_decision(attempt, pod.nominated_node_name)
         if node is not None:
-            taints = [f"{each.key}:{each.effect}" for each in node.spec.taints]
+            taints = [taint_text(each) for each in node.spec.taints]
             cached = {"is_cordoned": bool(node.spec.unschedulable), "node_taints": taints}
             decision = replace(decision, values={**decision.values, **cached})
         return self.record(pod.stored, decision)

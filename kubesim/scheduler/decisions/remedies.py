@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from kubesim.api.scheduling import taint_text
 from kubesim.phrases import join_names
 from kubesim.scheduler.decisions.failed_attempt import NODES_EXAMINED_MAX, Cause, FailedAttempt, explain_by_name
 from kubesim.scheduler.decisions.hypothetical_nodes import HypotheticalNodes, is_for_condition
@@ -134,7 +135,7 @@ def _taint_advice(attempt: FailedAttempt, hypothetical: HypotheticalNodes, main:
 def _custom_taints(pod: PodInfo, node: NodeInfo) -> list[str]:
     taints = (each for each in node.known.spec.taints if not is_for_condition(each) and is_hard_effect(each.effect))
     untolerated = (each for each in taints if not tolerates_any(pod.pod.spec.tolerations, each))
-    return [f"{each.key}{'=' if each.value else ''}{each.value}:{each.effect}" for each in untolerated]
+    return [taint_text(each) for each in untolerated]
 
 
 def _other_shortages(attempt: FailedAttempt, main: Cause) -> str:

@@ -13,7 +13,7 @@ import msgspec
 
 from kubesim.api.quantity import BINARY_SI, format_quantity
 from kubesim.api.resources import PERSISTENT_VOLUMES
-from kubesim.api.scheduling import compile_term, holds
+from kubesim.api.scheduling import compile_term, holds, taint_text
 from kubesim.api.selectors import Selector
 from kubesim.api.services import SELECTED_NODE
 from kubesim.api.stored import Stored
@@ -170,7 +170,7 @@ def taints(rejection: Rejection) -> str:
     """Lists the taints that the Pod does not tolerate."""
     tolerations = rejection.pod.pod.spec.tolerations
     untolerated = [
-        f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
+        taint_text(taint)
         for taint in rejection.node.known.spec.taints
         if is_hard_effect(taint.effect) and not tolerates_any(tolerations, taint)
     ]
