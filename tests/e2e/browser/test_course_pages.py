@@ -12,6 +12,7 @@ from zipfile import ZipFile
 import pytest
 
 from kubesim.serve.control.client import ask
+from kubesim.serve.courses.progress import load_progress
 from kubesim.serve.profiles.profile import Profile
 from tests.e2e.conftest import Served
 from tests.e2e.support.browser import Browser
@@ -200,3 +201,26 @@ def test_a_teachers_manual_opens_a_section_and_finds_an_edited_step(unstarted: S
         file.write_text(re.sub(r"(?m)^  title: .*", "  title: A <b>zebra</b>", file.read_text()))
         browser.open(f"{root}?manual&search=zebras")
         student.sees("A <b>zebra</b>")
+
+
+@pytest.mark.parametrize("step", ["drill=deployment-controller", "experiment=failure-timers"])
+def test_the_course_continues_at_a_step_without_stops(
+    address: str, unstarted: Served, browser: Browser, step: str
+) -> None:
+    root = address.partition("?")[0]
+    browser.open(address)
+    browser.open(f"{root}?{step}&course=control-plane")
+    assert patiently(lambda: load_progress(unstarted.home / "profiles").at == step.replace("=", "/"))
+    browser.open(root)
+    Student(browser).click("Continue the course")
+    Student(browser).until(f"location.search.startsWith('?{step}&')")
+
+
+def test_the_bar_of_an_experiments_cluster_fits_a_laptop(address: str, browser: Browser) -> None:
+    browser.resize(1366, 768)
+    browser.open(address)
+    Student(browser).open(f"{address.partition('?')[0]}?experiment=failure-timers&course=control-plane&try=power")
+    browser.reads("#course-name", "Inside the control plane")
+    browser.run("document.querySelector('#open-download').hidden = false")  # The browser version has this button too.
+    clipped = "[...document.querySelectorAll('#bar, #course-name')].some((each) => each.scrollWidth > each.clientWidth)"
+    assert not browser.run(clipped)

@@ -29,7 +29,7 @@ export async function showDrillPage() {
   const [{ drill, level }, library] = await Promise.all([loading, import("./library.js"), ...styles]);
   tell("");
   const isInCourse = !isEmbedded && library.showPosition();
-  if (isInCourse) savePosition("");
+  if (isInCourse) savePosition(0);
   new DrillPage(drill, level, isInCourse ? library.leadOn() : library.leadOnInTopic());
 }
 

@@ -85,7 +85,7 @@ function record(trials) {
 async function continueButton() {
   const library = await import("./library.js");
   if (!library.showPosition()) return "";
-  savePosition("");
+  savePosition(0);
   library.leadOn();
   $("onward").hidden = true; // This link replaces the one in the header.
   const { href, title } = /** @type {HTMLAnchorElement} */ ($("onward"));
