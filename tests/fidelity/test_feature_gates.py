@@ -22,9 +22,11 @@ DECIDE = "Read what each does upstream. Implement it and list it in `followed`, 
 
 def names_in(text: str) -> dict[str, list[str]]:
     """The gates of each section, with any repetitions, which loading a mapping would hide."""
+    document = yaml.compose(text)
+    assert document is not None
     return {
         section.value: [(each[0] if isinstance(each, tuple) else each).value for each in gates.value]
-        for section, gates in yaml.compose(text).value
+        for section, gates in document.value
     }
 
 
