@@ -20,6 +20,15 @@ from kubesim.kubelet.volume.certificates.pod_certificates import pod_certificate
 from tests.pod_signer import SIGNER, authority, bundle, issued, outcome
 
 CA = authority().certificate
+ZERO_CA = """
+-----BEGIN CERTIFICATE-----
+MIHjMIGWoAMCAQICAQAwBQYDK2VwMA8xDTALBgNVBAMTBHJvb3QwIhgPMDAwMTAx
+MDEwMDAwMDBaGA8wMDAxMDEwMTAwMDAwMFowDzENMAsGA1UEAxMEcm9vdDAqMAUG
+AytlcAMhAKtKox7VCrM3gkQO7sSJUYcJuUYSvqV3src8DF6IVQLvoxMwETAPBgNV
+HRMBAf8EBTADAQH/MAUGAytlcANBANBW3R99dtizK6Zjvw92/N1CWtFDvhU7l6ij
+aHIf8VIxqcT2qdgnGvRK2GtemwmH3dzKav5e/qeaHbxqstYzIwg=
+-----END CERTIFICATE-----
+"""
 JOE = ClientCertificate("joe")
 KUBELET = ClientCertificate("system:node:n1", ("system:nodes",))
 SOURCE = {"signerName": SIGNER, "keyType": "ED25519", "keyPath": "key"}
@@ -72,6 +81,12 @@ def test_a_bundle_has_only_distinct_ca_certificates(text, problem):
     assert [str(each) for each in validate_trust_bundle(text)] == [
         f'spec.trustBundle: Invalid value: "<value omitted>": {problem}'
     ]
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_ca_may_have_the_serial_number_0_and_dates_in_the_year_1():
+    """The conformance suite creates such certificates."""
+    assert validate_trust_bundle(ZERO_CA) == []
 
 
 async def test_only_a_bundle_with_a_signer_needs_the_permission_to_attest(sim, boot):
