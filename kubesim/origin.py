@@ -36,7 +36,9 @@ class Origin(msgspec.Struct, frozen=True):
         """Two sentences for a replay whose result differs. Empty if the file is from the current releases."""
         if not (release := self.other_release()):
             return ""
-        return f"The file is from {release}. This run follows Kubernetes {KUBERNETES_RELEASE}, so it may differ."
+        is_same_kubernetes = self.kubernetes == KUBERNETES_RELEASE
+        change = f"uses kubesim {__version__}" if is_same_kubernetes else f"follows Kubernetes {KUBERNETES_RELEASE}"
+        return f"The file is from {release}. This run {change}, so it may differ."
 
 
 def current_origin(command: str) -> Origin:

@@ -6,8 +6,9 @@ from contextlib import suppress
 
 import pytest
 
+from kubesim import __version__
 from kubesim.api import yaml_writer
-from kubesim.origin import current_origin
+from kubesim.origin import KUBERNETES_RELEASE, Origin, current_origin
 from kubesim.scenario import ScenarioError, load_scenario, run_scenario
 from kubesim.scenario.defaults import settings_of
 from kubesim.sim import run
@@ -74,3 +75,11 @@ def test_a_run_names_another_release_if_its_result_differs(tmp_path, spec, diffe
         run(lambda: run_scenario(scenario, lines.append))
     notes = [line.text for line in lines if line.text.startswith("The file is from")]
     assert [NOTE in note for note in notes] == ([True] if differs and origin is EARLIER else [])
+
+
+@pytest.mark.parametrize(
+    ("kubernetes", "change"),
+    [("v1.20", f"follows Kubernetes {KUBERNETES_RELEASE}"), (KUBERNETES_RELEASE, f"uses kubesim {__version__}")],
+)
+def test_the_explanation_names_the_release_that_has_changed(kubernetes, change):
+    assert Origin("record", "0.6.9", kubernetes).explain_difference().endswith(f"This run {change}, so it may differ.")
