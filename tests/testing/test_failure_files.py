@@ -69,6 +69,17 @@ def test_a_file_of_format_3_reproduces_its_failure_with_the_defaults_of_its_rele
     assert seen == {has_default_storage}
 
 
+@pytest.mark.parametrize(("changes", "differs"), [({}, False), ({"reason": "another failure"}, True)])
+def test_a_replay_that_fails_for_another_reason_names_the_release_of_its_file(
+    replay: Any, changes: dict[str, str], differs: bool, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file = Path("changed.json")
+    file.write_text(json.dumps(json.loads((STORED.parent / "0.7.0" / "RetriesAtOnce.json").read_text()) | changes))
+    with pytest.raises(AssertionError, match=r"^retries-at-once retries without backoff"):
+        replay(file, mistakes.RetriesAtOnce, runs=3)
+    assert ("not the recorded failure. The file is from kubesim 0.7.0" in capsys.readouterr().out) == differs
+
+
 def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:
     with pytest.raises(AssertionError, match=f"(?s){NOT_REACHED}.*A new search found.*without backoff"):
         replay(STORED / "RetriesAtOnce.json", mistakes.RetriesAtOnce, runs=150)

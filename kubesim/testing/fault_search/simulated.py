@@ -213,6 +213,8 @@ def replay(
     outcome = replayed.run.failure or replayed.run.difference
     if outcome and recorded.has_reason(describe(outcome)):
         replayed = replayed._replace(reason=outcome)  # A search may report it only as a question.
+    elif replayed.reason and (difference := recorded.origin.explain_difference()):
+        show(f"This is not the recorded failure. {difference}")
     if replayed.reason:
         # Without a suffix, this would overwrite the file of the search's first finding.
         fail(report(recorded.test, replayed, search.runs, file_suffix="-replayed"), reason_of(replayed))
