@@ -18,7 +18,7 @@ import msgspec
 from kubesim import KUBERNETES_VERSION
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.masking import masked_command, masked_error
-from kubesim.api.resources import LEASES, Resource
+from kubesim.api.resources import LEASES, PODS, Resource
 from kubesim.api.stored import Object
 from kubesim.api.traffic import SERVICE_TRAFFIC
 from kubesim.api.yaml_nodes import lenient_syntax
@@ -50,6 +50,7 @@ from kubesim.scenario.schema import Check, Fault, Step
 from kubesim.scenario.stage import Stage, Viewer
 from kubesim.scenario.step_order import REAL_LAG_SECONDS, beginning_with_a_step, catch_up
 from kubesim.scenario.stops import kinds_named_by
+from kubesim.scenario.stored_names import with_current_hashes
 from kubesim.scenario.traffic import Load, traffic_expectations
 from kubesim.scenario.verdicts import Verdicts
 from kubesim.sim import Record, Tasks, because
@@ -332,6 +333,7 @@ class StagedRun:
                 await self._ask(question)
         for line in step.kubectl:
             typed = await with_names(self._kubectl, line) if step.by_name else line
+            typed = with_current_hashes(typed, self.scenario.spec, self.stage.observer.current(PODS).values())
             command = f"kubectl {masked_command(typed)}"
             self.narrator.say("you", command if self._kubectl.masks_secrets else f"kubectl {typed}", "step")
             with because(command), lenient_syntax(self.loaded.consent.warn):

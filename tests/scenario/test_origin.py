@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 
@@ -83,3 +83,16 @@ def test_a_run_names_another_release_if_its_result_differs(tmp_path, spec, diffe
 )
 def test_the_explanation_names_the_release_that_has_changed(kubernetes, change):
     assert Origin("record", "0.6.9", kubernetes).explain_difference().endswith(f"This run {change}, so it may differ.")
+
+
+@pytest.mark.parametrize("origin", [EARLIER, current_origin("pytest").as_object()])
+def test_a_step_of_another_release_finds_its_pod_under_another_template_hash(tmp_path, origin):
+    """0.7.0 gave this name to the Pod. Its `rollout restart` wrote a revision into the template."""
+    steps = [
+        {"at": 0, "kubectl": "create deployment web --image=nginx:1.27 --replicas=2"},
+        {"at": 10, "kubectl": "rollout restart deployment/web"},
+        {"at": 30, "kubectl": "delete pod web-56d75f84f-28ngx"},
+    ]
+    scenario = loaded(tmp_path, origin=origin, seed=7, until=31, steps=steps)
+    with nullcontext() if origin is EARLIER else pytest.raises(ScenarioError, match="not found"):
+        assert run(lambda: run_scenario(scenario, lambda _: None)).ok
