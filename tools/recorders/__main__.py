@@ -7,11 +7,12 @@ from collections.abc import Callable, Sequence
 
 from kubesim.origin import KUBERNETES_RELEASE
 from tools.kubernetes_programs import VARIABLE, find_program, release_of
-from tools.recorders import api, facts, kubectl, scheduler, scheduler_defaults, timelines
+from tools.recorders import api, facts, kubectl, node_authorizer, scheduler, scheduler_defaults, timelines
 
 RECORDERS: dict[str, Callable[[], None]] = {
     "facts": facts.record,
     "scheduler-defaults": scheduler_defaults.record,
+    "node-authorizer": node_authorizer.record,
     "api": api.record,
     "scheduler": scheduler.record,
     "kubectl": kubectl.record,
@@ -29,7 +30,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         commands.add_parser(name, help=record.__doc__)
     some = commands.add_parser("timelines", help=timelines.record.__doc__)
     some.add_argument("names", nargs="*", choices=timelines.names(), metavar="NAME", help="default: all")
-    some.add_argument("--jobs", type=int, default=2, help="how many are recorded at the same time (default: 2)")
+    some.add_argument("--jobs", type=int, default=1, help="how many are recorded at the same time (default: 1)")
     chosen = parser.parse_args(arguments)
     release = release_of(find_program("kube-apiserver"))
     if not release.startswith(f"{KUBERNETES_RELEASE}."):

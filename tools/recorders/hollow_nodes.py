@@ -1,4 +1,7 @@
-"""Runs hollow kubelets: `kubemark`, the real kubelet with a fake container runtime."""
+"""Runs hollow kubelets: `kubemark`, the real kubelet with a fake container runtime.
+
+kubemark has no option for its address, so its HTTPS port is open on all interfaces while a recorder runs.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ class HollowNodes:
         """Starts the kubelet of a new or a killed node."""
         command = [find_program("kubemark"), "--morph=kubelet", "--use-host-image-service=false", f"--name={name}"]
         command += [f"--kubeconfig={self._plane.kubeconfig}"]
-        command += [f"--kubelet-port={free_port()}", f"--kubelet-read-only-port={free_port()}"]
+        command += [f"--kubelet-port={free_port()}", "--kubelet-read-only-port=0"]
         self.processes[name] = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def kill(self, name: str) -> None:

@@ -1,24 +1,16 @@
-"""Records tests/golden/node_authorizer.json.gz: SubjectAccessReviews for a kubelet, answered by a real API server.
-
-    python -m tools.recorders.node_authorizer
-
-It starts the programs of `tools/real_control_plane.py` from PATH. The node, its Pod and all objects that the Pod
-references are named x.
-"""
+"""Records SubjectAccessReviews for a kubelet. The node, its Pod and all objects that the Pod references are named x."""
 
 from __future__ import annotations
 
-import gzip
 import json
 import time
 import urllib.request
 from itertools import product
-from pathlib import Path
 from typing import Any
 
 from tools.real_control_plane import ControlPlane, real_control_plane
+from tools.recorders.golden import GOLDEN, write_json
 
-RECORDING = Path(__file__).parents[2] / "tests" / "golden" / "node_authorizer.json.gz"
 GRAPH_SECONDS = 2  # For the authorizer to receive the Pod.
 VERBS = ("get", "list", "create", "patch", "delete")
 NAMES = ("", "x", "y")
@@ -36,7 +28,14 @@ VOLUMES = (
 )
 
 
-def record(plane: ControlPlane) -> list[tuple[str, str, str, Any]]:
+def record() -> None:
+    """What the Node authorizer allows a kubelet."""
+    with real_control_plane() as plane:
+        rows = _reviews(plane)
+    write_json(GOLDEN / "node_authorizer.json.gz", rows)
+
+
+def _reviews(plane: ControlPlane) -> list[tuple[str, str, str, Any]]:
     """The verb, resource, name and status of each review."""
     spec = {"nodeName": "x", "serviceAccountName": "x", "containers": [{"name": "c", "image": "x"}], "volumes": VOLUMES}
     create(plane, "/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "x"}})
@@ -65,14 +64,3 @@ def create(plane: ControlPlane, path: str, obj: dict[str, Any]) -> Any:
     request = urllib.request.Request(plane.url + path, json.dumps(obj).encode(), {"Content-Type": "application/json"})
     with opener.open(request, timeout=30) as response:
         return json.load(response)
-
-
-def main() -> None:
-    """Replaces the recording."""
-    with real_control_plane() as plane:
-        rows = record(plane)
-    RECORDING.write_bytes(gzip.compress(json.dumps(rows).encode(), mtime=0))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,6 +1,6 @@
 """Records what a control plane does during the scenario of each timeline. Each one gets a new cluster.
 
-The timelines have races, so record them on an idle machine.
+The timelines have races, so record them on an idle machine. On two cores, the start of a second cluster spoils them.
 """
 
 from __future__ import annotations
