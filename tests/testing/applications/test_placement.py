@@ -160,6 +160,19 @@ def test_a_canary_does_not_allow_a_larger_max_unavailable() -> None:
     assert for_downtime(exposure).advice == "Lower it to at most 1."
 
 
+@pytest.mark.parametrize(
+    ("replicas", "limit", "needed", "is_advised"), [(3, "50%", 2, False), (3, "70%", 2, True), (1, 1, 1, False)]
+)
+def test_a_stateful_set_rounds_max_unavailable_down_and_is_never_advised_0(
+    replicas: int, limit: int | str, needed: int, is_advised: bool
+) -> None:
+    db = WEB._replace(kind="StatefulSet")
+    obj = web({"containers": []}, replicas=replicas, updateStrategy={"rollingUpdate": {"maxUnavailable": limit}})
+    nodes = Placement((PlacedNode("a1", {}, "", (WEB, *[db] * replicas)),))
+    exposure = Exposure(db, obj, (db, WEB), needed, (Disruption(DisruptionKind.ROLLOUT),), nodes, ())
+    assert for_downtime(exposure).field.endswith("maxUnavailable") == is_advised
+
+
 def test_the_advised_min_domains_exist() -> None:
     sequence = (Disruption(DisruptionKind.CRASH, ("a1",)),)
     fix = for_downtime(Exposure(WEB, web(spread()), (WEB,), 3, sequence, placement([3, 2, 0]), ()))

@@ -142,11 +142,11 @@ def _for_strategy(exposure: Exposure) -> Fix | None:
         return Fix(workload.subject, "spec.strategy.type", advice)
     limit = field(exposure.object, max_unavailable_field(workload)) or 0
     if isinstance(limit, str):
-        rounded = math.floor if workload.kind == "Deployment" else math.ceil
+        rounded = math.ceil if workload.kind == "DaemonSet" else math.floor
         limit = rounded(int(limit.removesuffix("%")) * desired_replicas(exposure.object) / 100)
     # The other workloads of the Service roll out at the same time, so their Pods do not count.
     spare = min(exposure.spare, desired_replicas(exposure.object) - exposure.needed)
-    if limit <= spare:
+    if limit <= spare or (workload.kind == "StatefulSet" and spare < 1):  # A StatefulSet rejects 0.
         return None
     return Fix(workload.subject, max_unavailable_field(workload), f"Lower it to at most {spare}.")
 
