@@ -139,9 +139,10 @@ class StatefulSetController(PodOwnerController):
         return current, update, collisions
 
     async def _update_status(self, owner: Stored, status: Object) -> None:
-        """Updates the status if it has changed."""
-        status = complete_update(self.spec_of(owner), status)
-        if inconsistent_status(status, owner.object.get("status") or {}):
+        """Updates the status if it has changed. The conditions belong to other clients, and are kept."""
+        old = owner.object.get("status") or {}
+        status = complete_update(self.spec_of(owner), status) | {"conditions": old.get("conditions")}
+        if inconsistent_status(status, old):
             await self.write_status(owner, {"status": omit_empty(status)})
 
     async def _truncate_history(

@@ -4,6 +4,7 @@ import pytest
 
 from kubesim.api.errors import AlreadyExistsError, ConflictError, ForbiddenError, NotFoundError
 from kubesim.api.meta import owner_reference, with_fields
+from kubesim.api.resources import STATEFUL_SETS
 from kubesim.controllers.controller import StaleCacheError
 from kubesim.controllers.controller_history import get_patch, revision_hash
 from kubesim.controllers.stateful_set.controller import StatefulSetController
@@ -431,3 +432,17 @@ async def test_the_retention_policy_applies_to_the_pvc_of_a_rejected_pod(sim, er
     await test.sync()
     written = [claim["metadata"]["ownerReferences"] for claim in test.sent(f"update {PVC}")]
     assert (written, test.error) == ([[REFERENCES[name]] for name in owners], error)
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_the_conditions_of_another_client_are_kept(cluster):
+    spec = {"selector": {"matchLabels": LABELS}, "template": template("nginx")}
+    await cluster.client.create(STATEFUL_SETS, {"metadata": {"name": "web"}, "spec": spec}, "default")
+    await cluster.run_for(10)
+    owner = (await cluster.client.get(STATEFUL_SETS, "web", "default")).object
+    conditions = [{"type": "BackedUp", "status": "True"}]
+    await cluster.client.update_status(STATEFUL_SETS, with_fields(owner, {"conditions": conditions}, "status"))
+    await cluster.kubectl.run("scale statefulset web --replicas=2")
+    await cluster.run_for(10)
+    status = (await cluster.client.get(STATEFUL_SETS, "web", "default")).object["status"]
+    assert (status["readyReplicas"], [each["type"] for each in status["conditions"]]) == (2, ["BackedUp"])
