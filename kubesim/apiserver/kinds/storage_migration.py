@@ -81,7 +81,8 @@ def _validate_transition(obj: Object, old: Object) -> list[str]:
 
 
 def _states(migration: Object) -> list[str]:
-    return [each["type"] for each in conditions_of(migration) if each["type"] in STATES and each["status"] == "True"]
+    conditions = (each for each in conditions_of(migration) if each.get("status") == "True")
+    return [each["type"] for each in conditions if each.get("type") in STATES]
 
 
 def _group_resource(migration: Object) -> tuple[str, str]:

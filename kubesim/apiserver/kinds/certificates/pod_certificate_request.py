@@ -153,7 +153,7 @@ def default_pod_certificate_request(obj: Object) -> Object:
 
 def _cells(request: Object, _now: Moment) -> list[Any]:
     spec = spec_of(request)
-    state = next((condition["type"] for condition in conditions_of(request)), "Pending")
+    state = next((each["type"] for each in conditions_of(request) if each.get("type") in OUTCOMES), "Pending")
     return [*(spec.get(name, "") for name in SHOWN), state, labels_text(spec.get("unverifiedUserAnnotations"))]
 
 
