@@ -29,6 +29,16 @@ HRMBAf8EBTADAQH/MAUGAytlcANBANBW3R99dtizK6Zjvw92/N1CWtFDvhU7l6ij
 aHIf8VIxqcT2qdgnGvRK2GtemwmH3dzKav5e/qeaHbxqstYzIwg=
 -----END CERTIFICATE-----
 """
+ZERO_ISSUER_CA = """
+-----BEGIN CERTIFICATE-----
+MIIBBTCBuKADAgECAgEBMAUGAytlcDAPMQ0wCwYDVQQDDARyb290MB4XDTIwMDEw
+MTAwMDAwMFoXDTQwMDEwMTAwMDAwMFowDzENMAsGA1UEAwwEcm9vdDAqMAUGAytl
+cAMhAPcGsF/AlGl88qqCNh3FtylmJH2TaiV1Qb0czpdOjqpbozkwNzAPBgNVHRMB
+Af8EBTADAQH/MCQGA1UdIwQdMBuAAWuhE6QRMA8xDTALBgNVBAMMBHJvb3SCAQAw
+BQYDK2VwA0EACEkelHplTQrwyz93+CJ5mZcIzvxAwZT4Verb8VumiktRr2vk/h8i
+TtFcQS0vVp0pO5Nzkmy2JMXozl7Hs5VaCQ==
+-----END CERTIFICATE-----
+"""
 JOE = ClientCertificate("joe")
 KUBELET = ClientCertificate("system:node:n1", ("system:nodes",))
 SOURCE = {"signerName": SIGNER, "keyType": "ED25519", "keyPath": "key"}
@@ -87,6 +97,12 @@ def test_a_bundle_has_only_distinct_ca_certificates(text, problem):
 def test_a_ca_may_have_the_serial_number_0_and_dates_in_the_year_1():
     """The conformance suite creates such certificates."""
     assert validate_trust_bundle(ZERO_CA) == []
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_ca_may_name_an_issuer_with_the_serial_number_0():
+    """Some public CAs do so in their authority key identifier."""
+    assert validate_trust_bundle(ZERO_ISSUER_CA) == []
 
 
 async def test_only_a_bundle_with_a_signer_needs_the_permission_to_attest(sim, boot):

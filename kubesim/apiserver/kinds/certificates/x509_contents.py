@@ -45,7 +45,7 @@ def parse_certificate(der: bytes) -> Certificate | None:
     try:
         with warnings.catch_warnings(action="ignore"):  # About the serial number 0, which Go accepts.
             certificate = x509.load_der_x509_certificate(der)
-        extensions = [extension.value for extension in certificate.extensions]
+            extensions = [extension.value for extension in certificate.extensions]
         public_key = certificate.public_key()
     except MALFORMED:
         return None
