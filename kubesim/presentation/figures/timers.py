@@ -27,6 +27,7 @@ LABELS = {
     "kubelet.container.stopping": "SIGKILL",
     "kubelet.node.shutting-down": "shutdown",
     "kubelet.pressure.transition-period": "end of pressure",
+    "kubelet.volume.certificate-not-requested": "next mount",
     "kubelet.volume.certificate-pending": "next mount",
     "kubelet.volume.claim-not-ready": "next mount",
     "kubelet.volume.missing-source": "next mount",

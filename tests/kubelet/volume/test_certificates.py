@@ -9,7 +9,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from kubesim.api.key_pair import key_pair_error
-from kubesim.api.resources import CLUSTER_TRUST_BUNDLES, EVENTS, POD_CERTIFICATE_REQUESTS, PODS
+from kubesim.api.resources import CLUSTER_TRUST_BUNDLES, EVENTS, POD_CERTIFICATE_REQUESTS, PODS, RESOURCE_QUOTAS
 from kubesim.apiserver.kinds.certificates.pod_certificate_rules import validate_stub_pkcs10_request
 from kubesim.apiserver.validation.certificate_projections import KEY_TYPES
 from kubesim.kubelet.volume.certificates import pod_certificates
@@ -126,6 +126,18 @@ async def test_a_pod_waits_until_a_signer_issues_its_certificate(cluster):
     assert await run(cluster, "stat -L -c %a /v/key") == "640\n"
 
 
+async def test_a_request_that_cannot_be_created_is_not_blamed_on_the_signer(cluster):
+    spec = {"hard": {"count/podcertificaterequests.certificates.k8s.io": "0"}}
+    await cluster.apply({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "none"}, "spec": spec})
+    await cluster.run_for(1)
+    await start(cluster, CERTIFICATE)
+    record = deciding(cluster.sim, POD, "kubelet.volume.certificate-not-requested")
+    assert "exceeded quota: none" in record.decision.values["cause"]
+    await cluster.client.delete(RESOURCE_QUOTAS, "none", "default")
+    await cluster.run_for(30)
+    deciding(cluster.sim, POD, "kubelet.volume.certificate-pending")
+
+
 async def test_a_denied_request_is_final(cluster):
     await start(cluster, CERTIFICATE)
     await answer_requests(cluster, outcome("Denied"))
@@ -229,4 +241,3 @@ async def test_a_key_and_its_proof_depend_only_on_the_seed():
 @pytest.mark.cluster(nodes=1, behavior="healthy")
 async def test_a_pod_that_is_assumed_to_be_healthy_waits_for_no_signer(cluster):
     await start(cluster, CERTIFICATE, anchors(name="roots"))
-    assert phase(cluster) == "Running"

@@ -13,7 +13,6 @@ from __future__ import annotations
 import asyncio
 from base64 import b64encode
 from collections.abc import Callable
-from contextlib import suppress
 from functools import cached_property, partial
 
 import msgspec
@@ -48,6 +47,7 @@ class Projection(msgspec.Struct):
     source: Object
     changed: asyncio.Event  # Set when a request of the Pod has changed.
     request: str = ""  # The name of the latest request.
+    create_error: str = ""  # Why the last attempt to create a request has failed.
     credentials: tuple[bytes, bytes] | None = None  # The key and the certificate chain, as PEM.
     refusal: str = ""  # The error, once a request is denied or has failed.
     tasks: list[asyncio.Task[None]] = []
@@ -94,11 +94,12 @@ class PodCertificateManager:
         signer = source["signerName"]
         if projection.refusal:
             raise MountError(projection.refusal, explain=partial(CERTIFICATE_REFUSED, signer=signer))
-        if projection.credentials is None:
-            requests = [f"PodCertificateRequest {pod.stored.namespace}/{projection.request}"]
-            explain = partial(CERTIFICATE_PENDING, signer=signer)
-            raise MountError(NOT_ISSUED, requests if projection.request else (), explain=explain)
-        return projection.credentials
+        if projection.credentials is not None:
+            return projection.credentials
+        if projection.create_error:
+            raise MountError(NOT_ISSUED, explain=partial(CERTIFICATE_NOT_REQUESTED, cause=projection.create_error))
+        requests = [f"PodCertificateRequest {pod.stored.namespace}/{projection.request}"] if projection.request else []
+        raise MountError(NOT_ISSUED, requests, explain=partial(CERTIFICATE_PENDING, signer=signer))
 
     def forget_pod(self, pod_uid: str) -> None:
         """Stops renewing a Pod's certificates."""
@@ -131,6 +132,7 @@ class PodCertificateManager:
             key, proof = await generate_key_and_proof(projection.source["keyType"], seed)
             request = await self._create_request(projection, proof)
             projection.request = request.name
+            projection.create_error = ""
             if status := await self._wait_for_signer(projection, request.key):
                 return key, status
 
@@ -138,11 +140,13 @@ class PodCertificateManager:
         pod = projection.pod
         retry_seconds = FIRST_RETRY_SECONDS
         while True:
-            with suppress(ApiError, TransportError):
+            try:
                 account = await self._client.get(SERVICE_ACCOUNTS, pod.spec.service_account_name, pod.stored.namespace)
                 node = await self._client.get(NODES, self._node)
                 request = pod_certificate_request(pod.stored, account, node, projection.source, proof)
                 return await self._client.create(POD_CERTIFICATE_REQUESTS, request)
+            except (ApiError, TransportError) as error:
+                projection.create_error = str(error)
             await asyncio.sleep(retry_seconds)
             retry_seconds = min(retry_seconds * 2, RETRY_SECONDS_MAX)
 
@@ -208,6 +212,15 @@ def clean_certificate_chain(chain: str) -> bytes:
     return b"".join(pem_encode("CERTIFICATE", block.content) for block in pem_blocks(chain.encode(errors="replace")))
 
 
+CERTIFICATE_NOT_REQUESTED = Rule(
+    "kubelet.volume.certificate-not-requested",
+    Effect.WAITS,
+    brief="cannot request the certificate for volume {part}: retry in {wait}",
+    text="No container of Pod {name} can start, because the kubelet failed to create a PodCertificateRequest for "
+    "volume {part}: {cause}. It tries to mount the volume again in {wait}.",
+    remedy="Fix what the error names. A request needs the Pod's ServiceAccount, and must pass admission.",
+    controlled_by="spec.volumes[].projected.sources[].podCertificate",
+)
 CERTIFICATE_PENDING = Rule(
     "kubelet.volume.certificate-pending",
     Effect.WAITS,
