@@ -174,7 +174,7 @@ class VolumeSources:
         try:
             await self._certificates.set_up(pod, volume, index, source)
         except MountError:
-            if self._knows_environment:  # Otherwise the signer is assumed to work, although it is not simulated.
+            if self._knows_environment and not self._runtime.is_hollow:  # Otherwise the signer is assumed to work.
                 raise
 
     def _host_path_error(self, pod: Stored, source: Spec) -> str:

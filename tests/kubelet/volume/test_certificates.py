@@ -241,3 +241,16 @@ async def test_a_key_and_its_proof_depend_only_on_the_seed():
 @pytest.mark.cluster(nodes=1, behavior="healthy")
 async def test_a_pod_that_is_assumed_to_be_healthy_waits_for_no_signer(cluster):
     await start(cluster, CERTIFICATE, anchors(name="roots"))
+    assert phase(cluster) == "Running"
+
+
+@pytest.mark.cluster(nodes=1, behavior="hollow")
+async def test_a_hollow_pod_with_a_config_map_waits_for_no_signer(cluster):
+    """A hollow node sets up volumes only if one of them is a ConfigMap or a Secret."""
+    volumes = [{"name": "v", "projected": {"sources": [CERTIFICATE]}}]
+    volumes.append({"name": "w", "configMap": {"name": "settings", "optional": True}})
+    mounts = [{"name": name, "mountPath": f"/{name}"} for name in "vw"]
+    spec = {"containers": [{"name": "c", "image": "nginx:1.27", "volumeMounts": mounts}], "volumes": volumes}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec})
+    await cluster.run_for(10)
+    assert phase(cluster) == "Running"
