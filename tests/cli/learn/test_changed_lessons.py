@@ -55,7 +55,7 @@ EFFECTS = {
     "missing-volume optional=true": "1 of 1 replica.*kubectl create configmap",
     "etcd-leader-dies electionTimeout=500": r"1:00\.\d+ New leader",
     "etcd-without-majority members=5": "5 of 5 replicas.*restart etcd-2.*was accepted",
-    "etcd-restore restoreAt=3m until=5m": "Ready=Unknown.*Eviction cancelled",
+    "etcd-restore restoreAt=3m until=5m": "Lease check.*It marks no node Ready=Unknown",
     "apiserver-dies etcdMembers=3": "7 of 7 replicas",
 }
 
