@@ -3,7 +3,7 @@
 A `value` target is compared with the metric itself. An `averageValue` target is compared with the metric divided by the
 number of Pods. Object and External metrics exist without Pods, so only they can scale a target up from zero.
 
-Left out: the overflow of 32-bit and 64-bit integers. Upstream's average over 0 Pods overflows; here it is the total.
+Left out: the overflow of 32-bit and 64-bit integers. Upstream's average over 0 Pods overflows too.
 Upstream: GetMetricReplicas, GetObjectMetricReplicas and GetExternalMetricReplicas in replica_calculator.go, and
 computeStatusForPodsMetric and its siblings in horizontal.go, in pkg/controller/podautoscaler.
 """
@@ -156,7 +156,7 @@ class CustomMetricsReader:
 
     def _get_usage_ratio_replica_count(self, usage: int, target: int, *, context: str = "") -> Proposal:
         if self._target.replicas == 0:
-            return _propose_from_zero(usage, target)
+            return _propose_from_zero(usage, target, desired=0)
         ratio = usage / target
         current_usage = Usage(ratio, None, usage)
         if self._tolerances.is_within(ratio):
@@ -171,7 +171,7 @@ class CustomMetricsReader:
     def _get_per_pod_replica_count(self, usage: int, target: int) -> Proposal:
         replicas = self._target.status_replicas
         if replicas == 0:
-            return _propose_from_zero(usage, target)
+            return _propose_from_zero(usage, target, self._target.replicas)
         ratio = usage / (target * replicas)
         current_usage = Usage(ratio, None, math.ceil(usage / replicas))
         if self._tolerances.is_within(ratio):
@@ -179,7 +179,8 @@ class CustomMetricsReader:
         return Proposal(math.ceil(usage / target), current_usage, Basis.FORMULA, replicas)
 
 
-def _propose_from_zero(usage: int, target: int) -> Proposal:
-    """Applies the formula as if there were one Pod. The tolerance does not apply."""
-    ratio = usage / target
-    return Proposal(math.ceil(ratio), Usage(ratio, None, usage), Basis.FORMULA, pods=1)
+def _propose_from_zero(usage: int, target: int, desired: int) -> Proposal:
+    """Applies the formula as if the desired Pods existed, or one Pod. The tolerance does not apply."""
+    pods = max(desired, 1)
+    current_usage = Usage(usage / (target * pods), None, math.ceil(usage / pods))
+    return Proposal(math.ceil(usage / target), current_usage, Basis.FORMULA, pods)

@@ -45,12 +45,12 @@ def record(tmp_path):
 
 def test_the_replicas_follow_the_need_after_the_stabilization_window():
     total, average, replicas = final_state(stop_of("autoscaler-load-wave", "Scaling down")).plots
-    assert series_of(total) == {"total: 60": [(15, 60), (120, 300), (300, 60)]}
+    assert series_of(total) == {"total: 60": [(0, 60), (120, 300), (300, 60)]}
     assert list(series_of(average)) == ["measured: 30", "target: 30"]
     assert series_of(replicas) == {
         "max: 12": [(0, 12)],
         "replicas: 2": [(0, 2), (120, 4), (135, 8), (150, 10), (585, 2)],
-        "needed: 2": [(15, 2), (120, 10), (300, 2)],
+        "needed: 2": [(0, 2), (120, 10), (300, 2)],
         "min: 2": [(0, 2)],
     }
     assert replicas.bands == [Band("stabilization window: 5 min", end=585, seconds=300)]

@@ -56,7 +56,8 @@ class Metric:
         self._lost = None
         self._current.set(now, amount)
         if self._has_total:
-            self._total.set(now, float(f"{amount * replicas:.3g}"))  # The HPA has rounded the average.
+            total = amount * max(replicas, 1)  # At 0 replicas, the HPA reports the total.
+            self._total.set(now, float(f"{total:.3g}"))  # The HPA has rounded the average.
 
     def plots(self, *, with_total: bool) -> Iterator[Plot]:
         """Yields the plot of the value against its target, after that of the total."""
