@@ -86,12 +86,10 @@ def replicas(cluster: SimCluster) -> int:
 
 
 async def test_a_pods_metric_scales_by_its_average(cluster: SimCluster) -> None:
-    """An average of 20 with a target of 10 doubles the replicas at the first sync, after 15 s."""
+    """An average of 20 with a target of 10 doubles the replicas at the first sync, which is at once."""
     await begin(cluster, of_pods())
     await annotate(cluster, "20")
-    await cluster.run_for(14.9)
-    assert replicas(cluster) == 2
-    await cluster.run_for(0.2)
+    await cluster.run_for(0.1)
     assert replicas(cluster) == 4
     assert said(cluster) == [("SuccessfulRescale", f"New size: 4; reason: pods metric {RATE} above target")]
     assert status(cluster)["currentMetrics"] == [
@@ -103,7 +101,7 @@ async def test_an_object_metric_scales_by_its_value(cluster: SimCluster) -> None
     """A value of 150 with a target of 100 scales 2 replicas to 3."""
     await begin(cluster, of_service())
     await annotate(cluster, "150")
-    await cluster.run_for(16)
+    await cluster.run_for(1)
     assert replicas(cluster) == 3
     assert said(cluster) == [("SuccessfulRescale", f"New size: 3; reason: Service metric {RATE} above target")]
     (shown,) = status(cluster)["currentMetrics"]
@@ -114,7 +112,7 @@ async def test_an_object_metric_scales_by_its_average_value(cluster: SimCluster)
     """A value of 100 with a target of 25 per Pod gives 4 replicas."""
     await begin(cluster, of_service("AverageValue", "averageValue", "25"))
     await annotate(cluster, "100")
-    await cluster.run_for(16)
+    await cluster.run_for(1)
     assert replicas(cluster) == 4
     (shown,) = status(cluster)["currentMetrics"]
     assert shown["object"]["current"] == {"averageValue": "50"}
@@ -135,7 +133,7 @@ async def test_an_external_metric_scales_by_value_or_average_value(
     await begin(cluster, metric)
     queue = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "external-metrics", "namespace": "default"}}
     await cluster.client.create(CONFIG_MAPS, {**queue, "data": {"queue_length": "120"}})
-    await cluster.run_for(16)
+    await cluster.run_for(1)
     assert replicas(cluster) == wanted
     (shown,) = status(cluster)["currentMetrics"]
     assert shown["external"]["current"] == current
