@@ -27,7 +27,7 @@ class Origin(msgspec.Struct, frozen=True):
         return msgspec.structs.asdict(self)
 
     def other_release(self) -> str:
-        """Names the releases, such as `kubesim 0.8.0, for Kubernetes v1.37`. Empty if both are the current ones."""
+        """Names the releases of kubesim and Kubernetes. Empty if both are the current ones."""
         if (self.kubesim, self.kubernetes) == (__version__, KUBERNETES_RELEASE):
             return ""
         return f"kubesim {self.kubesim}, for Kubernetes {self.kubernetes}"
