@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -14,12 +13,11 @@ from kubesim_fidelity.timeline import play_timeline, read_timeline
 GOLDEN = Path(__file__).parent.parent / "golden" / "timelines"
 NAMES = sorted(path.name.removesuffix(".jsonl.gz") for path in GOLDEN.glob("*.jsonl.gz"))
 SHORT = ("first-pod", "deployment-of-3", "self-heal", "scale-3-10-2", "rolling-update-default")
-ONLY_IN_V1_36 = "no new claims to deallocate, "  # In the FailedScheduling messages of anti-affinity and drain-pdb.
 # What still differs, and why: see tests/golden/README.md.
 KNOWN: dict[str, tuple[str, ...]] = {
-    # kubectl took a moment from one object of a file to the next, so the real budget was never without its Pods;
+    # kubectl took a moment from one object of a file to the next, so the real PDB had no Pods for less time;
     # the emulated one takes none.
-    "drain-pdb": ("extra (step 0) Event PodDisruptionBudget/web [reason=NoPods,",),
+    "drain-pdb": ("count (step 0) Event PodDisruptionBudget/web [reason=NoPods,",),
     # The real kubectl took over a second between two commands, so the first rollout ended before the second began.
     # With a COMMAND_SECONDS of 1.2, nothing differs.
     "hpa-no-metrics": (
@@ -32,15 +30,16 @@ KNOWN: dict[str, tuple[str, ...]] = {
     # Which of four waiting Pods are tried when a victim goes, and whether the event recorder counts it as news, is
     # a matter of milliseconds: one that was tried for the third time told so, ours had told before.
     "preemption": ("missing (step 6) Event Pod/low-<rs1>-<p> [reason=FailedScheduling,",),
-    # Of three Pods that were to go the real kubelet told of one that it was ready, before its status manager had the
-    # news that it had ended; of the others the news overtook it.
-    "node-crash-return-400": ("missing (step 4) Pod web-<rs1>-<p> [podready=",),
+    # The real kubelet reported the Pod as Ready before it saw the deletion.
+    "node-crash-return-400": ("missing (step 4) Pod bare [podready=",),
+    # The real NoExecute taint came 10 s after Ready=Unknown. In node-crash-return-400, it came at once.
+    "node-crash": ("time (step 2) Node node-2 [taint=+node.kubernetes.io/unreachable:NoExecute]",),
 }
 
 
 async def differences(name: str, seed: int, *, as_recorded: bool = True) -> list[str]:
     """What differs, without what is known."""
-    lines = json.loads(json.dumps(read_timeline(GOLDEN / f"{name}.jsonl.gz")).replace(ONLY_IN_V1_36, ""))
+    lines = read_timeline(GOLDEN / f"{name}.jsonl.gz")
     ours = await play_timeline(lines, seed=seed, as_recorded=as_recorded)
     assert [line for line in ours if line.get("unplayed")] == []
     found = compare_timelines(ordered_outcome(lines), ordered_outcome(ours))

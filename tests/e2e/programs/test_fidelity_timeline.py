@@ -14,10 +14,10 @@ from tests.e2e.conftest import report_retry
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900), pytest.mark.full("real-time")]
 GOLDEN = Path(__file__).parents[2] / "golden" / "timelines"
-ENTRIES = 1858  # Of all recordings: their own number.
+ENTRIES = 2028  # Of all recordings: their own number.
 # Known differences, by recording: as in tests/fidelity/test_timelines.py, but for `apply`, which takes time here.
-DIFFERENT = {"cronjob-history", "node-crash-return-400", "preemption"}
-AGREEING_MIN = 1854
+DIFFERENT = {"cronjob-history", "hpa-no-metrics", "node-crash", "node-crash-return-400", "preemption"}
+AGREEING_MIN = 2018
 
 
 def play(*files: Path) -> dict[str, Any]:
