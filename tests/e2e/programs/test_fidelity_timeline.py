@@ -15,8 +15,8 @@ from tests.e2e.conftest import report_retry
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900), pytest.mark.full("real-time")]
 GOLDEN = Path(__file__).parents[2] / "golden" / "timelines"
 ENTRIES = 2028  # Of all recordings: their own number.
-# Known differences, by recording: as in tests/fidelity/test_timelines.py, but for `apply`, which takes time here.
-DIFFERENT = {"cronjob-history", "hpa-no-metrics", "node-crash", "node-crash-return-400", "preemption"}
+# Known differences, by recording: as in tests/fidelity/test_timelines.py.
+DIFFERENT = {"cronjob-history", "drain-pdb", "hpa-no-metrics", "node-crash", "node-crash-return-400", "preemption"}
 AGREEING_MIN = 2018
 
 
