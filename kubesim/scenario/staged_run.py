@@ -18,7 +18,7 @@ import msgspec
 from kubesim import KUBERNETES_VERSION
 from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.masking import masked_command, masked_error
-from kubesim.api.resources import LEASES, PODS, Resource
+from kubesim.api.resources import LEASES, Resource
 from kubesim.api.stored import Object
 from kubesim.api.traffic import SERVICE_TRAFFIC
 from kubesim.api.yaml_nodes import lenient_syntax
@@ -333,7 +333,7 @@ class StagedRun:
                 await self._ask(question)
         for line in step.kubectl:
             typed = await with_names(self._kubectl, line) if step.by_name else line
-            typed = with_current_hashes(typed, self.scenario.spec, self.stage.observer.current(PODS).values())
+            typed = with_current_hashes(typed, self.scenario.spec, self.stage.observer.latest.get("Pod", {}).values())
             command = f"kubectl {masked_command(typed)}"
             self.narrator.say("you", command if self._kubectl.masks_secrets else f"kubectl {typed}", "step")
             with because(command), lenient_syntax(self.loaded.consent.warn):

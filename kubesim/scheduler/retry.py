@@ -26,7 +26,7 @@ async def retry_on_error(is_retriable: Callable[[Exception], bool], write: Calla
 
 
 def retriable(error: Exception) -> bool:
-    """Whether the API server has reported an error of its own, or has certainly not received the request."""
+    """Whether the API server has reported a server error, or has certainly not received the request."""
     if isinstance(error, TransportError):
         return error.definite
     return isinstance(error, InternalError | ServiceUnavailableError)

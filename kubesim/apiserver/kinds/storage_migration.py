@@ -93,7 +93,9 @@ def _group_resource(migration: Object) -> tuple[str, str]:
 def _cells(migration: Object, _now: Moment) -> list[Any]:
     group, resource = _group_resource(migration)
     states = _states(migration)
-    return [f"{resource}.{group}" if group else resource, states[-1] if states else "Unknown"]
+    qualified = f"{resource}.{group}" if group else resource
+    state = states[-1] if states else "Unknown"
+    return [qualified, state]
 
 
 STORAGE_VERSION_MIGRATION = Kind(

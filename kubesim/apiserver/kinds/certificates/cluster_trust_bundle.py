@@ -1,6 +1,6 @@
 """ClusterTrustBundles: sets of CA certificates that any Pod can mount.
 
-A bundle with a signer has the signer's name as the prefix of its own. Writing it needs the permission `attest`.
+The name of a bundle with a signer starts with the signer's name. Writing it needs the permission `attest`.
 
 Upstream: pkg/registry/certificates/clustertrustbundle, pkg/apis/certificates/validation, printClusterTrustBundle.
 Left out: the browser version checks the PEM blocks, but not the certificates in them.

@@ -95,20 +95,18 @@ class PodSpecCache:
 
     def qos_class(self, spec: Object, compute: Callable[[], str]) -> str:
         """Returns the QoS class, calling `compute` once per distinct spec."""
-        key = self._key(spec)
-        qos = self._qos_classes.get(key)
-        if qos is None:
-            qos = compute()
-            self._qos_classes.put(key, qos)
-        return qos
+        return self._memoized(self._qos_classes, spec, compute)
 
     def has_disabled_fields(self, spec: Object, compute: Callable[[], bool]) -> bool:
         """Returns whether the spec sets a feature-gated field, calling `compute` once per distinct spec."""
+        return self._memoized(self._has_disabled_fields, spec, compute)
+
+    def _memoized[Result](self, memo: Memo[bytes, Result], spec: Object, compute: Callable[[], Result]) -> Result:
         key = self._key(spec)
-        found = self._has_disabled_fields.get(key)
+        found = memo.get(key)
         if found is None:
             found = compute()
-            self._has_disabled_fields.put(key, found)
+            memo.put(key, found)
         return found
 
     def _key(self, spec: Object) -> bytes:
