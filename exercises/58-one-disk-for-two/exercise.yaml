@@ -4,7 +4,7 @@ metadata:
   name: one-disk-for-two
 spec:
   title: A rollout is stuck in ContainerCreating
-  tags: [ReadWriteOnce, Multi-Attach, Recreate, RollingUpdate, PVC]
+  tags: [ReadWriteOnce, FailedAttachVolume, Multi-Attach, Recreate, RollingUpdate, PVC]
   question: |
     "The Pod for version 2 of the notebook has been in ContainerCreating for several minutes, while version 1 keeps
     running. This happens in almost every rollout. Please get version 2 running with the existing notes. A minute of

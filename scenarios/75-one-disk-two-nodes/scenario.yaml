@@ -4,7 +4,7 @@ metadata:
   name: one-disk-two-nodes
 spec:
   title: ReadWriteOnce means one node, not one Pod
-  tags: [ReadWriteOnce, access modes, PersistentVolumeClaim, PVC, Multi-Attach, ContainerCreating]
+  tags: [ReadWriteOnce, access modes, PersistentVolumeClaim, PVC, FailedAttachVolume, Multi-Attach, ContainerCreating]
   about: |
     Three Pods use the same PersistentVolumeClaim (PVC), whose access mode is ReadWriteOnce. Two of them are on node-1,
     and the third is on node-2.
