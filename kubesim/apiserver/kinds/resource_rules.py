@@ -1,7 +1,7 @@
 """Validation of the kinds of Dynamic Resource Allocation (resource.k8s.io).
 
 Left out: the result type and the cost of a CEL selector, selectors that use `cel.bind`, the values in capacity
-request policies, and the status of a ResourceClaim.
+request policies, and the status of a ResourceClaim. A list beside the value of an attribute is kept; upstream drops it.
 Upstream: pkg/apis/resource/validation.
 """
 
@@ -29,7 +29,7 @@ from kubesim.apiserver.validation.common import (
 )
 from kubesim.apiserver.validation.go_pod import internal_value
 from kubesim.apiserver.validation.selectors import validate_node_selector
-from kubesim.apiserver.validation.volumes import validate_csi_driver_name
+from kubesim.apiserver.validation.volumes import DRIVER_LENGTH_MAX, validate_csi_driver_name
 
 ItemRule = Callable[[Any, str], list[FieldError]]
 
@@ -54,7 +54,7 @@ EXPRESSION_BYTES_MAX = 10 * 1024
 PARAMETERS_BYTES_MAX = 10 * 1024
 POOL_NAME_LENGTH_MAX = 253
 IDENTIFIER_LENGTH_MAX = 32
-VALUE_LENGTH_MAX = 64
+VALUE_BYTES_MAX = 64
 EFFECTS = ("NoExecute", "NoSchedule", "None")
 SCALAR_TYPES = ("int", "bool", "string", "version")
 ATTRIBUTE_TYPES = (*SCALAR_TYPES, "ints", "bools", "strings", "versions")
@@ -178,7 +178,7 @@ def _validate_selector(selector: Object, path: str) -> list[FieldError]:
     if selector.get("cel") is None:
         return [required(f"{path}.cel")]
     expression, path = selector["cel"].get("expression") or "", f"{path}.cel.expression"
-    if len(expression) > EXPRESSION_BYTES_MAX:
+    if _size_bytes(expression) > EXPRESSION_BYTES_MAX:
         return [too_long(path, EXPRESSION_BYTES_MAX)]
     if "cel.bind" in expression:  # kubesim's CEL does not have this macro.
         return []
@@ -198,9 +198,19 @@ def _validate_constraint(constraint: Object, path: str) -> list[FieldError]:
 
 
 def _validate_fully_qualified_name(name: str, path: str) -> list[FieldError]:
-    problems = _validate_attribute_name(name, path)
-    message = "a fully qualified name must be a domain and a name separated by a slash"
-    return problems if "/" in name else [*problems, invalid(path, name, message)]
+    """Validates the attribute of a constraint. Unlike in a ResourceSlice, its domain is required and lowercase."""
+    if name.count("/") > 1:
+        return []  # Upstream does not check these.
+    domain, slash, identifier = name.partition("/")
+    if not slash:
+        message = "a fully qualified name must be a domain and a name separated by a slash"
+        return [*_validate_identifier(name, path), invalid(path, name, message)]
+    problems = [too_long(path, DRIVER_LENGTH_MAX)] if len(domain) > DRIVER_LENGTH_MAX else []
+    details = [f"prefix: {text}" for text in declarative.long_name(domain)] if domain else ["prefix must not be empty"]
+    problems += each(path, domain, details)
+    if not identifier:
+        return [*problems, invalid(path, "", "name must not be empty")]
+    return problems + _validate_identifier(identifier, path)
 
 
 def _validate_attribute_name(name: str, path: str) -> list[FieldError]:
@@ -214,13 +224,16 @@ def _validate_attribute_name(name: str, path: str) -> list[FieldError]:
         )
     if slash and not identifier:
         return [*problems, invalid(path, "", "the name must not be empty")]
-    if len(identifier) > IDENTIFIER_LENGTH_MAX:
-        problems.append(too_long(path, IDENTIFIER_LENGTH_MAX))
-    return (
-        problems
-        if _IDENTIFIER_PATTERN.fullmatch(identifier)
-        else [*problems, invalid(path, identifier, IDENTIFIER_RULE)]
-    )
+    return problems + _validate_identifier(identifier, path)
+
+
+def _validate_identifier(name: str, path: str) -> list[FieldError]:
+    problems = [too_long(path, IDENTIFIER_LENGTH_MAX)] if len(name) > IDENTIFIER_LENGTH_MAX else []
+    return problems if _IDENTIFIER_PATTERN.fullmatch(name) else [*problems, invalid(path, name, IDENTIFIER_RULE)]
+
+
+def _size_bytes(text: str) -> int:
+    return len(text.encode(errors="replace"))
 
 
 def _validate_configuration(configuration: Object, path: str) -> list[FieldError]:
@@ -252,11 +265,13 @@ def validate_resource_slice(spec: Object) -> list[FieldError]:
         )
     if spec.get("sharedCounters") and spec.get("devices"):
         problems.append(invalid("spec", "", "only one of `sharedCounters` or `devices` is allowed"))
-    is_advanced = any(device.get("taints") or device.get("consumesCounters") for device in spec.get("devices") or ())
+    devices = spec.get("devices") or ()
+    is_advanced = any(device.get("taints") or device.get("consumesCounters") for device in devices)
     maximum = DEVICES_WITH_TAINTS_OR_COUNTERS_MAX if is_advanced else DEVICES_MAX
     device_rule = partial(_validate_device, has_own_nodes=bool(spec.get("perDeviceNodeSelection")))
     problems += _validate_list(spec, "devices", "spec", maximum, device_rule)
-    problems += validate_unique("spec.devices", (device.get("name", "") for device in spec.get("devices") or ()))
+    if len(devices) <= maximum:
+        problems += validate_unique("spec.devices", (device.get("name", "") for device in devices))
     counter_rule = partial(_validate_counters, name_field="name")
     return problems + _validate_list(spec, "sharedCounters", "spec", COUNTER_SETS_MAX, counter_rule, key="name")
 
@@ -347,8 +362,8 @@ def _validate_attribute(attribute: Object, path: str) -> list[FieldError]:
     version = attribute.get("version")
     if version is not None and not _VERSION_PATTERN.fullmatch(version):
         problems.append(invalid(f"{path}.version", version, "must be a string compatible with semver.org spec 2.0.0"))
-    texts = [name for name in ("string", "version") if len(attribute.get(name) or "") > VALUE_LENGTH_MAX]
-    problems += [too_long(f"{path}.{name}", VALUE_LENGTH_MAX) for name in texts]
+    texts = [name for name in ("string", "version") if _size_bytes(attribute.get(name) or "") > VALUE_BYTES_MAX]
+    problems += [too_long(f"{path}.{name}", VALUE_BYTES_MAX) for name in texts]
     given = [name for name in SCALAR_TYPES if attribute.get(name) is not None]
     if len(given) != 1:
         problems.append(declarative.union_error(path, given, ATTRIBUTE_TYPES, "exactly one" if given else "one"))

@@ -76,6 +76,9 @@ HorizontalPodAutoscaler | spec: {minReplicas: 0} | at least one Object or Extern
 HorizontalPodAutoscaler | spec: {minReplicas: -1} | must be greater than or equal to 0
 ResourceClaim | spec: {devices: {requests: [{name: r}, {name: r}]}} | requests[1]: Duplicate value: {"name":"r"}
 ResourceClaim | spec: {devices: {constraints: [{matchAttribute: a/b, distinctAttribute: c}]}} | distinctAttribute: Inv
+ResourceClaim | spec: {devices: {constraints: [{matchAttribute: GPU.example/b}]}} | prefix: a lowercase RFC 1123
+ResourceClaim | spec: {devices: {constraints: [{matchAttribute: /b}]}} | "": prefix must not be empty
+ResourceClaim | spec: {devices: {constraints: [{distinctAttribute: a/}]}} | "": name must not be empty
 DeviceClass | spec: {extendedResourceName: gpu} | a name must be a domain-prefixed path
 DeviceClass | spec: {config: [{opaque: {driver: a_b, parameters: {}}}]} | "a_b": an RFC 1123 subdomain must consist of
 ResourceSlice | spec: {devices: [{name: d, attributes: {a: {}}}]} | must specify one of: `int`, `bool`, `string`
@@ -189,6 +192,20 @@ async def test_invalid_create_is_rejected(sim: Simulation, boot: Any, kind: str,
             await create(api, kind, change)
         assert words in str(caught.value)
         await create(api, kind)
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "only_error"),
+    [
+        ("ResourceSlice", {"devices": [{"name": "d", "attributes": {"a": {"string": "é" * 33}}}]}, "than 64 bytes"),
+        ("DeviceClass", {"selectors": [{"cel": {"expression": f"'{'é' * 6000}' == ''"}}]}, "than 10240 bytes"),
+        ("ResourceSlice", {"devices": [{"name": "d"}] * 129}, "must have at most 128 items"),
+    ],
+)
+async def test_the_size_limits_of_devices(sim: Simulation, boot: Any, kind: str, spec: Object, only_error: str) -> None:
+    async with boot(sim) as api:
+        with pytest.raises(InvalidError, match=f"{only_error}$"):
+            await create(api, kind, yaml.safe_dump({"spec": spec}))
 
 
 @pytest.mark.parametrize(("kind", "change", "words"), rows(INVALID_UPDATES))
