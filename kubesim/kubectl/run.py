@@ -68,7 +68,8 @@ async def run(session: Session) -> None:
 
 def _check_run(session: Session, *, attaches: bool) -> None:
     command = session.command
-    image, restart, pull, port = map(command.flag, ("image", "restart", "image-pull-policy", "port"))
+    image, pull, port = map(command.flag, ("image", "image-pull-policy", "port"))
+    restart = _restart_policy(command)
     for is_wrong, words in (
         (
             restart not in RESTART_POLICIES,
@@ -97,6 +98,10 @@ def _check_run(session: Session, *, attaches: bool) -> None:
             raise KubectlError(words)
 
 
+def _restart_policy(command: Command) -> str:
+    return command.flag("restart") or ("OnFailure" if command.switch("stdin") else "Always")
+
+
 def _pod(command: Command) -> Object:
     name, *words = *command.arguments, *command.rest
     container = {"name": name, "image": command.flag("image"), "resources": {}} | omit_empty(
@@ -117,7 +122,7 @@ def _pod(command: Command) -> Object:
         "labels": labels_in(command.flag("labels")) or {"run": name},
         "annotations": pairs(command.values("annotations"), "invalid annotations format: {}"),
     }
-    spec = {"containers": [container], "dnsPolicy": "ClusterFirst", "restartPolicy": command.flag("restart")}
+    spec = {"containers": [container], "dnsPolicy": "ClusterFirst", "restartPolicy": _restart_policy(command)}
     return new(PODS, name, metadata, spec=spec)
 
 
@@ -145,7 +150,7 @@ async def _attach(session: Session, info: Info) -> None:
 
     command = session.command
     seconds = command.seconds("pod-running-timeout")
-    restart = command.flag("restart")
+    restart = _restart_policy(command)
     async with in_time(deadline(seconds)):
         pod = await until(session, info, lambda pod: _has_ended(pod) or has_condition("ready", "true", pod))
     await attach_when_started(session, info.namespace, info.name, pod["spec"]["containers"][0]["name"])

@@ -186,7 +186,12 @@ def pairs(words: Iterable[str], complaint: str) -> dict[str, str]:
 
 def labels_in(text: str) -> dict[str, str]:
     """`app=web,tier=front` as a dict."""
-    return pairs(text.split(",") if text else (), "unexpected label spec: {}")
+    words = text.split(",") if text else []
+    complaint = "unexpected label spec: {}"
+    for word in words:
+        if word.count("=") > 1:
+            raise KubectlError(complaint.format(word))
+    return pairs(words, complaint)
 
 
 def amounts_in(text: str, complaint: str) -> dict[str, str]:

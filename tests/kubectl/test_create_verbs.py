@@ -54,10 +54,18 @@ async def test_run_creates_a_bare_pod(cluster: SimCluster, hands: Any) -> None:
 
 
 @pytest.mark.cluster(nodes=0)
+@pytest.mark.parametrize(("flags", "policy"), [("", "Always"), ("-i --attach=false", "OnFailure")])
+async def test_run_accepts_an_empty_restart_policy(cluster: SimCluster, hands: Any, flags: str, policy: str) -> None:
+    await hands(cluster).kubectl(f"run a --image=busybox --restart= {flags}")
+    assert hands(cluster).object("Pod", "a")["spec"]["restartPolicy"] == policy
+
+
+@pytest.mark.cluster(nodes=0)
 @pytest.mark.parametrize(
     ("line", "words"),
     [
         ("create deployment web", '"image" not set; for example: create deployment'),
+        ("run a --image=nginx --labels='a=b c=d' --dry-run=client", "unexpected label spec: a=b c=d"),
         ("create secret x", "(available: docker-registry, generic, tls)"),
         ("create configmap x --from-literal=a", "source a, expected key=value"),
         ("create", "must specify one of -f and -k"),
