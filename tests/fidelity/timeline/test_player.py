@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from kubesim_fidelity.timeline import TimelineError, attempt, best_attempt, read_timeline
-from kubesim_fidelity.timeline.player import loop_phase
+from kubesim_fidelity.timeline.player import loop_phase, with_our_hashes
 
 STEPS: list[dict[str, Any]] = [
     {"at": 1, "run": "$KUBECTL run hello --image=nginx"},
@@ -36,6 +36,19 @@ def test_an_unsupported_step_is_reported_and_counts_as_a_difference() -> None:
         "step 3 was not replayed",
     ]
     assert "unknown kind of step: freeze_node" in trial.notes[2]
+
+
+def test_only_the_hash_of_a_replica_set_with_an_owner_is_replaced() -> None:
+    def added(hash_: str, **metadata: Any) -> dict[str, Any]:
+        template = {"metadata": {"labels": {"pod-template-hash": hash_}}, "spec": {"containers": [{"name": "c"}]}}
+        obj = {"metadata": metadata, "spec": {"template": template}}
+        return {"t": 1.0, "verb": "ADDED", "kind": "ReplicaSet", "name": f"web-{hash_}", "object": obj}
+
+    bare = added("1")
+    owned = added("5d4f8b7c9d", ownerReferences=[{"kind": "Deployment", "name": "web"}])
+    new_bare, new_owned = with_our_hashes([bare, owned])
+    assert new_bare == bare
+    assert new_owned["name"] != owned["name"]
 
 
 def test_a_replay_that_fails_counts_every_entry_as_missing() -> None:
