@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tools.minikube import prerequisites
+from tools.minikube import images, packages, prerequisites
 from tools.minikube.cache import cached
 from tools.minikube.oci import Registry
 
@@ -70,3 +70,36 @@ def test_everything_that_is_missing_is_reported_at_once(tmp_path, monkeypatch):
     problems = prerequisites.problems()
     assert "mmdebstrap is not in PATH: install the Debian package mmdebstrap." in problems
     assert "It needs root: run it with sudo." in problems
+
+
+def write_programs(directory: Path, *names: str) -> Path:
+    directory.mkdir(parents=True, exist_ok=True)
+    for name in names:
+        (directory / name).write_text("first build")
+    return directory
+
+
+def test_the_images_are_built_again_when_a_program_is_replaced_or_etcd_is_added(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    monkeypatch.setattr(images, "_build", lambda _debian, _conda, _kubernetes, directory: directory.mkdir())
+    conda = write_programs(tmp_path / "conda/bin", "etcd").parent
+    kubernetes = write_programs(tmp_path / "kubernetes", *packages.KUBERNETES_PROGRAMS)
+
+    def registry() -> Path:
+        return images.registry_directory(tmp_path / "debian", conda, kubernetes)
+
+    first = registry()
+    assert registry() == first
+    (kubernetes / "kube-scheduler").write_text("a patched build")
+    patched = registry()
+    write_programs(kubernetes, "etcd")
+    assert len({first, patched, registry()}) == 3
+
+
+def test_the_programs_that_the_given_directory_lacks_are_named(tmp_path, monkeypatch):
+    monkeypatch.setenv("KUBERNETES_PROGRAMS", str(tmp_path))
+    write_programs(tmp_path, "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kubectl")
+    with pytest.raises(SystemExit, match=r"does not contain kube-proxy, kubeadm$"):
+        packages.given_kubernetes()
+    write_programs(tmp_path, "kube-proxy", "kubeadm")
+    assert packages.given_kubernetes() == tmp_path.resolve()

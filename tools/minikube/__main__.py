@@ -29,16 +29,17 @@ def main() -> int:
         sys.exit("\n  ".join(["Cannot start minikube on this machine:", *problems]))
 
     os.umask(0o022)  # The machine's other users need to read its files.
+    given = packages.given_kubernetes()  # A wrong directory is reported before the long installation.
     debian = packages.debian_root()
     conda = packages.conda_environment()
-    kubernetes = packages.kubernetes_directory(conda)
+    kubernetes = given or conda / "bin"
     registry = images.registry_directory(debian, conda, kubernetes)
     if "KUBESIM_OWN_NODE" not in os.environ:
         os.execv(OWN_NODE, [str(OWN_NODE), sys.executable, *sys.orig_argv[1:]])
 
     host = machine.boot(debian, conda, kubernetes, registry)
     cluster.start(host, release_of(kubernetes / "kubelet"), arguments.nodes, arguments.extra_config)
-    return cluster.run(host, arguments.command)
+    return cluster.run(host, kubernetes / "kubectl", arguments.command)
 
 
 if __name__ == "__main__":

@@ -19,7 +19,11 @@ cd "$root"
 mkdir opt/node
 mount -t overlay -o "lowerdir=$overlay:$debian" overlay opt/node
 mount --bind -o ro "$conda" opt/conda
-mount --bind -o ro "$kubernetes" opt/kubernetes
+# Each program is mounted separately, because it may be a symbolic link to another directory.
+for program in kubeadm kubelet kubectl; do
+  touch opt/kubernetes/$program
+  mount --bind -o ro "$kubernetes/$program" opt/kubernetes/$program
+done
 mount --bind -o ro "$images" srv
 mount --bind "$state/home" root
 mount -t proc proc proc

@@ -28,3 +28,9 @@ def cached(name: str, inputs: Iterable[str], build: Callable[[Path], None]) -> P
             build(directory)
             status.write("complete\n")
     return directory
+
+
+def file_version(path: Path) -> str:
+    """An input that changes when a file is replaced. It is for files that are too large to read on every run."""
+    status = path.stat()
+    return f"{path.resolve()} {status.st_size} {status.st_mtime_ns}"

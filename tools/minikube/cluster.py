@@ -52,12 +52,13 @@ def start(machine: Machine, release: str, nodes: int, extra_config: Sequence[str
     machine.run("kubectl", "-n", "kube-system", "rollout", "status", "deployment/coredns", "--timeout=5m")
 
 
-def run(machine: Machine, command: Sequence[str]) -> int:
+def run(machine: Machine, kubectl: Path, command: Sequence[str]) -> int:
     """Runs a program of the host as a user of this minikube would, and returns its exit code."""
     programs = STATE / "bin"
     programs.mkdir()
     for program in ("minikube", "docker"):  # The node driver runs both.
         machine.export(program, programs)
+    (programs / "kubectl").symlink_to(kubectl)  # The host's may be missing, or too old for this release.
     environment = {name: value for name, value in os.environ.items() if not name.upper().endswith("_PROXY")}
     environment["PATH"] = f"{programs}:{environment['PATH']}"
     environment["KUBECONFIG"] = str(HOME / ".kube/config")

@@ -51,9 +51,10 @@ def conda_environment() -> Path:
     return cached("conda", CONDA_PACKAGES, _install_conda)
 
 
-def kubernetes_directory(conda: Path) -> Path:
-    """The directory with the Kubernetes programs. Exits if the user's lacks one."""
-    directory = given_directory() or conda / "bin"
+def given_kubernetes() -> Path | None:
+    """The user's directory of Kubernetes programs. Exits if it lacks one."""
+    if (directory := given_directory()) is None:
+        return None
     if missing := [name for name in KUBERNETES_PROGRAMS if not (directory / name).is_file()]:
         raise SystemExit(f"{directory} does not contain {', '.join(missing)}")
     return directory
