@@ -118,4 +118,5 @@ def _configuration(folder: Path, trusted: str, port: int) -> Object:
         "containerRuntimeEndpoint": "unix:///run/containerd/containerd.sock",
         "clusterDomain": "cluster.local",
         "failSwapOn": False,  # Laptops have swap.
+        "failCgroupV1": False,  # Since v1.35, a kubelet does not start on such a host by default.
     }

@@ -30,7 +30,6 @@ PROGRAMS = ("kubelet", "kube-proxy", "kubectl", "containerd", "ctr", "runc", "bu
 CNI_FOLDERS = ("/opt/cni/bin", "/usr/lib/cni")
 PAUSE, BUSYBOX = "localhost/pause:1", "localhost/busybox:1"
 TRIES_MAX = 300
-ALLOW_CGROUP_V1 = "--fail-cgroupv1=false"  # Since v1.35, a kubelet does not start on such a host by default.
 CONTAINERD = """
 version = 2
 [plugins."io.containerd.internal.v1.opt"]
@@ -166,7 +165,7 @@ def laptop(unstarted: Served) -> Iterator[Laptop]:
 def test_a_real_node_joins_runs_pods_fails_recovers_and_is_drained(laptop: Laptop) -> None:
     served = laptop.served
     printed = served.kubesim("start", "--without", "kubelet,proxy")
-    laptop.start_as_printed("kubelet", printed, ALLOW_CGROUP_V1)
+    laptop.start_as_printed("kubelet", printed)
     # The size of the table of connections is a setting of the whole machine.
     laptop.start_as_printed("kube-proxy", printed, "--conntrack-max-per-core=0")
     until(lambda: " Ready " in served.try_("kubectl", "get", "node", "laptop").output)
@@ -190,7 +189,7 @@ def test_a_real_node_joins_runs_pods_fails_recovers_and_is_drained(laptop: Lapto
     assert "connection refused" in served.try_("kubectl", "logs", pod).output
     until(lambda: "node.kubernetes.io/unreachable" in served.kubectl("describe", "node", "laptop"))
     until(lambda: page(served, f"{service}:8080") == "")  # Its container still runs, but is no endpoint.
-    laptop.start_as_printed("kubelet", printed, ALLOW_CGROUP_V1)
+    laptop.start_as_printed("kubelet", printed)
     until(lambda: page(served, f"{service}:8080") == "hello")
     assert re.search(r" 1/1 +Running +0 ", served.kubectl("get", "pod", pod))
 

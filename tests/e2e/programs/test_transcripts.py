@@ -18,12 +18,14 @@ GOLDEN = Path(__file__).parents[2] / "golden" / "kubectl" / "transcripts.json.gz
 # Every command that is answered otherwise, and why.
 DIFF = "the recorded build mounts one ConfigMap more, so the line numbers of the refused change differ"
 GARBAGE = "our garbage collector has already deleted the Pods of the deleted Deployment"
+HASH = "kubesim keeps the hash of a Pod template stable across releases"
 TRIGGER = "the recorded kubelets report a Pod ready before they know its address"
 # Case → how the command begins → why.
 DIFFERENT: dict[str, dict[str, str]] = {
     "debug-ephemeral": {"kubectl patch pod p1 -p": DIFF},
     "delete-basic": {"kubectl delete pods --all": GARBAGE},
     "describe-svc": {"kubectl describe ep web": TRIGGER},
+    "get-deploy-json": {"kubectl get rs -o json": HASH},
     "pod-resize": {"kubectl patch pod p1 -p": DIFF},
     "s-pod-invalid-update": {"kubectl set env pod/p1 A=1": DIFF},
     "s-replace-force-pod": {"sed -i": DIFF},
