@@ -222,6 +222,12 @@ class SimLoop(EventLoop):
         """Runs `callback` once nothing else is left to do at the present time."""
         self._at_end.append(FastHandle(callback, args, self, None))
 
+    async def end_of_instant(self) -> None:
+        """Waits until nothing else is left to do at the present time."""
+        over = self.create_future()
+        self.call_at_end_of_instant(settle, over)
+        await over
+
     def call_in_background(self, callback: Callable[[], object]) -> None:
         """Runs `callback` soon. It is a short piece of work that must not affect the simulation on this loop."""
         self.call_soon(callback)

@@ -15,8 +15,7 @@ from kubesim.cluster import SimCluster
 from kubesim.kubectl import Kubectl
 from kubesim.serve.control import components
 from kubesim.serve.control.actions import SHELL, Action, actions_on, requests_of
-from kubesim.sim import SimLoop, Tasks
-from kubesim.sim.tasks import settle
+from kubesim.sim import Tasks
 
 NEEDED_BY_KUBECTL = {"apiserver": "the API server", "etcd": "etcd"}
 PAUSED = "The cluster is paused. The command continues when you resume it."
@@ -36,7 +35,7 @@ class ActionRunner:
         # A separate task, so that a node's shutdown completes even if the page is closed.
         task = self._tasks.spawn(self._perform(action), action.name)
         if self._cluster.gate.is_closed:
-            await self._end_of_instant()
+            await self._cluster.sim.loop.end_of_instant()
             if not task.done():
                 return {"command": action.command, "text": PAUSED}
         return {"command": action.command, **await asyncio.shield(task)}
@@ -64,10 +63,3 @@ class ActionRunner:
                 return {"text": f"kubectl needs {title}, which is stopped. Select it to start it.", "isFailed": True}
         output = await Kubectl(self._cluster.client)(command.removeprefix("kubectl "), check=False)
         return {"text": f"{output}{output.stderr}".strip(), "isFailed": output.code != 0}
-
-    async def _end_of_instant(self) -> None:
-        loop = self._cluster.sim.loop
-        assert isinstance(loop, SimLoop), "a simulated cluster lives on a SimLoop"
-        over = loop.create_future()
-        loop.call_at_end_of_instant(settle, over)
-        await over

@@ -184,7 +184,7 @@ class TimeControl:
                 request = self._cluster.gate.let_through()
                 if request is None:
                     return "nothing"
-                await self._end_of_instant()
+                await self._loop.end_of_instant()
                 observer.flush()
                 beside = [change.revision for change in changes if change.resource.plural in ALWAYS_PASS]
                 written = [revision for revision in origins if revision > before and revision not in beside]
@@ -206,12 +206,6 @@ class TimeControl:
             gate.on_arrival = None
         if self._is_paused():
             self._loop.pause()  # The rest of the step is dropped.
-
-    async def _end_of_instant(self) -> None:
-        """Waits until all work at the current virtual time is done."""
-        over = self._loop.create_future()
-        self._loop.call_at_end_of_instant(settle, over)
-        await over
 
 
 def describe_write(request: Request, changes: list[Change]) -> str:

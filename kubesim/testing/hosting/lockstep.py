@@ -81,7 +81,7 @@ class Lockstep:
         short_timer_checks = 0
         while child.process.poll() is None:
             before_ns = child.cpu_ns()
-            await self._end_of_instant()  # The loop reads all sockets first.
+            await self._sim.loop.end_of_instant()  # The loop reads all sockets first.
             if not (child.is_idle() and self._descendants.are_idle()):
                 wall_sleep(poll_seconds)
                 poll_seconds = min(1.5 * poll_seconds, POLL_SECONDS_MAX)
@@ -96,11 +96,6 @@ class Lockstep:
                     f"{self._name} is in a busy loop: it has used {BUSY_SECONDS_MAX} s of CPU time without waiting"
                 )
         return False
-
-    async def _end_of_instant(self) -> None:
-        ended = asyncio.Event()
-        self._sim.loop.call_at_end_of_instant(ended.set)
-        await ended.wait()
 
     async def _sleep(self, idle_seconds: float) -> None:
         """Waits for the program's next timer, or until something arrives at the gate.
