@@ -53,6 +53,7 @@ class Client:
     make_connection: ConnectionFactory | None = None  # Gives kubectl access to tables, discovery and impersonation.
     make_transport: Callable[[Login], Transport] | None = None  # Otherwise, gives it only impersonation.
     find_kind: Callable[[str], Resource] | None = None  # Lets a test pass the name of a kind.
+    wait_for_proxies: Callable[[], Awaitable[None]] | None = None  # Lets kubectl wait until Services have their rules.
 
     def __init__(
         self,

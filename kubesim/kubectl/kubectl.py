@@ -90,6 +90,7 @@ class Kubectl:
         self.masks_secrets = False  # Whether the output omits the values of Secrets, because it is recorded.
         # For a simulated cluster: each surrounds every command, and gets its --timeout in seconds, or 0.
         self.around_commands: list[Callable[[float], AbstractContextManager[None]]] = []
+        self.wait_for_proxies = client.wait_for_proxies  # `wait` and `rollout status` end with it.
         self.make_connection: ConnectionFactory | None = client.make_connection
         if self.make_connection is None and hasattr(client.transport, "access"):
             self.make_connection = partial(_remote_connection, client)

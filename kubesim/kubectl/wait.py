@@ -24,7 +24,6 @@ from kubesim.kubectl.printing import Printer
 from kubesim.kubectl.session import Session
 from kubesim.kubectl.templates import relaxed, values_at
 from kubesim.sim.loop import SimLoop
-from kubesim.sim.tasks import settle
 
 Holds = Callable[[Object], bool]  # Called with {} for an object that does not exist.
 TIMED_OUT = "timed out waiting for the condition"
@@ -62,6 +61,14 @@ async def wait(session: Session) -> None:
                 printer.print(obj or info.object, "condition met")
     if "delete" in words:
         await let_controllers_react()
+    if seconds:
+        await let_proxies_catch_up(session)
+
+
+async def let_proxies_catch_up(session: Session) -> None:
+    """Ends a successful wait. In virtual time, the next command would otherwise overtake kube-proxy every time."""
+    if not session.failures and session.program.wait_for_proxies is not None:
+        await session.program.wait_for_proxies()
 
 
 async def let_controllers_react() -> None:
@@ -71,9 +78,7 @@ async def let_controllers_react() -> None:
     """
     loop = asyncio.get_running_loop()
     if isinstance(loop, SimLoop):
-        over = loop.create_future()
-        loop.call_at_end_of_instant(settle, over)
-        await over
+        await loop.end_of_instant()
 
 
 async def _existing(session: Session, end: float | None, *, waits: bool) -> list[Info]:

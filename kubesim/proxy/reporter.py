@@ -30,7 +30,7 @@ from kubesim.api.traffic import (
 )
 from kubesim.proxy.config import ProxyNode
 from kubesim.proxy.endpoint import Endpoint
-from kubesim.proxy.feed import ServiceFeed
+from kubesim.proxy.feed import ServiceFeed, is_users_service
 from kubesim.proxy.table import Entry, Table
 from kubesim.proxy.topology import categorize_endpoints, is_same_on_all_nodes
 from kubesim.sim import Simulation
@@ -58,6 +58,7 @@ class RulesReporter:
         self._stale: dict[str, dict[str, None]] = {}  # Those of them that differ from it.
         self._late: dict[str, ServiceFeed] = {}  # By node. They are in `_own` only while their tables differ.
         feed.on_change = self._service_changed
+        feed.on_removal = self._endpoints_removed
 
     def report_all(self, own_tables: Mapping[str, Table]) -> None:
         """Reports the shared table, and the tables of the nodes that do not use it."""
@@ -79,7 +80,7 @@ class RulesReporter:
                 self._report_node(node, None)
         else:
             self._late[node] = feed
-            feed.on_change = self._late_service_changed
+            feed.on_change = feed.on_removal = self._late_service_changed
 
     def report_frozen(self, node: str, table: Table) -> None:
         """Reports that a node keeps `table`."""
@@ -131,6 +132,11 @@ class RulesReporter:
             if self._timer is None or self._late:
                 self._report_soon()
 
+    def _endpoints_removed(self, key: str) -> None:
+        if PROXY_RULES in self._sim.trace.details and is_users_service(key):
+            self._report_late_nodes()
+            self._report_services([key])
+
     def _late_service_changed(self, key: str) -> None:
         if PROXY_RULES in self._sim.trace.details and is_users_service(key):
             self._report_soon()
@@ -144,15 +150,12 @@ class RulesReporter:
     def _report_changes(self) -> None:
         """Reports the synced changes, and waits for the next sync for the others."""
         self._timer = None
-        table = self._feed.current()
+        self._feed.current()
         self._report_late_nodes()
         synced = [key for key in self._changed if key not in self._feed.pending]
         self._changed = {key: None for key in self._changed if key in self._feed.pending}
         if synced:
-            services = {key: describe_entry(table.get(key)) for key in synced}
-            self._sim.trace.emit(PROXY_RULES, services=services)
-            if PROXY_STALE in self._sim.trace.details:
-                self._report_stale(services)
+            self._report_services(synced)
         waiting = [feed for feed in self._late.values() if feed.pending]
         if self._changed:
             waiting.append(self._feed)
@@ -160,10 +163,12 @@ class RulesReporter:
             seconds = min(feed.seconds_until_sync() for feed in waiting)
             self._timer = self._sim.loop.call_later(seconds + BATCH_SECONDS, self._report_changes)
 
-
-def is_users_service(key: str) -> bool:
-    """Whether the Service "namespace/name" is not part of Kubernetes itself."""
-    return not key.startswith("kube-") and key != "default/kubernetes"
+    def _report_services(self, keys: list[str]) -> None:
+        table = self._feed.current()
+        services = {key: describe_entry(table.get(key)) for key in keys}
+        self._sim.trace.emit(PROXY_RULES, services=services)
+        if PROXY_STALE in self._sim.trace.details:
+            self._report_stale(services)
 
 
 def service_fields(key: str) -> Object:

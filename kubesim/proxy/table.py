@@ -9,10 +9,10 @@ Upstream, where each node has its own: pkg/proxy/servicechangetracker.go, endpoi
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from kubesim.api.stored import Stored
+from kubesim.api.stored import Object, Stored
 from kubesim.proxy.endpoint import Endpoint, PortKey, endpoints_of
 from kubesim.proxy.service_port import ServicePort, ports_of
 
@@ -20,13 +20,14 @@ Address = tuple[str, int, str]  # IP ("" for a node port), port, protocol.
 
 
 class Entry:
-    """One Service and its EndpointSlices at one moment."""
+    """One Service and its EndpointSlices at one moment. `leaving` has the endpoints whose rules are being removed."""
 
-    __slots__ = ("_endpoints", "_ports", "cache", "service", "slices")
+    __slots__ = ("_endpoints", "_ports", "cache", "leaving", "service", "slices")
 
-    def __init__(self, service: Stored | None, slices: dict[str, Stored]) -> None:
+    def __init__(self, service: Stored | None, slices: dict[str, Stored], leaving: Sequence[Object] = ()) -> None:
         self.service = service
         self.slices = slices
+        self.leaving = leaving
         self.cache: dict[Any, Any] = {}  # Generated rules, keyed by their other inputs.
         self._ports: tuple[ServicePort, ...] | None = None
         self._endpoints: dict[PortKey, tuple[Endpoint, ...]] | None = None
@@ -38,10 +39,15 @@ class Entry:
             self._ports = ports_of(self.service.object) if self.service is not None else ()
         return self._ports
 
+    @property
+    def slice_objects(self) -> list[Object]:
+        """The EndpointSlices from which the rules are made."""
+        return [*self.leaving, *(stored.object for _, stored in sorted(self.slices.items()))]
+
     def endpoints(self, port: ServicePort) -> tuple[Endpoint, ...]:
         """All endpoints of a port, including those that are not ready."""
         if self._endpoints is None:
-            self._endpoints = endpoints_of(stored.object for _, stored in sorted(self.slices.items()))
+            self._endpoints = endpoints_of(self.slice_objects)
         return self._endpoints.get((port.port_name, port.protocol), ())
 
     def endpoint_at(self, ip: str) -> Endpoint | None:
@@ -89,13 +95,13 @@ class Table:
         """All entries, sorted by key."""
         return (entry for _, entry in sorted(self._entries.items()))
 
-    def put(self, key: str, service: Stored | None, slices: dict[str, Stored]) -> None:
+    def put(self, key: str, service: Stored | None, slices: dict[str, Stored], leaving: Sequence[Object] = ()) -> None:
         """Replaces an entry, or removes it if there is neither a Service nor an EndpointSlice."""
         self._stale.setdefault(key, self._entries.get(key))
         if service is None and not slices:
             self._entries.pop(key, None)
         else:
-            self._entries[key] = Entry(service, slices)
+            self._entries[key] = Entry(service, slices, leaving)
 
     def copy(self) -> Table:
         """Returns a copy that later changes do not affect."""

@@ -78,6 +78,7 @@ class Rehearsal(PortableWorld):
         cluster = PortableCluster(self, inner.observer, inner.client, connect, inner.nodes, inner.kubectl.folder)
         cluster.cache_listeners = inner.cache_listeners
         cluster.kubectl.around_commands = inner.kubectl.around_commands
+        cluster.kubectl.wait_for_proxies = inner.kubectl.wait_for_proxies
         cluster.lost_time = inner.lost_time
         cluster.faults.delay_events = self._delay_events
         self._begin_test(cluster)

@@ -43,7 +43,7 @@ def misrouted(cluster: SimCluster) -> Iterator[str]:
         for name in NAMES.values():
             entry = kernel.table.get(f"default/{name}")
             if entry is not None and entry.service is not None and is_generated(ApiObject(entry.service.object)):
-                endpoints = [each for stored in entry.slices.values() for each in stored.object.get("endpoints") or ()]
+                endpoints = [each for obj in entry.slice_objects for each in obj.get("endpoints") or ()]
                 problems = routing_problems(kernel, entry.service.object["spec"], endpoints)
                 yield from (f"{node} sends connections for Service {name} {problem}" for problem in problems)
 
