@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 import msgspec
@@ -12,6 +13,7 @@ from kubesim.api.meta import field
 from kubesim.api.services import TERMINAL_PHASES, balancer_addresses
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import ATTEMPT_FAILED
+from kubesim.sim import Record
 from kubesim.why.past import History, shared
 from kubesim.why.root_cause import RootCause
 
@@ -47,16 +49,24 @@ def recorded_cases(past: History) -> Sequence[Case]:
     return list(_find_cases(past))
 
 
+def cases_since(past: History, time_ns: int) -> Iterator[Case]:
+    """All recorded failures from a time on, oldest first."""
+    for record, attempt in _attempts(each for each in past.records if each.time_ns >= time_ns):
+        if not attempt.has_recovered:
+            yield Case(attempt, record.time_ns, record.after)
+
+
+def _attempts(records: Iterable[Record]) -> Iterator[tuple[Record, Attempt]]:
+    for record in records:
+        if record.event == ATTEMPT_FAILED:
+            with suppress(msgspec.ValidationError):  # A recording may have been edited.
+                yield record, msgspec.convert(record.fields, Attempt)
+
+
 def _find_cases(past: History) -> Iterator[Case]:
     seen: set[object] = set()  # Only used for membership tests.
     recovered_ns: dict[object, int] = {}
-    for record in reversed(past.records):
-        if record.event != ATTEMPT_FAILED:
-            continue
-        try:
-            attempt = msgspec.convert(record.fields, Attempt)
-        except msgspec.ValidationError:  # A recording may have been edited.
-            continue
+    for record, attempt in _attempts(reversed(past.records)):
         if attempt.status == "HTTP 404" and attempt.path.startswith(AUTOMATIC_PATHS):
             continue
         if attempt.port == PING_PORT and not attempt.path:
@@ -96,6 +106,18 @@ def target_pod(past: History, case: Case) -> Stored | None:
     if failure.pod:
         return past.get("Pod", failure.pod, case.revision) or past.last_state("Pod", failure.pod)
     return pod_at(past, failure.address, case.revision) if failure.address else None
+
+
+def departed_pod(past: History, case: Case) -> Stored | None:
+    """The terminating or deleted Pod to whose address the rules of a Service still led an attempt."""
+    failure = case.attempt.failure
+    if not failure.service:
+        return None
+    then = past.as_of(case.revision)
+    pods = (then.last_state("Pod", key) for key in past.keys("Pod", f"{failure.service.partition('/')[0]}/"))
+    owners = [pod for pod in pods if pod is not None and field(pod.object, "status.podIP") == failure.address]
+    last = max(owners, key=lambda pod: pod.revision, default=None)
+    return last if last is not None and last.metadata.deletion_timestamp else None
 
 
 def target_service(past: History, case: Case) -> Stored | None:

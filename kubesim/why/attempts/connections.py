@@ -14,7 +14,7 @@ from kubesim.proxy.endpoint import endpoints_of
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.sim import Record, subject_name
 from kubesim.sim.clock import parse_timestamp_ns
-from kubesim.why.attempts.case import Case, Cause, named, target_pod, target_service
+from kubesim.why.attempts.case import Case, Cause, departed_pod, named, target_pod, target_service
 from kubesim.why.described_ports import described_ports_notice
 from kubesim.why.fault_text import fault_statement
 from kubesim.why.node_network import delays_of, unready_proxy_pod
@@ -162,7 +162,10 @@ def _stale_endpoint(past: History, case: Case, service: Stored) -> Cause:
     text += " The node's rules were out of date."
     if node is not None and node_outage(past, node.name) is not None:
         return Cause(text, blocked=node)
-    return _outdated_rules(past, case.attempt.node, text)
+    cause = _outdated_rules(past, case.attempt.node, text)
+    if not cause.persists and (pod := departed_pod(past, case)) is not None:
+        return _terminating(case, pod, service)
+    return cause
 
 
 def _outdated_rules(past: History, node: str, text: str) -> Cause:
@@ -189,7 +192,7 @@ def _at_pod(past: History, case: Case, then: Stored, service: Stored | None) -> 
     if (overloaded := _overloaded(past, case, then, pod)) is not None:
         return overloaded
     if then.metadata.deletion_timestamp:
-        return _terminating(then, name, service)
+        return _terminating(case, then, service)
     is_starting = failure.reason.endswith(STILL_STARTING)
     is_loopback = case.attempt.address == "127.0.0.1"
     statuses = field(then.object, "status.containerStatuses") or ()
@@ -316,10 +319,15 @@ def _starting(past: History, case: Case, pod: Stored, service: Stored) -> Cause 
     )
 
 
-def _terminating(pod: Stored, name: str, service: Stored | None) -> Cause:
-    text = f"It went to {name}, which was terminating."
-    if service is None or any(field(each, "lifecycle.preStop") for each in pod.object["spec"]["containers"]):
+def _terminating(case: Case, pod: Stored, service: Stored | None) -> Cause:
+    failure = case.attempt.failure
+    is_gone = failure.status == LOST and bool(failure.reason)  # Nothing has its address any more.
+    text = f"It went to {named('Pod', pod.key)}, which {'had just terminated' if is_gone else 'was terminating'}."
+    if service is None:
         return Cause(text, persists=False)
+    if any(field(each, "lifecycle.preStop") for each in pod.object["spec"]["containers"]):
+        early = " Its preStop hook did not keep it serving until kube-proxy had removed it from the rules."
+        return Cause(f"{text}{early if is_gone or failure.status == REFUSED else ''}", persists=False)
     return Cause(
         f"{text} A Pod gets SIGTERM while it is still being removed from the endpoints, and this one has no "
         "preStop hook.",
