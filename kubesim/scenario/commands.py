@@ -7,8 +7,10 @@ from pathlib import Path
 
 from kubesim.api.errors import ApiError, BadRequestError, ForbiddenError, InvalidError
 from kubesim.kubectl import KubectlError, parse_command
+from kubesim.scenario.loaded import Loaded
 
 WAITING_COMMANDS = ("wait", "rollout", "drain", "exec")  # They fail because of what happens in the cluster.
+COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
 
 
 def without_folder(text: str, folder: Path) -> str:
@@ -25,6 +27,23 @@ def timeout_of(line: str) -> float:
     command = parse_command(line)
     flag = command.verb.flags.get("timeout")
     return command.seconds("timeout") if flag is not None and flag.type == "duration" else 0
+
+
+def interruption_of(loaded: Loaded, number: int, now: float) -> float | None:
+    """How long a step's command may wait before the run continues without it; None if it has to finish.
+
+    A changed lesson, an experiment or a counterexample continues at the next step, or at the end of the run if the
+    expectations decide the exit code.
+    """
+    variation = loaded.variation
+    spec = loaded.scenario.spec
+    step = spec.steps[number]
+    may_block = variation.is_changed_lesson or spec.counterexample or loaded.experiment
+    if step.interrupt_after is not None or not may_block:
+        return step.interrupt_after
+    later = (each.at for each in spec.steps[number + 1 :] if each.at is not None and each.at > now)
+    end = next(later, spec.until) if variation.may_differ else spec.until
+    return max(end - now, COMMAND_SECONDS_MIN)
 
 
 def with_reason(error: Exception) -> str:

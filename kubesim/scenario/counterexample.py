@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import shlex
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from textwrap import shorten
 from typing import NamedTuple
 
@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from kubesim.api.stored import Object
 from kubesim.client.observer import Change, Observer
+from kubesim.history.where import World
 from kubesim.presentation.stops.counterexample.reads import Reads
 from kubesim.presentation.stops.sentences import code_span, escape_markdown
 from kubesim.scenario.counterexample_spec import Counterexample
@@ -24,6 +25,7 @@ from kubesim.scenario.fingerprint import fingerprint_of
 from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.state_facts import Facts, differences, facts_of
 from kubesim.scenario.state_text import describe_state
+from kubesim.scenario.traffic import Load
 from kubesim.sim.doubts import Doubt
 
 LAST_INSTANT_NS = 1000
@@ -64,10 +66,13 @@ def follow_last_instant(observer: Observer, end_ns: int, look: Callable[[int], N
 class CounterexampleCheck:
     """Follows the end of one run. `seed` is None unless the run has a new simulated cluster."""
 
-    def __init__(self, loaded: Loaded, seed: int | None, observer: Observer, origin_ns: int) -> None:
+    def __init__(
+        self, loaded: Loaded, seed: int | None, observer: Observer, origin_ns: int, loads: Sequence[Load]
+    ) -> None:
         spec = loaded.scenario.spec
         assert spec.counterexample is not None
         self._counterexample = spec.counterexample
+        self._loads = [each for each in loads if subject_of(each) in spec.counterexample.state]
         self._reads = reads_of(spec.counterexample)
         self._is_unchanged = seed is not None and spec.counterexample.fingerprint == fingerprint_of(loaded, seed)
         self._observer = observer
@@ -81,19 +86,26 @@ class CounterexampleCheck:
         """Several states of the last instant can have the same facts. The latest one that the test saw counts."""
         if self._is_reached and not (self._is_unchanged and 0 < revision <= self._counterexample.revision):
             return
-        self._facts = facts_of(self._observer.latest)
+        self._facts = self._current_facts()
         if not differences(self._counterexample.state, self._facts):
             self._is_reached = True
             self._revision = revision
-            self._description = describe_state(self._observer.latest, self._reads)
+            self._description = describe_end(self._observer.latest, self._reads, self._loads)
+
+    def _current_facts(self) -> Facts:
+        return facts_of(self._observer.latest) | traffic_facts(self._loads)
+
+    async def await_last_requests(self) -> None:
+        """A test can fail in the instant in which a request does."""
+        await asyncio.sleep(LAST_INSTANT_NS / 1e9)
 
     async def conclude(self, seconds: float) -> Conclusion:
         """The run fails if it has reached the state, and has no verdict otherwise."""
         await asyncio.sleep(1e-9)  # Finishes the instant.
         self._observer.flush()
         self._look()
-        self._reads = replace(self._reads, is_reached=self._is_reached)
-        if self._is_reached and differences(self._counterexample.state, facts_of(self._observer.latest)):
+        self._reads = replace(reads_of(self._counterexample, self._loads), is_reached=self._is_reached)
+        if self._is_reached and differences(self._counterexample.state, self._current_facts()):
             self._reads = replace(self._reads, revision=self._revision)
         name = self._counterexample.property
         limits = f"at {seconds:g} s"
@@ -137,11 +149,31 @@ def end_of_failure(counterexample: Counterexample, reads: Reads, description: st
     return {"stop": stop, "reads": reads.as_object()}
 
 
-def reads_of(counterexample: Counterexample) -> Reads:
-    """What the test read before it failed."""
+def subject_of(load: Load) -> str:
+    """The name of a load among the facts."""
+    return f"Traffic/{load.traffic.name}"
+
+
+def traffic_facts(loads: Sequence[Load]) -> Facts:
+    """The facts about the loads whose failures a test has read."""
+    return {subject_of(each): {"failed": each.report.failed} for each in loads}
+
+
+def describe_end(world: World, reads: Reads, loads: Sequence[Load]) -> str:
+    """Describes the requests and the objects that the test read."""
+    counts = [f"{each.describe_failures()}." for each in loads]
+    return " ".join([*counts, describe_state(world, reads)]).strip()
+
+
+def reads_of(counterexample: Counterexample, loads: Sequence[Load] = ()) -> Reads:
+    """What the test read before it failed, with the first failure of the `loads` that it read."""
     claim = f"{counterexample.property}\n{counterexample.message}"
     objects = tuple(counterexample.read_objects)
-    return Reads(objects, tuple(counterexample.read_fields), claim, delays=tuple(counterexample.delays))
+    failures = filter(None, (each.first_failure for each in loads))
+    first = min(failures, key=lambda each: each.seconds, default=None)
+    return Reads(
+        objects, tuple(counterexample.read_fields), claim, delays=tuple(counterexample.delays), failed_request=first
+    )
 
 
 def pytest_command(counterexample: Counterexample, *options: str) -> str:

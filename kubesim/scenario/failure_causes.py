@@ -8,9 +8,13 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from kubesim.api.attempts import QUEUE_FULL
+from kubesim.api.conditions import is_active
+from kubesim.api.meta import field
 from kubesim.api.resources import PODS
 from kubesim.api.traffic import ANSWERED, AT_NETWORK, LOST, FailedCall, Reply, RequestPath, kernel_of
 from kubesim.cluster import SimCluster
+from kubesim.runtime.request_queue import OVERLOADED
+from kubesim.sim import subject_name
 
 
 async def cause_of(cluster: SimCluster, reply: Reply, sender: str) -> str:
@@ -57,9 +61,16 @@ def _silence(cluster: SimCluster, sender: str, address: str) -> str:
     node = cluster.pod_network.routes.node_of(address)
     if not node:
         return ""
-    if cluster.sim.network.connects(kernel_of(sender), kernel_of(node)):
+    if not cluster.sim.network.connects(kernel_of(sender), kernel_of(node)):
+        return f"{node} is unreachable from {sender}"
+    pods = (pod for pod in cluster.all(PODS) if field(pod.object, "status.podIP") == address and is_active(pod.object))
+    pod = next((each for each in pods if not field(each.object, "spec.hostNetwork")), None)
+    if pod is None:
         return f"{address} on {node} does not respond in time"
-    return f"{node} is unreachable from {sender}"
+    names = (each["name"] for each in pod.object["spec"]["containers"])
+    loads = (cluster.sim.decisions.latest(subject_name(pod), OVERLOADED.topic, name) for name in names)
+    is_overloaded = any(each is not None and each.rule == OVERLOADED for each in loads)
+    return f"the Pod {pod.key} {'is overloaded and ' if is_overloaded else ''}does not respond in time"
 
 
 def _stale_rule(cluster: SimCluster, reply: Reply, node: str) -> str:

@@ -264,6 +264,9 @@ class Step(Model):
         description="With `when`: run the step anyway after this long. "
         "A step that still waits at `until` fails the run.",
     )
+    meanwhile: bool = Field(
+        False, description="With `at` and no command: it does not wait until the previous step's command has finished."
+    )
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")
     say: str = Field("", description="Introduces a step that has no `stops`.")
     ask: Questions = Field(default=[], description="Questions for a step that has no `stops`.")
@@ -314,6 +317,8 @@ class Step(Model):
             raise ValueError("a step can have only one of at, after and when")
         if self.timeout is not None and self.when is None:
             raise ValueError("timeout requires when")
+        if self.meanwhile and (self.at is None or self.kubectl):
+            raise ValueError("meanwhile requires at, and a step without kubectl")
         acts = self.kubectl or self.fault or self.registry or self.etcd or self.packet
         shows = self.say or self.ask or "stops" in self.model_fields_set or self.figure or self.open or self.hide
         if not (acts or shows):
@@ -466,7 +471,7 @@ class Traffic(Model):
         alias="from",
         description="The sender: `outside`, a node, or `pod/NAME` (`pod/NAMESPACE/NAME`). Default: outside, "
         "or the first running node if `to` is a Service name, which resolves only inside the cluster. "
-        "That node remains the sender until it stops.",
+        "That node remains the sender until it stops, or is cut off from everything.",
     )
     to: str = Field(min_length=1, description="A name or a URL: `web`, `http://web.shop:8080/cart`, `node-1:30080`.")
     case: str = Field("", description="Only in this case of an [experiment](../experiments.md).")

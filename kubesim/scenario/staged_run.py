@@ -11,6 +11,7 @@ import math
 from collections.abc import Awaitable, Callable
 from contextlib import ExitStack, suppress
 from functools import cache
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -34,7 +35,14 @@ from kubesim.presentation.picture.heartbeats import HEARTBEAT, HEARTBEAT_NODES_M
 from kubesim.presentation.picture.layout import announce_figure, announce_layout
 from kubesim.scenario.by_name import with_names
 from kubesim.scenario.check import parse_check
-from kubesim.scenario.commands import is_rejection, refusal_advice, timeout_of, with_reason, without_folder
+from kubesim.scenario.commands import (
+    interruption_of,
+    is_rejection,
+    refusal_advice,
+    timeout_of,
+    with_reason,
+    without_folder,
+)
 from kubesim.scenario.doubts import doubts_of_run, makes_claim
 from kubesim.scenario.earlier_steps import earlier_rules_of
 from kubesim.scenario.errors import ScenarioError
@@ -61,7 +69,6 @@ if TYPE_CHECKING:
     from kubesim.scenario.experiment.meter import Meter
 
 LAST_EVENTS = 5
-COMMAND_SECONDS_MIN = 90  # Longer than the API server's request timeout.
 OVERRUN_SECONDS_MAX = 2 * 3600  # How long a command may outlast the run. Some Pods take an hour to terminate.
 HEARTBEAT_RUN_SECONDS_MAX = 3600  # The recording of a longer run has only the gaps between heartbeats.
 NO_SEED = -1  # The seed of a run on a real cluster, whose randomness kubesim does not control.
@@ -145,13 +152,15 @@ class StagedRun:
             from kubesim.scenario.counterexample import CounterexampleCheck  # Most scenarios have none.
 
             seed = self.seed if self.has_new_cluster else None
-            counterexample = CounterexampleCheck(self.loaded, seed, cluster.observer, self.origin_ns)
+            counterexample = CounterexampleCheck(self.loaded, seed, cluster.observer, self.origin_ns, loads)
             looking_on.append(counterexample.close)
         try:
             async with Tasks("traffic") as tasks:
                 for load in loads:
                     tasks.spawn(load.run(), load.traffic.name)
                 in_vain = await self._take_steps(tasks)
+                if loads and counterexample is not None:
+                    await counterexample.await_last_requests()
             self._has_steps_left = False
             cluster.observer.flush()
             self._judge(is_end=True)
@@ -242,6 +251,8 @@ class StagedRun:
         """Runs each step at its time, then waits for the end. Returns an error if a step never ended, else ""."""
         started = 0.0
         for number, step in enumerate(self.scenario.spec.steps):
+            if step.meanwhile and number:
+                continue
             until = self.scenario.spec.until + self._delay_seconds
             if step.when is None:
                 due = step.at + self._delay_seconds if step.at is not None else started + (step.after or 0)
@@ -260,6 +271,8 @@ class StagedRun:
                 self.narrator.say("", f"✘ {in_vain}", "failed")
                 return f"{self.loaded.locate('spec', 'steps', number, 'when')}: steps.{number}.when: {in_vain}"
             started = self.now
+            if later := list(takewhile(lambda each: each.meanwhile, self.scenario.spec.steps[number + 1 :])):
+                tasks.spawn(self._take_meanwhile(number + 1, later, tasks), "meanwhile")
             async with self.step_lock:
                 if unfinished := await self._take(number, step, tasks):
                     return unfinished
@@ -270,6 +283,11 @@ class StagedRun:
         await self._wait_until(self.scenario.spec.until + self._delay_seconds, len(self.scenario.spec.steps))
         return ""
 
+    async def _take_meanwhile(self, first: int, steps: list[Step], tasks: Tasks) -> None:
+        for number, step in enumerate(steps, first):
+            await asyncio.sleep(max(0.0, (step.at or 0) + self._delay_seconds - self.now))
+            await self._take(number, step, tasks)
+
     async def _wait_until(self, due: float, number: int) -> None:
         await asyncio.sleep(max(0.0, due - self.now))
         if self.before_step is not None:
@@ -279,9 +297,7 @@ class StagedRun:
 
     async def _finish_instant(self) -> None:
         """Waits until the observer has published what the previous step has written."""
-        ended = asyncio.Event()
-        self.stage.sim.loop.call_at_end_of_instant(ended.set)
-        await ended.wait()
+        await self.stage.sim.loop.end_of_instant()
         self.stage.observer.flush()
 
     async def _wait_for(self, when: Check, seconds: float) -> str:
@@ -363,7 +379,7 @@ class StagedRun:
 
     async def _command_within_run(self, number: int, step: Step, line: str, typed: str) -> str:
         """Interrupts a command such as `drain` that waits forever. Returns an error if that fails the run, else ""."""
-        limit = self._interruption_of(number, step)
+        limit = interruption_of(self.loaded, number, self.now)
         may_be_interrupted = limit is not None or step.may_fail
         if limit is None:
             remaining = self.scenario.spec.until + self._delay_seconds - self.now
@@ -384,21 +400,6 @@ class StagedRun:
                 advice = "If it is meant to be blocked, add `interruptAfter: 30s` to the step."
                 return f'{where}: steps.{number}.kubectl: "kubectl {masked_command(line)}" did not finish. {advice}'
         return ""
-
-    def _interruption_of(self, number: int, step: Step) -> float | None:
-        """How long a step's command may wait before the run continues without it; None if it has to finish.
-
-        A changed lesson, an experiment or a counterexample continues at the next step, or at the end of the run if the
-        expectations decide the exit code.
-        """
-        variation = self.loaded.variation
-        spec = self.scenario.spec
-        may_block = variation.is_changed_lesson or spec.counterexample or self.loaded.experiment
-        if step.interrupt_after is not None or not may_block:
-            return step.interrupt_after
-        later = (each.at for each in spec.steps[number + 1 :] if each.at is not None and each.at > self.now)
-        end = next(later, spec.until) if variation.may_differ else spec.until
-        return max(end - self.now, COMMAND_SECONDS_MIN)
 
     async def _command(self, number: int, step: Step, line: str, typed: str) -> None:
         where = self.loaded.locate("spec", "steps", number, "kubectl", step.kubectl.index(line))

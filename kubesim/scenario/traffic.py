@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Callable
+from functools import partial
 from typing import Any, NamedTuple
 
 import msgspec
@@ -36,6 +37,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.traffic_outages import FAILURE, describe_recovery
 from kubesim.phrases import pluralize
+from kubesim.presentation.stops.counterexample.reads import FailedRequest
 from kubesim.proxy.path_log import CALLS, LazyCalls
 from kubesim.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.scenario.failure_causes import cause_of, cause_of_timeout
@@ -189,6 +191,7 @@ class Load:
         self.traffic = traffic
         self.report = Report(traffic.name)
         self.actor = f"traffic/{traffic.name}"
+        self.first_failure: FailedRequest | None = None
         self.on_result: Callable[[RequestResult], None] | None = None
         self._cluster = cluster
         end = max(0.0, until - traffic.timeout)  # The last responses must arrive before the run ends.
@@ -205,6 +208,11 @@ class Load:
         self._target = Target.of(split_url(traffic.to))
         self._call = self._target.http_call()
         self._selectors = [parse_label_selector(answers.selector) for answers in traffic.answers]
+
+    def describe_failures(self) -> str:
+        """`3 of 50 requests to web failed`."""
+        report = self.report
+        return f"{report.failed} of {pluralize(report.sent, 'request')} to {short_url(self.traffic.to)} failed"
 
     async def run(self) -> None:
         """Sends requests until its end time, then waits for the last responses."""
@@ -352,12 +360,12 @@ class Load:
         return not is_address and not self._cluster.pod_network.routes.address_of(host)
 
     def _default_sender(self) -> str:
-        """Keeps the same node while it runs, because a node that has just restarted cannot send yet."""
+        """Keeps the same node while it is on the network, because a node that has just restarted cannot send yet."""
         if not self._asks_by_name():
             return OUTSIDE
-        is_down = self._cluster.sim.network.is_down
-        if self._default_node not in self._cluster.pod_network.kernels or is_down(self._default_node):
-            self._default_node = next((node.name for node in self._cluster.nodes if not is_down(node.name)), "")
+        is_lost = partial(self._cluster.sim.network.is_cut, OUTSIDE)
+        if self._default_node not in self._cluster.pod_network.kernels or is_lost(self._default_node):
+            self._default_node = next((node.name for node in self._cluster.nodes if not is_lost(node.name)), "")
         return self._default_node
 
     def _note_answer(self, reply: Reply) -> None:
@@ -391,5 +399,11 @@ class Load:
         report.last_failure = now
         if self._failing_since is None:
             self._failing_since = now
-            self._tell(Line(now, self.actor, f"{FAILURE}{reason}", self._causes.get(reason, ""), "warning"))
+            cause = self._causes.get(reason, "")
+            if self.first_failure is None:
+                earliest = max(self.traffic.at, now - self.traffic.timeout)
+                self.first_failure = FailedRequest(
+                    self.traffic.name, self._target.host, earliest, now, reason, reason == TIMED_OUT, cause
+                )
+            self._tell(Line(now, self.actor, f"{FAILURE}{reason}", cause, "warning"))
             self._causes.clear()

@@ -53,15 +53,16 @@ async def install_application(*manifests: str | PathLike[str] | Object) -> list[
 
 
 def service_answers(cluster: SimCluster, service: str) -> bool:
-    """Whether a Service has an endpoint that really answers.
+    """Whether a Service has at least one endpoint whose process runs and listens.
 
-    Unlike the status in the API, this is false from the moment the node of its last Pod crashes.
+    Unlike the status in the API, this is false from the moment the node of its last Pod crashes. It sends no request,
+    so it does not see overload, NetworkPolicies, or requests to a dead or terminating endpoint. `cluster.traffic` does.
     """
     return bool(answering_pods(cluster, _key(service)))
 
 
 def stays_available(service: str, *more: str, max_downtime: float = 0) -> AbstractContextManager[None]:
-    """Fails the test if a Service does not answer for more than `max_downtime` seconds in total during the block."""
+    """Fails the test if `service_answers` is false for more than `max_downtime` seconds in total during the block."""
     return _DowntimeLimit([_key(each) for each in (service, *more)], max_downtime)
 
 
@@ -71,7 +72,8 @@ async def survives(
 ) -> None:
     """Waits until all workloads run, runs each CronJob once, and then runs and repairs each disruption.
 
-    Any finding fails the test, including a Service that has no endpoint before the first disruption.
+    Any finding fails the test, including a Service that has no endpoint before the first disruption. Like
+    `service_answers`, it sends no request.
 
     Args:
         *disruptions: Results of `rollout`, `drain`, `crash` and `zone_loss` in `kubesim.testing.availability`.

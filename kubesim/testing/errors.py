@@ -14,6 +14,7 @@ from kubesim.testing.evidence import NoVerdictError
 from kubesim.testing.own_errors import is_error_in_test, is_mistyped_command
 
 BROKEN_INVARIANTS = "broken invariants:"
+DRAWING_OPTIONS = '@given(cluster_options=st.fixed_dictionaries({"nodes": st.integers(1, 5)}))'
 PARSERS = ("msgspec", "pydantic", "yaml")  # The libraries that kubesim calls with a test's values.
 
 

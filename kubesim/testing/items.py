@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from types import MappingProxyType
 from typing import Any
 
 import pytest
@@ -9,14 +11,19 @@ import pytest
 SEED = 7
 
 
-def cluster_options(item: pytest.Item) -> dict[str, Any]:
-    """The arguments of the closest `cluster` marker, and those of a sweep."""
+def cluster_options(item: pytest.Item, drawn: object = MappingProxyType({})) -> dict[str, Any]:
+    """The arguments of the closest `cluster` marker, the `drawn` ones of an example, and those of a sweep."""
+    from kubesim.testing.errors import DRAWING_OPTIONS, MistakeError
     from kubesim.testing.sweep_runs import swept
 
     marker = item.get_closest_marker("cluster", pytest.mark.cluster.mark)
     if marker.args:
         item.warn(pytest.PytestWarning("@pytest.mark.cluster ignores positional arguments; name them, as in nodes=5"))
-    return {"seed": SEED, **marker.kwargs, **swept()}
+    if not isinstance(drawn, Mapping):
+        raise MistakeError(f"cluster_options must be a dictionary, not {drawn!r}; draw it as in {DRAWING_OPTIONS}")
+    if "races" in drawn:
+        raise MistakeError("`races` applies to all examples, so move it from cluster_options to @pytest.mark.cluster")
+    return {"seed": SEED, **marker.kwargs, **drawn, **swept()}
 
 
 def searches_races(item: pytest.Item) -> bool:

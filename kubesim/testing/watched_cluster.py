@@ -52,9 +52,14 @@ class WatchedCluster(SimCluster):
         client = super().client_for(name, credential, field_manager=field_manager, is_built_in=is_built_in)
         return client if is_built_in or name in self._added else track_awaits(client)
 
+    def evaluate_conditions_soon(self) -> None:
+        """Calls the `cache_listeners` at the end of this instant."""
+        for listener in self.cache_listeners:
+            self.sim.loop.call_at_end_of_instant(listener)
+
     @cached_property
     def cache_listeners(self) -> list[Callable[[], None]]:
-        """Called at the end of an instant in which one of these kinds changed."""
+        """Called at the end of an instant in which one of these kinds changed, or a request of the test ended."""
         return [self._waiter.evaluate_conditions]
 
     @cached_property
@@ -85,5 +90,4 @@ class WatchedCluster(SimCluster):
         return objects
 
     def _on_cache_change(self, *_: object) -> None:
-        for listener in self.cache_listeners:
-            self.sim.loop.call_at_end_of_instant(listener)
+        self.evaluate_conditions_soon()

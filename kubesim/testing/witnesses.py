@@ -1,4 +1,4 @@
-"""Notes whether the owners, the causes and the Pods that a test names occur in one cluster."""
+"""Notes whether the owners, the causes, the requests and the Pods that a test names occur in one cluster."""
 
 from __future__ import annotations
 
@@ -69,6 +69,15 @@ class Witnesses:
         remedy = "make it happen before the test ends, or use `never` to assert that it does not"
         self._evidence.sought[key] = Doubt(f"{key} was never true, so `leads_to` checked nothing", remedy)
         return partial(self._evidence.seen.add, key)
+
+    def note_requests(self, line: str, *, has_results: bool) -> None:
+        """Notes that a line has read the number of failed requests."""
+        key = f"{line}: no request had ended yet".removeprefix(": ")
+        if has_results:
+            self._evidence.seen.add(key)
+        else:
+            remedy = "let time pass after `cluster.traffic(...)`, for example with `await cluster.run_for(10)`"
+            self._evidence.sought[key] = Doubt(f"{key}, so `failed` checked nothing", remedy)
 
     def _note_owner(self, owner: Owner, text: str, line: str, *, has_pods: bool) -> None:
         key = _key_of(owner)

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import math
 import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
+from itertools import takewhile
 from pathlib import PurePath
 from typing import Any
 
@@ -27,7 +29,9 @@ from kubesim.kubectl.command import Command
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubectl.terminal import StepTerminal
+from kubesim.scenario.traffic import Load
 from kubesim.sim import Host, Record, because
+from kubesim.sim.loop import nanoseconds
 from kubesim.testing.awaits import track_awaits
 from kubesim.testing.counterexamples.naming import slug
 
@@ -70,6 +74,13 @@ class Journal:
         """The current time in the scenario."""
         return duration(self._cluster.sim.clock.now_ns() - self._origin_ns)
 
+    def traffic_section(self, load: Load) -> Object:
+        """A load of the test, whose times count from the boot, as the traffic of the scenario."""
+        shift_ns = self._cluster.booted_ns - self._origin_ns
+        times = {"at": load.traffic.at} | ({"until": max(load.until, load.traffic.at)} if load.until < math.inf else {})
+        section = load.traffic.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+        return section | {name: duration(nanoseconds(seconds) + shift_ns) for name, seconds in times.items()}
+
     def has_other_writes(self) -> bool:
         """Whether the test's client has written anything outside a command."""
         return any(
@@ -101,6 +112,7 @@ class Journal:
         clock = self._cluster.sim.clock
         began_ns = clock.now_ns()
         step = self._add_step(kubectl=line)
+        later_steps = len(self.steps)
         self._on_command(line)
         try:
             with because(f"kubectl {masked_command(line)}"):
@@ -112,6 +124,9 @@ class Journal:
             step["mayFail"] = True
             raise
         finally:
+            for later in takewhile(lambda each: "kubectl" not in each, self.steps[later_steps:]):
+                if later["at"] != self.now:  # Such as the end of a latency, while `drain` waits.
+                    later["meanwhile"] = True
             # `delete` waits for the end of the instant, and its step does not. So the next step must follow that.
             if self._published_ns < clock.now_ns():
                 self._last_action = self._moment()
@@ -213,7 +228,7 @@ class JournalingKubectl(Kubectl):
         return [each.object for each in step_manifests(with_one_file, StepTerminal(self.folder, None))]
 
 
-def duration(nanoseconds: int) -> str:
+def duration(time_ns: int) -> str:
     """`60s` or `0.25s`, without rounding."""
-    seconds, fraction = divmod(nanoseconds, 10**9)
+    seconds, fraction = divmod(time_ns, 10**9)
     return f"{seconds}.{fraction:09}".rstrip("0").rstrip(".") + "s"

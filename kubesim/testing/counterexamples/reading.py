@@ -60,16 +60,20 @@ class ReadLog:
     @property
     def objects(self) -> list[str]:
         """The kinds and objects that the test read last, the latest first."""
-        return [key for key, seconds in reversed(self._objects.items()) if self._is_recent(seconds)]
+        return [key for key, seconds in reversed(self._objects.items()) if self.is_recent(seconds)]
 
     @property
     def fields(self) -> list[str]:
         """The names of the fields that the code around these reads looks up."""
-        names = [name for name, seconds in self._fields.items() if self._is_recent(seconds)]
+        names = [name for name, seconds in self._fields.items() if self.is_recent(seconds)]
         for seconds, caller in self._callers.values():
-            names += _fields_in(caller, set()) if self._is_recent(seconds) else ()
+            names += _fields_in(caller, set()) if self.is_recent(seconds) else ()
         kept = (name for name in dict.fromkeys(names) if FIELD_NAME.fullmatch(name) and name not in self._no_fields)
         return list(kept)[:FIELDS_MAX]
+
+    def is_recent(self, seconds: float) -> bool:
+        """Whether a read at this time of the clock is one of the test's last reads."""
+        return seconds >= max(self._objects.values(), default=0) - RECENT_SECONDS
 
     def note_command(self, line: str) -> None:
         """Notes the objects of a command that reads them, and the fields in its flags."""
@@ -133,9 +137,6 @@ class ReadLog:
             is_by_test = True
             frame = frame.f_back
         return is_by_test
-
-    def _is_recent(self, seconds: float) -> bool:
-        return seconds >= max(self._objects.values(), default=0) - RECENT_SECONDS
 
 
 def _module_of(frame: FrameType) -> str:

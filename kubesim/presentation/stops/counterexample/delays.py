@@ -25,6 +25,7 @@ from kubesim.presentation.figures.late_watches import selects
 from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, SCHEDULER, USER_AGENTS, component_of
 from kubesim.presentation.picture.entries import is_of_system
 from kubesim.presentation.stops.counterexample.episodes import is_by_test
+from kubesim.presentation.stops.counterexample.lost_request import LostRequest
 from kubesim.presentation.stops.counterexample.relevance import Relevance
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
 from kubesim.sim import DecisionRecord, Record
@@ -81,8 +82,11 @@ class Hold(NamedTuple):
 class Delays:
     """The delays among the `moments` of a run that ends at the time `end`. `race_moments` has arranged them."""
 
-    def __init__(self, moments: Sequence[Moment], relevance: Relevance, end: float) -> None:
+    def __init__(
+        self, moments: Sequence[Moment], relevance: Relevance, end: float, request: LostRequest | None
+    ) -> None:
         self._moments = moments
+        self._request = request
         self._relevance = relevance
         self._end = end
         self._holds = _holds_of(moments)
@@ -149,6 +153,7 @@ class Delays:
         nodes = [field(each.change.object, "spec.nodeName") for each in event.writes if each.change.kind == "Pod"]
         return (
             write is None or not is_of_system(key_of(write)),
+            *self._nearness_to_request(delay),
             by_test and event.weight is Weight.ACTION,
             delay.ended > self._last_edit,
             event.weight if is_notable else 0,
@@ -163,6 +168,14 @@ class Delays:
             event.place,
             -delay.began,
         )
+
+    def _nearness_to_request(self, delay: Delay) -> tuple[bool, bool]:
+        """Whether a delay shortly precedes the test's first failed request, and is about the Pod that it went to."""
+        if self._request is None:
+            return False, False
+        ended_seconds = self._moments[delay.began].seconds + delay.seconds
+        is_near = delay.began <= self._request.index and self._request.seconds <= ended_seconds + SEQUEL_SECONDS_MAX
+        return is_near, is_near and delay.write is not None and self._request.is_change_of_target(delay.write)
 
     def _decisions_during(self, delay: Delay) -> Iterator[DecisionRecord]:
         records = (each.source for each in self._moments[delay.began : delay.ended])

@@ -22,20 +22,21 @@ from kubesim.presentation.stops.counterexample.delay_texts import (
 )
 from kubesim.presentation.stops.counterexample.delays import Delay, Delays, Weight
 from kubesim.presentation.stops.counterexample.episodes import Episode
+from kubesim.presentation.stops.counterexample.lost_request import LostRequest
 from kubesim.presentation.stops.counterexample.pod_names import PodNames
 from kubesim.presentation.stops.counterexample.relevance import Reason, Relevance
-from kubesim.presentation.stops.counterexample.texts import CAUSE_TITLE, add_reasons, as_markdown
+from kubesim.presentation.stops.counterexample.texts import CAUSE_TITLE, add_reasons, as_markdown, possible_fix
 from kubesim.presentation.stops.news_text import SENTENCE_END
 from kubesim.presentation.stops.selection import Cue, StopSpec
 from kubesim.sim import DecisionRecord
 from kubesim.sim.latencies import WRITES
 
 
-def race_of(moments: Sequence[Moment], relevance: Relevance, end: float) -> Race | None:
+def race_of(moments: Sequence[Moment], relevance: Relevance, end: float, request: LostRequest | None) -> Race | None:
     """None unless the search for races has delayed a message of this run."""
     if not relevance.reads.delays:
         return None
-    delays = Delays(moments, relevance, end)
+    delays = Delays(moments, relevance, end, request)
     best = delays.best()
     return Race(moments, relevance, delays, best) if best else None
 
@@ -84,12 +85,15 @@ class Race:
     def spec_of_cause(self, reasons: Sequence[Reason]) -> StopSpec:
         """If the delay has only cost time, the usual `reasons` follow without their remedies.
 
-        Otherwise they would mislead: they assume that each component has the current state.
+        Otherwise they would mislead: they assume that each component has the current state. That of a failed request
+        does not, and comes first.
         """
         say = describe_cause(self._best, self._first_missed, PodNames(self._moments, len(self._moments)))
         note = [describe_origin(self._best)]
         delay = self._shown
-        if (delay.has_arrived or delay.is_lost) and delay.meanwhile.weight is not Weight.ACTION and not delay.sequel:
+        if self._relevance.reads.failed_request is not None:
+            say, note = [reasons[0].text], [*say, *note, *possible_fix(reasons[0])]
+        elif (delay.has_arrived or delay.is_lost) and delay.meanwhile.weight is not Weight.ACTION and not delay.sequel:
             others = [self._attributed(each) for each in reasons if not (each.is_command or each.is_routine)]
             add_reasons(say, note, others, self._relevance)
         return StopSpec(CAUSE_TITLE, as_markdown(say), as_markdown(note), figure=DEFAULT_FIGURE)

@@ -79,9 +79,13 @@ def spec_of_cause(reasons: Sequence[Reason], relevance: Relevance) -> StopSpec:
     say = sentences[:said]
     note = _essential(sentences[said:], relevance)
     add_reasons(say, note, others, relevance)
-    if first.remedy and "`kubesim " not in first.remedy:  # The test's cluster is not served.
-        note += ["Possible fix:", first.remedy]  # It is never shortened, because any of its sentences can be the fix.
-    return StopSpec(CAUSE_TITLE, as_markdown(say), as_markdown(note))
+    return StopSpec(CAUSE_TITLE, as_markdown(say), as_markdown([*note, *possible_fix(first)]))
+
+
+def possible_fix(reason: Reason) -> list[str]:
+    """The sentences of a remedy. It is never shortened, because any of them can be the fix."""
+    is_usable = reason.remedy and "`kubesim " not in reason.remedy  # The test's cluster is not served.
+    return ["Possible fix:", reason.remedy] if is_usable else []
 
 
 def add_reasons(say: list[str], note: list[str], others: Sequence[Reason], relevance: Relevance) -> None:
