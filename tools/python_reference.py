@@ -26,9 +26,10 @@ TESTING = (
     "simulate", "crd", "program", "kopf_operator", "always", "never", "eventually", "until", "leads_to",
     "install_application", "service_answers", "stays_available", "survives", "availability.rollout",
     "availability.drain", "availability.crash", "availability.zone_loss", "checked_cluster", "executable",
-    "ClusterMachine", "WholeClusterMachine",
+    "tested_cluster.TestedCluster.traffic", "traffic.Clients", "ClusterMachine", "WholeClusterMachine",
 )  # fmt: skip
 INTERNAL = (
+    "Clients.doubts",
     "Faults.resolve",
     "Faults.switch_single_etcd",
     "Kubectl.check",

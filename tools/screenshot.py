@@ -228,7 +228,7 @@ PICTURES: dict[str, Callable[[Browser, Path], Image.Image]] = {
     **{f"figure-{name}": partial(picture_of_figure, *stop) for name, stop in FIGURE_STOPS.items()},
     "lesson": picture_of_template,
     "panel": partial(picture_of_report, "rolling-update", "stop=5&open=controller-manager"),
-    "counterexample": partial(picture_of_counterexample, "test_web", "spread", 1),
+    "counterexample": partial(picture_of_counterexample, "test_web", "rollout", 2),
     "race": partial(picture_of_counterexample, "test_cordon", "cordon", 3),
     "experiment": picture_of_experiment,
     "home": partial(picture_of_turn, ""),
