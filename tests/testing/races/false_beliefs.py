@@ -41,6 +41,22 @@ async def test_network_policy(cluster, replicas):
     assert set((await cluster.client.logs("client")).split()) & {"ok", "lost"} == {"lost"}
 
 
+@given(replicas=st.integers(1, 2))
+async def test_config_map(cluster, replicas):
+    """A Pod that is created after a ConfigMap has changed gets the new value."""
+    await cluster.kubectl("create configmap conf --from-literal=V=old")
+    await cluster.kubectl("create deployment web --image=nginx:1.27 --replicas=0")
+    await cluster.kubectl("set env deployment/web --from=configmap/conf")
+    await cluster.kubectl("cordon node-2 node-3")
+    await cluster.kubectl(f"scale deployment/web --replicas={replicas}")
+    await cluster.run_for(30)
+    await cluster.kubectl("""patch configmap conf -p '{"data": {"V": "new"}}'""")
+    await cluster.kubectl("rollout restart deployment/web")
+    await cluster.run_for(30)
+    for pod in cluster.pods():
+        assert await cluster.kubectl(f"exec {pod.name} -- printenv V") == "new\n"
+
+
 class Pool:
     """Creates Pods until its cache has as many as each ConfigMap's `size`."""
 

@@ -14,6 +14,7 @@ HERE = Path(__file__).parent
 SENTENCES = {
     "deletion_cost": "controller-manager saw changes to Pods 0.01 s late",
     "network_policy": "network-policy/node-? saw changes to * late",
+    "config_map": "kubelet/node-1 saw changes to ConfigMaps 1 s late",
     "own_controller": "pool saw changes to Pods 0.1 s late",
     "Cordon": "scheduler had not yet seen a change to Nodes",
 }

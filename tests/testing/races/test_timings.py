@@ -36,3 +36,13 @@ def test_every_watch_gets_the_longest_latency_within_any_number_of_examples(subj
     assert len(timings) == len(timings_to_try(subjects, count_max, 0)) <= min(count_max, 40)
     assert all(seconds in levels_of(each) for timing in timings for each, seconds in timing.items())
     assert all(any(timing.get(each) == 1 for timing in timings) for each in subjects if each[1] != "writes")
+
+
+async def test_only_a_kubelet_whose_pod_uses_a_secret_can_receive_it_late(cluster):
+    await cluster.kubectl("create secret generic conf --from-literal=V=1")
+    container = {"name": "web", "image": "nginx", "envFrom": [{"secretRef": {"name": "conf"}}]}
+    spec = {"nodeName": "node-2", "containers": [container]}
+    await cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec})
+    await cluster.run_for(10)
+    kubelets = {name for name, what in subjects_of(cluster) if what == "secrets" and name.startswith("kubelet/")}
+    assert kubelets == {"kubelet/node-2"}

@@ -39,3 +39,35 @@ async def test_a_deleted_pod_is_replaced_within_five_seconds(cluster, replicas):
     leads_to(lambda c: c.count("pods", ready=True) < replicas, lambda c: c.count("pods", ready=True) == replicas, 5)
     await cluster.kubectl("delete pods -l app=web --wait=false")
     await cluster.run_for(20)
+
+
+async def deploy_with_config_map(cluster, replicas):
+    await cluster.kubectl("create configmap conf --from-literal=V=old")
+    await cluster.kubectl("create deployment web --image=nginx:1.27 --replicas=0")
+    await cluster.kubectl("set env deployment/web --from=configmap/conf")
+    await cluster.kubectl(f"scale deployment/web --replicas={replicas}")
+    await cluster.run_for(20)
+
+
+async def values_of_pods(cluster):
+    return [await cluster.kubectl(f"exec {pod.name} -- printenv V") for pod in cluster.pods()]
+
+
+@pytest.mark.full("searches")
+@pytest.mark.cluster(nodes=1)
+@given(replicas=st.integers(1, 2))
+async def test_pods_get_a_config_map_that_was_just_created(cluster, replicas):
+    await deploy_with_config_map(cluster, replicas)
+    assert await values_of_pods(cluster) == ["old\n"] * replicas
+
+
+@pytest.mark.full("searches")
+@pytest.mark.cluster(nodes=1)
+@given(replicas=st.integers(1, 2))
+async def test_a_restart_one_second_after_a_change_gets_the_new_value(cluster, replicas):
+    await deploy_with_config_map(cluster, replicas)
+    await cluster.kubectl("""patch configmap conf -p '{"data": {"V": "new"}}'""")
+    await cluster.run_for(1)
+    await cluster.kubectl("rollout restart deployment/web")
+    await cluster.run_for(20)
+    assert await values_of_pods(cluster) == ["new\n"] * replicas

@@ -154,6 +154,8 @@ def _describe_event(event: Event, names: PodNames, *, is_past: bool) -> list[str
     """A clause, unless nothing has happened."""
     if event.request is not None:
         return [_describe_request(event.request, event.place, names, is_past=is_past)]
+    if (read := event.read) is not None:
+        return [f"the kubelet {'used' if is_past else 'uses'} that copy for {read.purpose} in Pod {names.of(read.pod)}"]
     if not event.writes:
         return []
     alike: dict[tuple[str, str], list[Write]] = {}

@@ -26,6 +26,7 @@ from kubesim.presentation.picture.actors import CONTROLLER_MANAGER, SCHEDULER, U
 from kubesim.presentation.picture.entries import is_of_system
 from kubesim.presentation.stops.counterexample.episodes import is_by_test
 from kubesim.presentation.stops.counterexample.lost_request import LostRequest
+from kubesim.presentation.stops.counterexample.object_reads import READ_KINDS, ObjectRead, object_reads
 from kubesim.presentation.stops.counterexample.relevance import Relevance
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
 from kubesim.sim import DecisionRecord, Record
@@ -46,12 +47,13 @@ class Weight(IntEnum):
 
 
 class Event(NamedTuple):
-    """The writes of one reconcile, or a Pod's request. `place` is the index of the moment at which it began."""
+    """The writes of one reconcile, a Pod's request or a kubelet's read. `place` is the index of its first moment."""
 
     place: int
     weight: Weight = Weight.NOTHING
     writes: Sequence[Write] = ()
     request: Record | None = None
+    read: ObjectRead | None = None
 
 
 class Delay(NamedTuple):
@@ -269,6 +271,11 @@ class Delays:
         program, _, node = component.partition("/")
         if program in NETWORK_AGENTS and only != WRITES:
             yield from self._requests(program, node)
+        elif program == "kubelet" and only in READ_KINDS:  # Its writes do not depend on these watches.
+            yield from (
+                Event(place, Weight.ACTION, read=each) for place, each in object_reads(self._moments, node, only)
+            )
+            return
         readers = self._readers(only)
         watched = self._watched(self._holds_of(component, only)) if only != WRITES else set()
 
@@ -349,9 +356,10 @@ def _holds_of(moments: Sequence[Moment]) -> list[Hold]:
 
 
 def _during(delay: Delay, events: Sequence[Event]) -> Sequence[Event]:
-    """Those of the sorted events that began during a delay."""
+    """Those of the sorted events that began during a delay, without the reads of other objects."""
     place = attrgetter("place")
-    return events[bisect_right(events, delay.began, key=place) : bisect_left(events, delay.ended, key=place)]
+    found = events[bisect_right(events, delay.began, key=place) : bisect_left(events, delay.ended, key=place)]
+    return [each for each in found if each.read is None or (delay.write and each.read.key == key_of(delay.write))]
 
 
 def _with_similar_events(delay: Delay, events: Sequence[Event]) -> Delay:
