@@ -181,6 +181,7 @@ def _fail_on(findings: Sequence[Finding]) -> None:
     for finding in findings:
         lines += [finding.summary, f"  after: {describe_sequence(finding.sequence)}"]
         lines += [f"  cause: {text}" for text in finding.cause]
+        lines += [f"  assumed: {finding.assumption}"] if finding.assumption else []
         lines.append(f"  change: {finding.fix.field} of {finding.fix.object}. {finding.fix.advice}")
     if lines:
         raise BrokenInvariantError("\n".join(lines))

@@ -100,6 +100,7 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
     workloads: tuple[str, ...] = ()  # For an outage or a lost quorum, those whose Pods were down.
     services: tuple[str, ...] = ()  # For an outage, all Services of those Pods that were unavailable.
     worse_than: str = ""  # Where a milder form of it is known: `the baseline, in which it lasts 7 s`.
+    assumption: str = ""  # The start time on which the downtime depends, and how to change it.
 
     @property
     def is_upgrade(self) -> bool:

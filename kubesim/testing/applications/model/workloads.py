@@ -21,6 +21,7 @@ from kubesim.api.resources import (
 from kubesim.api.services import MIRROR_POD, TERMINAL_PHASES
 from kubesim.api.stored import Object, Stored
 from kubesim.cluster import SimCluster
+from kubesim.containers.behaviour import Behaviour
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, BehaviourError, annotated_behaviours
 
 RESOURCES = {
@@ -125,13 +126,18 @@ def containers_of(template: Object) -> list[Object]:
 
 def annotated_start_seconds(template: Object, container: Object) -> float:
     """The `readyAfter` of a container in the behavior annotation of its Pod or Pod template; 0 if it has none."""
+    behaviour = annotated_behaviour(template, container["name"])
+    return 0 if behaviour is None else behaviour.ready_after_seconds
+
+
+def annotated_behaviour(template: Object, container: str) -> Behaviour | None:
+    """What the behavior annotation of a Pod or Pod template states for a container."""
     annotation = (field(template, "metadata.annotations") or {}).get(BEHAVIOUR_ANNOTATION)
     try:
-        behaviours = annotated_behaviours(annotation or "{}")
+        behaviours = annotated_behaviours(annotation) if annotation else {}
     except BehaviourError:  # The kubelet reports it.
-        return 0
-    behaviour = behaviours.get(container["name"]) or behaviours.get("")
-    return 0 if behaviour is None else behaviour.ready_after_seconds
+        return None
+    return behaviours.get(container) or behaviours.get("")
 
 
 def labels_of(obj: Object) -> dict[str, str]:

@@ -87,6 +87,8 @@ def details(finding: Finding, path: Path | None) -> Iterator[str]:
         yield _wrap(f"This is worse than in {finding.worse_than}.", "  Known:")
     for index, sentence in enumerate(finding.cause):
         yield _wrap(sentence, "" if index else "  Cause:")
+    if finding.assumption:
+        yield _wrap(finding.assumption, "  Assumed:")
     yield _wrap(f"{finding.fix.field} of {finding.fix.object}", "  Change:")
     yield _wrap(finding.fix.advice, "")
     yield from _replay([(finding, path)])
@@ -137,6 +139,8 @@ def _single_replicas(singles: Sequence[Saved]) -> Iterator[str]:
         f"{each.subject.rpartition('/')[2]} ({format_duration(each.seconds or 0)})" for each, _ in singles
     )
     yield _wrap(f"Single replica, so losing the Pod causes an outage: {names}", "✘ ")
+    for assumption in dict.fromkeys(each.assumption for each, _ in singles if each.assumption):
+        yield _wrap(assumption, "  Assumed:")
     objects: dict[tuple[str, str], list[str]] = {}
     for finding, _ in singles:
         objects.setdefault((finding.fix.field, finding.fix.advice), []).append(finding.fix.object)
@@ -211,6 +215,7 @@ def as_data(report: Report, saved: Sequence[Saved]) -> Object:
             "seconds": finding.seconds,
             "sequence": msgspec.to_builtins(finding.sequence),
             "cause": finding.cause,
+            "assumption": finding.assumption,
             "fix": msgspec.to_builtins(finding.fix),
             "worse_than": finding.worse_than,
             "scenario": str(path) if path else None,

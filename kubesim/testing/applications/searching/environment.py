@@ -122,10 +122,12 @@ class Environment:
         scope = SHOWN if finding.replay.shows_finding else " ".join((NOT_SHOWN, *finding.cause))
         if finding.kind is FindingKind.UPGRADE_REJECTED and finding.replay.shows_finding:
             scope = REJECTED
-        paragraphs = (
+        paragraphs = [
             f"Found by `kubesim test app`. The sequence is: {describe_sequence(finding.sequence)}. {scope}",
             f"Change {fix.field} of {fix.object}. {fix.advice}",
-        )
+        ]
+        if finding.assumption:
+            paragraphs.append(f"The downtime rests on an assumption. {finding.assumption}")
         self._write(directory, {"title": finding.summary, "about": "\n\n".join(paragraphs)}, finding.replay)
 
     async def _install(self, objects: Sequence[Object]) -> Installation:

@@ -39,6 +39,7 @@ from kubesim.testing.applications.model.findings import (
 )
 from kubesim.testing.applications.model.monitor import Outage
 from kubesim.testing.applications.model.ports import PodPorts, client_ports
+from kubesim.testing.applications.model.start_time import describe_start_time
 from kubesim.testing.applications.model.workloads import (
     RESOURCES,
     Workload,
@@ -277,9 +278,11 @@ class Inspector:
         )
         fix = downtime_fixes.for_downtime(exposure)
         cause = [downtime_fixes.describe_exposure(exposure, fix)]
+        # The downtime after a crash is the time until the control plane reacts.
+        is_crash = self._sequence[-1].kind in (DisruptionKind.CRASH, DisruptionKind.ZONE_LOSS)
         if kind is not FindingKind.SINGLE_REPLICA and not fix.field.endswith(downtime_fixes.READINESS_PROBE):
             moment_ns = longest.start_ns
-            if self._sequence[-1].kind in (DisruptionKind.CRASH, DisruptionKind.ZONE_LOSS):
+            if is_crash:
                 noticed_seconds = CRASH_NOTICED_SECONDS + extra_delays(self._cluster.extra_config).detection
                 moment_ns = min(moment_ns + nanoseconds(noticed_seconds), longest.end_ns)
             reasons = self._reasons(workload.resource, workload.key, moment_ns)
@@ -303,6 +306,7 @@ class Inspector:
             seconds=round(_total_seconds(outages), 3),
             longest_seconds=round(longest.seconds, 3),
             workloads=tuple(each.subject for each in workloads),
+            assumption="" if is_crash else describe_start_time(self._cluster, workloads),
         )
 
     def _duration(self, outages: Sequence[Outage]) -> str:
