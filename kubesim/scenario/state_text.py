@@ -8,7 +8,8 @@ from typing import Any
 
 from kubesim.api.masking import masked_object
 from kubesim.api.meta import controller_of, field
-from kubesim.api.stored import Stored
+from kubesim.api.stored import Object, Stored
+from kubesim.controllers.deployment.revision import equal_ignore_hash
 from kubesim.history.narration.words import plural_of
 from kubesim.history.user_objects import label, objects_of, stable_name_of
 from kubesim.history.where import World
@@ -18,6 +19,12 @@ from kubesim.scenario.state_facts import BUILT_IN, WORKLOAD_FIELDS, ZONE, Facts,
 
 DESCRIBED_MAX = 2  # Workloads, kinds, objects of a kind, or fields of an object.
 API_SERVER = "default/kubernetes"  # Its Service and endpoints.
+# The kind that stores a workload's templates, their path in it, and the label with which a Pod names its revision.
+REVISIONS = {
+    "Deployment": ("ReplicaSet", "spec.template", "pod-template-hash"),
+    "StatefulSet": ("ControllerRevision", "data.spec.template", "controller-revision-hash"),
+    "DaemonSet": ("ControllerRevision", "data.spec.template", "controller-revision-hash"),
+}
 
 
 def describe_state(world: World, reads: Reads) -> str:
@@ -31,7 +38,8 @@ def describe_state(world: World, reads: Reads) -> str:
             sentences = [each for each in sentences if not each.startswith("No Pod exists")]
         for name in names:
             placement = _placement(world, name, facts, reads)
-            sentences.append(describe_workload(name, facts[name], placement, shares_name=_shares_name(world, name)))
+            counted = facts[name] | _count_updated(world, name)
+            sentences.append(describe_workload(name, counted, placement, shares_name=_shares_name(world, name)))
     return " ".join(sentences)
 
 
@@ -104,14 +112,32 @@ def _pod_count(facts: Mapping[str, Any]) -> int:
     return int(max(facts["pods"], facts.get("desired", 0)))
 
 
+def _active_pods(world: World, name: str) -> list[Object]:
+    pods = (pod.object for pod in objects_of(world, "Pod") if stable_name_of(pod) == name)
+    return [pod for pod in pods if "deletionTimestamp" not in pod["metadata"]]
+
+
+def _count_updated(world: World, name: str) -> dict[str, int]:
+    """Counts the active Pods of a workload's current template, because its status can be stale."""
+    kind = name.partition("/")[0]
+    owners = (each for each in objects_of(world, kind) if label(kind, each.namespace, each.name) == name)
+    if kind not in REVISIONS or (owner := next(owners, None)) is None:
+        return {}
+    source, path, hash_label = REVISIONS[kind]
+    revisions = (each for each in objects_of(world, source) if each.namespace == owner.namespace)
+    template = owner.object["spec"]["template"]
+    current = [each.name for each in revisions if equal_ignore_hash(field(each.object, path) or {}, template)]
+    hashes = ((field(pod, "metadata.labels") or {}).get(hash_label) for pod in _active_pods(world, name))
+    # The label of a StatefulSet's Pod is the whole name of the revision.
+    return {"updated": sum(each in current or f"{owner.name}-{each}" in current for each in hashes)}
+
+
 def _placement(world: World, name: str, facts: Facts, reads: Reads) -> str:
     """Where a workload's Pods are, unless it is known that the test did not read that."""
     if reads.objects and not reads.is_about_placement:
         return ""
     zones = {node.name: (field(node.object, "metadata.labels") or {}).get(ZONE) for node in objects_of(world, "Node")}
-    pods = (pod for pod in objects_of(world, "Pod") if stable_name_of(pod) == name)
-    active = (pod.object for pod in pods if "deletionTimestamp" not in pod.object["metadata"])
-    in_zone = Counter(zones.get(field(pod, "spec.nodeName")) for pod in active)
+    in_zone = Counter(zones.get(field(pod, "spec.nodeName")) for pod in _active_pods(world, name))
     if (names := sorted(set(filter(None, zones.values())))) and "zone" in reads.claim.lower():
         return join_names([f"zone {zone} has {in_zone[zone]}" for zone in names])
     counts = facts[name]["podsPerNode"] or ()
@@ -137,9 +163,19 @@ def describe_workload(name: str, facts: Mapping[str, Any], placement: str = "", 
         return f"{subject} is terminating." if name.startswith("Pod/") else f"{subject} has no active Pods."
     if name.startswith("Pod/"):
         return f"{subject} is {'ready' if facts['ready'] else 'not ready'}."
-    text = f"{subject} has {facts['ready']} of {pluralize(_pod_count(facts), 'Pod')} ready"
-    if facts.get("updated", facts["pods"]) < facts["pods"]:
-        text += f" and {facts['updated']} up to date"
-    if facts["terminating"]:
-        text += f" and {facts['terminating']} terminating"
+    text = f"{subject} has {_describe_counts(facts)}"
     return f"{text}, and {placement} of its Pods." if placement else f"{text}."
+
+
+def _describe_counts(facts: Mapping[str, Any]) -> str:
+    """`1 of 2 Pods ready` reads as 2 replicas, so a workload with more Pods than that gets both numbers."""
+    others = []
+    if facts.get("updated", facts["pods"]) < facts["pods"]:
+        others.append(f"{facts['updated']} up to date")
+    if facts["terminating"]:
+        others.append(f"{facts['terminating']} terminating")
+    if facts["pods"] <= facts.get("desired", facts["pods"]):
+        return join_names([f"{facts['ready']} of {pluralize(_pod_count(facts), 'Pod')} ready", *others])
+    pods = pluralize(facts["pods"] + facts["terminating"], "Pod")
+    counts = join_names([f"{facts['ready']} ready", *others])
+    return f"{pods} for {pluralize(facts['desired'], 'replica')} ({counts})"

@@ -245,7 +245,7 @@ def spec_of_script(lines: Sequence[Line]) -> StopSpec:
             title = "Slow writes"
         if len({line.verb for line in faults}) > 1:
             title = "Faults"
-        told = [_of_fault(line) for line in faults[:FAULTS_MAX]]
+        told = [describe_fault(line) for line in faults[:FAULTS_MAX]]
         told += [f"kubesim injects {len(faults) - FAULTS_MAX} more."] if len(faults) > FAULTS_MAX else []
     elif commands:
         words = list(takewhile(COMMAND_WORD.fullmatch, LEADING_FLAGS.sub(r"\1", commands[0]).split()[:3]))
@@ -453,7 +453,8 @@ def _of_line(line: Line, news: News) -> tuple[str, str]:
     return title, escape_markdown(_capitalized(text))
 
 
-def _of_fault(line: Line) -> str:
+def describe_fault(line: Line) -> str:
+    """A sentence in Markdown."""
     if line.text.startswith("skipped "):
         return f"The {line.actor} action is {escape_markdown(line.text)}."
     if line.only:

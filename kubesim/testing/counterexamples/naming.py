@@ -15,6 +15,8 @@ from traceback import extract_tb, walk_stack, walk_tb
 from typing import NamedTuple
 
 from kubesim.cluster import NotReachedError
+from kubesim.private_names import UnsupportedVersionError
+from kubesim.private_names.hypothesis import functions_of_invariants
 from kubesim.testing.errors import BROKEN_INVARIANTS, BrokenInvariantError
 
 NAME_CHARACTERS_MAX = 80
@@ -43,11 +45,24 @@ def failure_of_test(error: BaseException, test: Callable[..., object], case: str
 
 def failure_of_machine(error: BaseException, machine: type) -> Failure:
     """The failure of a state machine, in a rule, an invariant or `finish`."""
-    frames = (frame for frame, _ in walk_tb(error.__traceback__) if isinstance(frame.f_locals.get("self"), machine))
+    frames = [frame for frame, _ in walk_tb(error.__traceback__) if isinstance(frame.f_locals.get("self"), machine)]
     names = (frame.f_code.co_name for frame in frames if not frame.f_globals["__name__"].startswith("hypothesis."))
     method = next((name for name in names if name != "teardown"), "")
-    text, message = _property_and_message(error, getattr(machine, method, machine))
-    return Failure(_module_of(machine), slug(f"{machine.__name__} {text}"), text, message)
+    function = getattr(machine, method, machine)
+    text, message = _property_and_message(error, function)
+    name = slug(f"{machine.__name__} {text}")
+    is_unnamed = method and not _summary_of(function) and text == _property_of(function)
+    if is_unnamed and not _has_other_invariants(frames[0].f_locals["self"], method):
+        text = _summary_of(machine) or text
+    return Failure(_module_of(machine), name, text, message)
+
+
+def _has_other_invariants(machine: object, method: str) -> bool:
+    """If so, the docstring of the class may state one of those. The check of every cluster does not count."""
+    with suppress(UnsupportedVersionError):
+        names = (each.__name__ for each in functions_of_invariants(machine))
+        return any(name != method and not name.startswith("__") for name in names)
+    return True
 
 
 def node_id() -> str:
