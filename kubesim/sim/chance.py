@@ -7,12 +7,20 @@ are derived with SHA-256, because Python's `hash` differs between processes.
 from __future__ import annotations
 
 import secrets
+from contextlib import AbstractContextManager
+from contextvars import ContextVar
 from hashlib import sha256
 from random import Random
 
 # The alphabet of k8s.io/apimachinery/pkg/util/rand: no vowels and no look-alikes, so no words arise.
 NAME_ALPHABET = "bcdfghjklmnpqrstvwxz2456789"
 NAME_SUFFIX_LENGTH = 5
+ASIDE = ContextVar("kubesim_aside", default="")  # The suffix of the streams for UIDs and names.
+
+
+def drawing_aside() -> AbstractContextManager[object]:
+    """Gives the current task separate streams for UIDs and names, so that the block changes no later ones."""
+    return ASIDE.set("/aside")
 
 
 class Chance:
@@ -33,7 +41,7 @@ class Chance:
 
     def uid(self, _of: str = "", /) -> str:
         """Generates a version 4 UUID for a new object, such as "Pod/default/web"."""
-        return self._uuid("uid")
+        return self._uuid("uid" + ASIDE.get())
 
     def bootstrap_uid(self) -> str:
         """Generates the UID of a built-in object. Their number does not change the UIDs of other objects."""
@@ -47,7 +55,7 @@ class Chance:
 
     def name_suffix(self, length: int = NAME_SUFFIX_LENGTH) -> str:
         """Generates the suffix for `metadata.generateName`."""
-        return "".join(self.stream("name").choices(NAME_ALPHABET, k=length))
+        return "".join(self.stream("name" + ASIDE.get()).choices(NAME_ALPHABET, k=length))
 
     def generated_name(self, _kind: str, _namespace: str, prefix: str, /) -> str:
         """Generates the name of a new object that has `metadata.generateName`."""

@@ -9,7 +9,7 @@ A Service is named NAME or NAMESPACE/NAME.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from operator import methodcaller
 from os import PathLike
 from pathlib import Path
@@ -18,7 +18,8 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.testing.applications.installing.assumptions import BEHAVIOR, install
+from kubesim.scenario.boot_addons import ADDONS_SECONDS
+from kubesim.testing.applications.installing.assumptions import BEHAVIOR, apply_installation, prepare_cluster
 from kubesim.testing.applications.installing.manifests import read_application
 from kubesim.testing.applications.model.findings import Disruption, DisruptionKind, Finding, describe_sequence
 from kubesim.testing.applications.model.monitor import Outage, OutageMonitor, answering_pods
@@ -27,6 +28,7 @@ from kubesim.testing.applications.searching.placement import placement_of
 from kubesim.testing.applications.searching.trial import Trial
 from kubesim.testing.awaits import must_be_awaited
 from kubesim.testing.conditions import current_scope, must_be_decided, present
+from kubesim.testing.counterexamples.journal import journal_of
 from kubesim.testing.errors import BrokenInvariantError, MistakeError
 
 NOT_ENTERED = "`stays_available` checked nothing; write `with stays_available(...):`"
@@ -38,7 +40,8 @@ __tracebackhide__ = methodcaller("errisinstance", (BrokenInvariantError, Mistake
 async def install_application(*manifests: str | PathLike[str] | Object) -> list[str]:
     """Installs an application as `kubesim test app` does, and returns the assumptions. It does not wait for the Pods.
 
-    The test needs `@pytest.mark.cluster(behavior="healthy")`, and its nodes have to fit the application.
+    The test needs `@pytest.mark.cluster(behavior="healthy")`, and its nodes have to fit the application. If the
+    application needs disks, their addon first gets 30 s to start.
 
     Args:
         *manifests: Files, directories or objects.
@@ -49,7 +52,14 @@ async def install_application(*manifests: str | PathLike[str] | Object) -> list[
     objects: list[Object] = []
     for each in manifests:
         objects += [each] if isinstance(each, dict) else read_application([Path(each)])
-    return list((await install(cluster, objects)).assumptions)
+    journal = journal_of(cluster)
+    with journal.booting() if journal else nullcontext():
+        running = list(cluster.enabled_addons)
+        installation = await prepare_cluster(cluster, objects)
+        if any(each not in running for each in installation.addons):
+            await cluster.run_for(ADDONS_SECONDS)  # As before the first step of a scenario.
+    with journal.installing() if journal else nullcontext():
+        return list((await apply_installation(cluster, installation)).assumptions)
 
 
 def service_answers(cluster: SimCluster, service: str) -> bool:

@@ -210,12 +210,13 @@ def test_the_recording_is_saved_if_no_scenario_repeats_the_run():
         await run_web(cluster)
         await cluster.client.merge_patch(PODS, "web", {"metadata": {"labels": {"a": "b"}}}, "default")
 
-    async def add_node(cluster):
-        cluster.add_node(NodeConfig("node-2"))
-        await run_web(cluster)
+    async def draw_a_name(cluster):
+        cluster.sim.chance.name_suffix()
+        await cluster.kubectl("create deployment web --image=nginx")
+        await cluster.run_for(5)
 
     assert "writes through cluster.client" in notes_of(patch)
-    assert "lead to another state" in notes_of(add_node)
+    assert "lead to another state" in notes_of(draw_a_name)
     assert "the option without" in notes_of(run_web, without=["proxy"])
     [recording] = (SAVED / "no-pods").glob("[!.]*")
     rows = list(read_recording(recording))
@@ -453,3 +454,11 @@ def test_a_command_after_delete_finds_the_replacement_also_in_the_scenario(delet
         await cluster.kubectl("wait --for=condition=Ready pod/db-0")
 
     assert "saved as a scenario" in notes_of(replace)
+
+
+def test_the_reason_for_a_recording_names_an_added_node():
+    async def body(cluster):
+        cluster.add_node(NodeConfig("node-2"))
+        await run_web(cluster)
+
+    assert re.search("as a recording, because .* add_node .* cluster_options", notes_of(body))

@@ -1,4 +1,4 @@
-"""Writes down a test's kubectl commands, faults and changes to image registries as the steps of a scenario."""
+"""Writes down a test's kubectl commands, installations, faults and registry changes as the steps of a scenario."""
 
 from __future__ import annotations
 
@@ -32,8 +32,10 @@ from kubesim.kubectl.terminal import StepTerminal
 from kubesim.scenario.traffic import Load
 from kubesim.sim import Host, Record, because
 from kubesim.sim.loop import nanoseconds
+from kubesim.testing.applications.searching.environment import APPLICATION_FILE, without_secret_values
 from kubesim.testing.awaits import track_awaits
 from kubesim.testing.counterexamples.naming import slug
+from kubesim.testing.tested_cluster import TestedCluster
 
 MANIFESTS = "manifests"
 YAML_SUFFIXES = (".yaml", ".yml")
@@ -53,15 +55,19 @@ SCENARIO_NAMES = {"lag": "lateEvents", "latency_seconds": "latency", "one_way": 
 class Journal:
     """Follows a booted cluster. `on_command` is called with each command before it runs."""
 
-    def __init__(self, cluster: SimCluster, on_command: Callable[[str], None]) -> None:
+    def __init__(self, cluster: TestedCluster, on_command: Callable[[str], None]) -> None:
         self.steps: list[Object] = []
         self.files: dict[str, str] = {}  # The manifests, by their path in the scenario's directory.
         self.objects: list[Object] = []  # Those in the manifests.
+        self.first_nodes = cluster.nodes
+        self.options: Object = {}  # The options of the cluster that an installation has changed.
         self._cluster = cluster
         self._on_command = on_command
         self._origin_ns = cluster.sim.clock.now_ns()
         self._last_action = self._moment()
-        self._first_revision = cluster.sim.decisions.revision
+        self._boot_revisions = [range(cluster.sim.decisions.revision + 1)]
+        self._is_booting = False
+        self._installation: Object | None = None  # During an installation: its latest step, which is empty at first.
         self._published_ns = -1
         cluster.observer.listen(self._on_change, needs_heartbeats=False)
         cluster.kubectl = track_awaits(JournalingKubectl(cluster.kubectl, self))
@@ -83,14 +89,64 @@ class Journal:
 
     def has_other_writes(self) -> bool:
         """Whether the test's client has written anything outside a command."""
-        return any(
-            revision > self._first_revision and origin.by == "kubectl" and not any(map(is_command, origin.causes))
-            for revision, origin in self._cluster.sim.trace.origins.items()
-        )
+        origins = self._cluster.sim.trace.origins.items()
+        own = (revision for revision, each in origins if each.by == "kubectl" and not any(map(is_command, each.causes)))
+        return any(all(revision not in each for each in self._boot_revisions) for revision in own)
+
+    @contextmanager
+    def booting(self) -> Iterator[None]:
+        """Surrounds the addons' part of an installation. A scenario has it in `cluster`, before its time begins."""
+        sim = self._cluster.sim
+        addons = list(self._cluster.enabled_addons)
+        first_revision = sim.decisions.revision + 1
+        first_step = len(self.steps)
+        began_ns = sim.clock.now_ns()
+        self._is_booting = True
+        try:
+            yield
+        finally:
+            self._is_booting = False
+            self._boot_revisions.append(range(first_revision, sim.decisions.revision + 1))
+            if any(each not in self._cluster.enabled_addons for each in addons):
+                self.options["default_storage"] = False
+            if enabled := [each for each in self._cluster.enabled_addons if each not in addons]:
+                self.options["addons"] = [*self._cluster.addons, *enabled]
+            self._origin_ns += sim.clock.now_ns() - began_ns
+            for step in self.steps[first_step:]:  # The search for races ends and repeats its latencies in a wait.
+                step["at"] = self.now
+
+    @contextmanager
+    def installing(self) -> Iterator[None]:
+        """Surrounds the objects' part of an installation, which is saved as in a finding of `kubesim test app`."""
+        self._installation = {}
+        try:
+            yield
+        finally:
+            self._installation = None
+
+    @contextmanager
+    def applying(self, manifest: Object, namespace: str) -> Iterator[None]:
+        """Adds the step that applies an object in the block. An installation has one step for each instant."""
+        if self._is_booting:
+            yield
+            return
+        if (step := self._installation) is None:
+            line = f"apply -f {self.add_manifests([manifest])}"
+            with self.command(f"{line} -n {namespace}" if namespace else line):
+                yield
+            return
+        saved = without_secret_values(manifest)
+        if self.steps and self.steps[-1] is step and step["at"] == self.now:
+            self.files[step["kubectl"].removeprefix("apply -f ")] += f"---\n{_as_yaml([saved])}"
+            with self._running(step):
+                yield
+        else:
+            with self.command(f"apply -f {self.add_manifests([saved], APPLICATION_FILE)}") as self._installation:
+                yield
 
     def add_manifests(self, objects: Sequence[Object], source: str = "") -> str:
         """Returns the path of a file with these objects. It is named after their `source`, or else the first one."""
-        text = yaml_writer.dump_all(json_codec.loads(json_codec.dumps(objects)))
+        text = _as_yaml(objects)
         original = PurePath(source)
         name = original.stem
         if not PLAIN_NAME.fullmatch(name):
@@ -109,14 +165,19 @@ class Journal:
     @contextmanager
     def command(self, line: str) -> Iterator[Object]:
         """Adds and yields the step of the command that runs in the block."""
-        clock = self._cluster.sim.clock
-        began_ns = clock.now_ns()
         step = self._add_step(kubectl=line)
         later_steps = len(self.steps)
         self._on_command(line)
+        with self._running(step):
+            yield step
+
+    @contextmanager
+    def _running(self, step: Object) -> Iterator[None]:
+        clock = self._cluster.sim.clock
+        began_ns = clock.now_ns()
         try:
-            with because(f"kubectl {masked_command(line)}"):
-                yield step
+            with because(f"kubectl {masked_command(step['kubectl'])}"):
+                yield
         except asyncio.CancelledError:
             step["interruptAfter"] = duration(max(clock.now_ns() - began_ns, 1))
             raise
@@ -182,11 +243,11 @@ class JournalingKubectl(Kubectl):
     def __init__(self, kubectl: Kubectl, journal: Journal) -> None:
         super().__init__(kubectl.client, kubectl.folder)
         self.around_commands = kubectl.around_commands
-        self._journal = journal
+        self.journal = journal
 
     async def __call__(self, line: str, **options: Any) -> Output:
         """See `Kubectl`."""
-        with self._journal.command(self._as_step(line, options.get("stdin", ""))) as step:
+        with self.journal.command(self._as_step(line, options.get("stdin", ""))) as step:
             output = await super().__call__(line, **options)
             if output.code:
                 step["mayFail"] = True
@@ -194,13 +255,12 @@ class JournalingKubectl(Kubectl):
 
     async def run(self, line: str, tell: Callable[[str], object] | None = None, **options: Any) -> list[str]:
         """See `Kubectl.run`."""
-        with self._journal.command(self._as_step(line)):
+        with self.journal.command(self._as_step(line)):
             return await super().run(line, tell, **options)
 
     async def apply(self, manifest: Object, namespace: str = "") -> str:
         """See `Kubectl.apply`."""
-        line = f"apply -f {self._journal.add_manifests([manifest])}"
-        with self._journal.command(f"{line} -n {namespace}" if namespace else line):
+        with self.journal.applying(manifest, namespace):
             return await super().apply(manifest, namespace)
 
     def _as_step(self, line: str, stdin: str = "") -> str:
@@ -213,7 +273,7 @@ class JournalingKubectl(Kubectl):
             return line  # The scenario will be invalid, so the recording is saved.
         if not sources or not all(sources.values()):
             return line
-        paths = [self._journal.add_manifests(objects, name) for name, objects in sources.items()]
+        paths = [self.journal.add_manifests(objects, name) for name, objects in sources.items()]
         files = [word for path in paths for word in ("-f", path)]
         others = {name: values for name, values in command.flags.items() if name not in ("filename", "recursive")}
         flags = [f"--{name}={value}" for name, values in others.items() for value in values]
@@ -226,6 +286,15 @@ class JournalingKubectl(Kubectl):
             return [each.object for each in parse_manifests(stdin)]
         with_one_file = replace(command, flags=command.flags | {"filename": (name,)})
         return [each.object for each in step_manifests(with_one_file, StepTerminal(self.folder, None))]
+
+
+def journal_of(cluster: SimCluster) -> Journal | None:
+    """Only the final run of a failing example has one."""
+    return cluster.kubectl.journal if isinstance(cluster.kubectl, JournalingKubectl) else None
+
+
+def _as_yaml(objects: Sequence[Object]) -> str:
+    return yaml_writer.dump_all(json_codec.loads(json_codec.dumps(objects)))
 
 
 def duration(time_ns: int) -> str:

@@ -28,6 +28,7 @@ from kubesim.importing.cluster.world import key_of, pod_specs
 from kubesim.kubectl.errors import FAILURES
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME
+from kubesim.sim.chance import drawing_aside
 from kubesim.testing.applications.installing import webhooks
 from kubesim.testing.applications.installing.adaptations import adapt_workloads, sysctl_mistakes
 from kubesim.testing.applications.installing.dry_run import hides_rejection, with_policy_exemptions
@@ -91,6 +92,11 @@ async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installatio
     Raises:
         ManifestError: An object is malformed or exceeds a limit. It is a `RejectedError` if the API server rejected it.
     """
+    return await apply_installation(cluster, await prepare_cluster(cluster, objects))
+
+
+async def prepare_cluster(cluster: SimCluster, objects: Sequence[Object]) -> Installation:
+    """The first part of `install`: plans the installation, and switches the addons."""
     if is_waiting_for_a_claim(cluster):  # Shared volumes would hide the mistakes that a disk reveals.
         for addon in STORAGE_ADDONS:
             await Addons(cluster).disable(addon)
@@ -103,6 +109,11 @@ async def install(cluster: SimCluster, objects: Sequence[Object]) -> Installatio
     installation = plan_installation(objects, existing, schedulers)
     for addon in installation.addons:
         await Addons(cluster).enable(addon)
+    return installation
+
+
+async def apply_installation(cluster: SimCluster, installation: Installation) -> Installation:
+    """The second part of `install`. The result has the objects that were applied."""
     applied = []
     for planned in installation.objects:
         if not await _is_served(cluster, webhooks.called_services(planned)):
@@ -122,7 +133,8 @@ async def _original_if_rejected(cluster: SimCluster, obj: Object, originals: Seq
     if original is None:
         return obj
     await cluster.run_for(1)  # Admission needs the default ServiceAccount of a new namespace.
-    return original if await hides_rejection(cluster.client, original, obj) else obj
+    with drawing_aside():  # A scenario has no dry runs, and its Pods must get the same names.
+        return original if await hides_rejection(cluster.client, original, obj) else obj
 
 
 async def _is_served(cluster: SimCluster, services: Sequence[str]) -> bool:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from copy import copy
 
 import msgspec
 
@@ -16,7 +17,7 @@ from kubesim.api.session import Session
 from kubesim.api.wire import Request, Response, WatchStream
 from kubesim.client.client import Client
 from kubesim.cluster import SimCluster
-from kubesim.kubectl import Kubectl, KubectlError
+from kubesim.kubectl import KubectlError
 from kubesim.sim import Tasks
 from kubesim.testing.applications.model.workloads import Workload
 
@@ -50,7 +51,8 @@ def drain_command(node: str, timeout_seconds: float) -> str:
 async def drain_nodes(cluster: SimCluster, nodes: Sequence[str], timeout_seconds: float) -> Drain:
     """Drains nodes at the same time, and returns when their Pods are gone or kubectl has failed. They stay cordoned."""
     evictions = EvictionLog(cluster)
-    kubectl = Kubectl(Client(evictions, cluster.client.name, cluster.client.credential))
+    kubectl = copy(cluster.kubectl)  # That of a test adds its commands to the counterexample.
+    kubectl.client = Client(evictions, cluster.client.name, cluster.client.credential)
     errors: list[str] = []
 
     async def drain(node: str) -> None:
