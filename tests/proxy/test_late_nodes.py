@@ -9,6 +9,7 @@ import pytest
 from kubesim.api.resources import NETWORK_POLICIES
 from kubesim.api.traffic import ANSWERED, LOST, PROXY_CURRENT, PROXY_RULES, PROXY_STALE, Connection, HttpCall
 from kubesim.cluster import SimCluster
+from kubesim.proxy.leaving import REMOVAL_SECONDS
 from kubesim.testing import checked_cluster
 from kubesim.why.packet import trace_packet
 from tests.proxy.test_reporter import reported
@@ -56,7 +57,7 @@ async def outcomes(cluster: SimCluster, nodes: tuple[str, ...] = NODES) -> list[
 async def test_only_the_late_node_keeps_its_rules(cluster: SimCluster, target: str, expected: list[int]) -> None:
     await serve(cluster)
     cluster.faults.late_events(target, 1000)
-    await scale(cluster, 1, 0.01)
+    await scale(cluster, 1, 2)
     assert counts(cluster) == expected
     cluster.faults.late_events(target, 0)
     assert counts(cluster) == [1, 1, 1]
@@ -69,7 +70,7 @@ async def test_a_late_node_receives_every_change(apiservers: int) -> None:
         await serve(cluster)
         await cluster.run_for(7200)
         cluster.faults.late_events("kube-proxy/node-2", 5)
-        await scale(cluster, 1, 0.01)
+        await scale(cluster, 1, REMOVAL_SECONDS + 0.01)
         assert counts(cluster) == [1, 2, 1]
         await scale(cluster, 3, 60)
         assert counts(cluster) == [3, 3, 3]
@@ -92,7 +93,7 @@ async def test_only_the_late_node_does_not_enforce_a_new_policy(cluster: SimClus
 async def test_one_kind_is_late_by_an_exact_time(cluster: SimCluster, only: str, before: int) -> None:
     await serve(cluster)
     cluster.faults.late_events("kube-proxy/node-2", 3, only=only)
-    await scale(cluster, 1, 2.99)
+    await scale(cluster, 1, REMOVAL_SECONDS + 2.99)
     assert counts(cluster) == [1, before, 1]
     trace = await trace_packet(cluster, "node/node-2", "10.96.7.7:80", "default")
     assert any("node-2's kube-proxy receives its watch events late" in hop.text for hop in trace.hops)
@@ -114,7 +115,7 @@ async def test_a_slow_link_of_a_kube_proxy_delays_its_rules(cluster: SimCluster)
     await serve(cluster)
     cluster.faults.slow("kube-proxy/node-2", "apiserver", 3)
     await cluster.run_for(10)
-    await scale(cluster, 1, 2.99)
+    await scale(cluster, 1, REMOVAL_SECONDS + 2.99)
     assert counts(cluster) == [1, 2, 1]
     await cluster.run_for(0.02)
     assert counts(cluster) == [1, 1, 1]
@@ -160,7 +161,7 @@ async def test_a_node_is_still_late_after_a_restart(cluster: SimCluster, target:
     await cluster.run_for(5)
     cluster.faults.restart(target)
     await cluster.run_for(30)
-    await scale(cluster, 1, 0.01)
+    await scale(cluster, 1, REMOVAL_SECONDS + 0.01)
     assert counts(cluster) == [1, 2, 1]
 
 
@@ -218,7 +219,7 @@ async def test_a_latency_does_not_add_the_delay_of_a_slow_node(cluster: SimClust
     await serve(cluster)
     cluster.faults.late_events("kube-proxy/node-2", 0.01, only="endpointslices")
     cluster.faults.slow("node-2", "control-plane", 3)
-    await scale(cluster, 1, 0.02)
+    await scale(cluster, 1, REMOVAL_SECONDS + 0.02)
     assert counts(cluster) == [1, 1, 1]
 
 

@@ -166,7 +166,6 @@ class Journal:
     def command(self, line: str) -> Iterator[Object]:
         """Adds and yields the step of the command that runs in the block."""
         step = self._add_step(kubectl=line)
-        later_steps = len(self.steps)
         self._on_command(line)
         with self._running(step):
             yield step
@@ -175,6 +174,7 @@ class Journal:
     def _running(self, step: Object) -> Iterator[None]:
         clock = self._cluster.sim.clock
         began_ns = clock.now_ns()
+        later_steps = len(self.steps)
         try:
             with because(f"kubectl {masked_command(step['kubectl'])}"):
                 yield
