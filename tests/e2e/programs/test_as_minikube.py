@@ -29,7 +29,7 @@ def test_a_deployment_comes_up(k8s):
     k8s.wait("deployments/web", "condition=Available=True")
     (pod,) = k8s.kubectl(["get", "pods"])["items"]
     assert "nginx" in k8s.logs(pod["metadata"]["name"])
-    assert k8s.version() == (1, 36)
+    assert k8s.version() == (1, 37)
 """
 
 

@@ -101,7 +101,7 @@ def serving(folder: Path, real: Path, **options: Any) -> Iterator[Both]:
 def test_random_objects_of_every_kind_look_the_same(
     tmp_path: Path, programs_of: Callable[[str], Path], seed: int
 ) -> None:
-    with serving(tmp_path, programs_of("1.36"), nodes=0, without=("scheduler", "controller-manager")) as both:
+    with serving(tmp_path, programs_of("1.37"), nodes=0, without=("scheduler", "controller-manager")) as both:
         client, random = both.server.cluster.client, Random(seed)
         both.server.run(client.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}}, "default"))
         names = []
@@ -121,7 +121,7 @@ def test_inspection_connection_and_config_commands_give_the_same_output(
 ) -> None:
     manifests, _, lines = LINES.partition("\n# -- commands")
     (tmp_path / "all.yaml").write_text(manifests)
-    with serving(tmp_path, programs_of("1.36"), nodes=1) as both:
+    with serving(tmp_path, programs_of("1.37"), nodes=1) as both:
         cluster = both.server.cluster
         assert both.real("apply -f all.yaml").endswith("exit 0\n")
 

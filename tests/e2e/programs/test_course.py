@@ -40,7 +40,7 @@ WITH_REAL_PROGRAMS = [name for name, path in exercises().items() if EVERYTHING o
 def student(unstarted: Served, programs_of, monkeypatch: pytest.MonkeyPatch) -> Served:
     """A home and an empty folder, for programs and for kubesim in this process."""
     unstarted.environment["PATH"] = os.pathsep.join(
-        map(str, (Path(sys.executable).parent, programs_of("1.36"), os.environ["PATH"]))
+        map(str, (Path(sys.executable).parent, programs_of("1.37"), os.environ["PATH"]))
     )
     for name in ("HOME", "KUBESIM_HOME", "KUBECONFIG", "PATH"):
         monkeypatch.setenv(name, unstarted.environment[name])

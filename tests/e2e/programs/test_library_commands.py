@@ -188,7 +188,7 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(autouse=True)
 def _real_is_of_our_release(programs_of: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("PATH", str(programs_of("1.36")), prepend=os.pathsep)
+    monkeypatch.setenv("PATH", str(programs_of("1.37")), prepend=os.pathsep)
 
 
 @pytest.mark.parametrize("step", files())

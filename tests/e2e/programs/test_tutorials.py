@@ -46,7 +46,7 @@ def classroom(tmp_path_factory: pytest.TempPathFactory, programs_of) -> Iterator
     """A fast cluster, with a Pod on a node's network that stands for the reader's machine."""
     served = Served(tmp_path_factory.mktemp("tutorials"))
     # At this speed an older kubectl can miss the end of a Pod that it has deleted, and waits for ever.
-    served.environment["PATH"] = f"{programs_of('1.36')}:{served.environment['PATH']}"
+    served.environment["PATH"] = f"{programs_of('1.37')}:{served.environment['PATH']}"
     served.kubesim("start", "--nodes=3", "--speed=40", "--addons=dns,metrics-server,ingress,metallb")
     try:
         on_node = '--overrides={"spec": {"hostNetwork": true}}'
