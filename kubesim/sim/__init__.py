@@ -21,7 +21,7 @@ from kubesim.sim.idle import as_heartbeat
 from kubesim.sim.loop import NANOSECONDS_PER_SECOND, Mode, SimLoop
 from kubesim.sim.network import Network, NetworkError
 from kubesim.sim.rules import Decision, Effect, Rule
-from kubesim.sim.simulation import Simulation, collecting_rarely, resume, run, virtual_loop
+from kubesim.sim.simulation import Simulation, collecting_rarely, many_runs, resume, run, virtual_loop
 from kubesim.sim.tasks import Tasks, next_turn
 from kubesim.sim.trace import Origin, Record, Trace
 
@@ -60,6 +60,7 @@ __all__ = [
     "as_heartbeat",
     "because",
     "collecting_rarely",
+    "many_runs",
     "merge_causes",
     "next_turn",
     "parse_timestamp",

@@ -31,3 +31,24 @@ def test_a_process_does_not_keep_all_finished_runs(switch, kept_max):
     program = PROGRAM.format(switch=switch, runs=RUNS)
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert int(result.stdout) <= kept_max
+
+
+MANY_RUNS = """
+import gc
+from kubesim.sim import many_runs, run
+
+async def main():
+    return [[] for _ in range(20_000)]
+
+before, collections = gc.get_threshold(), []
+with many_runs():
+    gc.callbacks.append(lambda phase, _: phase == "start" and collections.append(phase))
+    for _ in range(5):
+        kept = run(main)
+    print(len(collections))
+print(gc.get_threshold() == before)
+"""
+
+
+def test_many_runs_have_one_collection_each():
+    assert subprocess.check_output([sys.executable, "-c", MANY_RUNS], text=True).split() == ["5", "True"]
