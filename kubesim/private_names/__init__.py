@@ -25,12 +25,7 @@ def needed_to(purpose: str, library: str) -> Iterator[None]:
     try:
         yield
     except (AttributeError, ImportError, KeyError, TypeError) as error:
-        from importlib.metadata import version
-
-        raise UnsupportedVersionError(
-            f"kubesim cannot {purpose} with {library} {version(library)} ({type(error).__name__}: {error}); "
-            f"upgrade kubesim, or install another version of {library}"
-        ) from error
+        raise UnsupportedVersionError(describe_change(purpose, library, error)) from error
 
 
 @contextmanager
@@ -41,3 +36,13 @@ def wanted_to(purpose: str, library: str) -> Iterator[None]:
             yield
     except UnsupportedVersionError as error:
         warnings.warn(str(error), UnsupportedVersionWarning, stacklevel=3)
+
+
+def describe_change(purpose: str, library: str, error: Exception) -> str:
+    """The message for the `error` that a changed name has caused."""
+    from importlib.metadata import version
+
+    return (
+        f"kubesim cannot {purpose} with {library} {version(library)} ({type(error).__name__}: {error}); "
+        f"upgrade kubesim, or install another version of {library}"
+    )

@@ -19,6 +19,7 @@ from hypothesis.errors import Unsatisfiable
 from hypothesis.stateful import RuleBasedStateMachine
 
 from kubesim.private_names.hypothesis import as_given_test, wrap_integer_draws
+from kubesim.private_names.hypothesis_search import machine_search
 from kubesim.testing.errors import MistakeError, is_finding
 from kubesim.testing.sweep_runs import is_sweep_worker
 
@@ -80,7 +81,8 @@ def _shrink(machine: type[RuleBasedStateMachine], options: settings, kind: type[
             raise
 
     test.hypothesis.inner_test = run
-    test()
+    with machine_search():
+        test()
 
 
 def _draw_integer(

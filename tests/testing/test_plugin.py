@@ -207,7 +207,7 @@ def test_each_failure_under_given_gets_a_separate_counterexample(pytester: pytes
         from hypothesis import given, settings, strategies as st
 
         @pytest.mark.parametrize("name", ["web", pytest.param("db", marks=pytest.mark.cluster(permute_seed=1))])
-        @settings(phases=["generate", "shrink"], derandomize=True)
+        @settings(phases=["generate", "shrink"], derandomize=True, report_multiple_bugs=True)
         @given(is_first=st.booleans())
         async def test_pods(cluster, name, is_first):
             await cluster.kubectl(f"run {name} --image=nginx")

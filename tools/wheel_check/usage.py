@@ -93,6 +93,29 @@ def test_a_decorated_subclass_of_a_decorated_state_machine_runs_with_its_own_set
     assert ShortWeb.runs > 0
 
 
+def test_hypothesis_loads_the_plugin_and_its_shrinker_fits():
+    from kubesim.testing import ClusterMachine
+
+    @settings(max_examples=100, stateful_step_count=3)
+    class Counter(ClusterMachine):
+        runs = 0
+        limit = 1000
+
+        def finish(self):
+            Counter.runs += 1
+
+        @rule(number=st.integers(0, 1000))
+        def draw(self, number):
+            assert number <= self.limit
+
+    Counter.TestCase().debug()
+    assert Counter.runs == 100  # Only the plugin sees that this default was set.
+    Counter.limit = 500
+    with pytest.raises(AssertionError, match="number=501") as raised:
+        Counter.TestCase().debug()
+    assert "kubesim cannot" not in "".join(raised.value.__notes__)
+
+
 def test_a_seed_of_the_whole_cluster_machine_passes():
     from kubesim.testing import WholeClusterMachine
 
