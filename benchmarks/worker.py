@@ -32,6 +32,8 @@ def run_benchmark(name: str, checkout: Checkout, cpu: int | None = None) -> list
     if cpu is not None:
         os.sched_setaffinity(0, {cpu})
     environment = {**os.environ, "PYTHONPATH": str(checkout.directory), "PYTHONHASHSEED": "0"}
+    if not (checkout.directory / "kubesim/private_names/hypothesis_plugin.py").exists():
+        environment["HYPOTHESIS_NO_PLUGINS"] = "1"  # The installed entry point names that module.
     command = [sys.executable, "-m", "benchmarks.worker", name, str(checkout.directory)]
     child = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
     if child.returncode:
