@@ -55,4 +55,4 @@ def _skip_constants_of_kubesim() -> None:
     def is_users(*arguments: Any, **named: Any) -> Any:
         return not any(str(each).startswith(PACKAGE) for each in arguments) and is_local(*arguments, **named)
 
-    providers.is_local_module_file = is_users  # type: ignore[attr-defined]
+    providers.is_local_module_file = is_users  # type: ignore[assignment, attr-defined]

@@ -172,10 +172,10 @@ def test_steps_that_share_a_bundle_are_kept():
 def test_a_machine_with_one_rule_that_fails_at_the_end_is_shrunk():
     class Machine(Waiting):
         def finish(self):
-            assert sum(self.steps) < 110
+            assert sum(self.steps) < 80
 
     assert len(printed_steps(Machine)) == 2
-    assert sum(RUNS[-1]) == 110
+    assert sum(RUNS[-1]) == 80
     assert len(RUNS) < 80
 
 
