@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from kubesim.history.scenario_writer import SECRETS_NOTICE
 from kubesim.testing import install_application, survives
 from kubesim.testing.availability import crash, drain, rollout
 from tests.testing.test_counterexamples import SAVED, notes_of, run_saved
@@ -48,6 +49,7 @@ def test_the_objects_are_one_file_without_the_values_of_secrets():
     text = (DIRECTORY / "manifests/application.yaml").read_text(encoding="utf-8")
     assert "PASSWORD" in text
     assert "hunter2" not in text
+    assert SECRETS_NOTICE not in (DIRECTORY / "scenario.yaml").read_text(encoding="utf-8")
 
 
 def test_the_dry_runs_of_an_adapted_workload_do_not_change_the_names_of_its_pods():
@@ -79,3 +81,14 @@ def test_traffic_after_the_start_of_the_disks_keeps_its_time():
 
     (traffic,) = saved_after(body).traffic
     assert (traffic.at, traffic.until) == pytest.approx((20, 25), abs=0.001)
+
+
+def test_the_reason_for_a_recording_names_traffic_before_the_start_of_the_disks():
+    async def body(cluster):
+        await install_application(*application())
+        await cluster.run_for(10)
+        users = cluster.traffic("web", rate=1)
+        await install_application(EXAMPLES / "read-write-once/fixed.yaml")
+        await users.stop()
+
+    assert "cannot express traffic that begins before" in notes_of(body, nodes=3, behavior="healthy")

@@ -58,7 +58,8 @@ class Journal:
     def __init__(self, cluster: TestedCluster, on_command: Callable[[str], None]) -> None:
         self.steps: list[Object] = []
         self.files: dict[str, str] = {}  # The manifests, by their path in the scenario's directory.
-        self.objects: list[Object] = []  # Those in the manifests.
+        self.objects: list[Object] = []  # Those in the manifests that keep the values of Secrets.
+        self.has_traffic_before_addons = False
         self.first_nodes = cluster.nodes
         self.options: Object = {}  # The options of the cluster that an installation has changed.
         self._cluster = cluster
@@ -112,6 +113,7 @@ class Journal:
             if enabled := [each for each in self._cluster.enabled_addons if each not in addons]:
                 self.options["addons"] = [*self._cluster.addons, *enabled]
             self._origin_ns += sim.clock.now_ns() - began_ns
+            self.has_traffic_before_addons |= bool(enabled and self._cluster.clients)
             for step in self.steps[first_step:]:  # The search for races ends and repeats its latencies in a wait.
                 step["at"] = self.now
 
@@ -141,11 +143,15 @@ class Journal:
             with self._running(step):
                 yield
         else:
-            with self.command(f"apply -f {self.add_manifests([saved], APPLICATION_FILE)}") as self._installation:
+            with self.command(f"apply -f {self._add_file([saved], APPLICATION_FILE)}") as self._installation:
                 yield
 
     def add_manifests(self, objects: Sequence[Object], source: str = "") -> str:
         """Returns the path of a file with these objects. It is named after their `source`, or else the first one."""
+        self.objects += objects
+        return self._add_file(objects, source)
+
+    def _add_file(self, objects: Sequence[Object], source: str) -> str:
         text = _as_yaml(objects)
         original = PurePath(source)
         name = original.stem
@@ -159,7 +165,6 @@ class Journal:
             version += 1
             path = f"{MANIFESTS}/{name}-{version}{suffix}"
         self.files[path] = text
-        self.objects += objects
         return path
 
     @contextmanager
