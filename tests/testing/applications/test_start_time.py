@@ -52,3 +52,12 @@ async def test_survives_states_it_except_after_a_crash(cluster, is_crash):
     with pytest.raises(AssertionError, match="no endpoint that answers") as failure:
         await survives(crash(cluster.pods()[0].object["spec"]["nodeName"]) if is_crash else rollout())
     assert (f"assumed: {ASSUMED}" in str(failure.value)) != is_crash
+
+
+@pytest.mark.cluster(behavior="healthy", nodes=2)
+async def test_an_annotation_with_only_calls_keeps_the_assumption(cluster):
+    workload = deployment(WITHOUT_PROBE)
+    workload["spec"]["template"]["metadata"]["annotations"] = {"kubesim.dev/behavior": '{"calls": ["http://db"]}'}
+    await install_application(workload, service(8080))
+    with pytest.raises(AssertionError, match=f"assumed: {ASSUMED}"):
+        await survives(rollout())

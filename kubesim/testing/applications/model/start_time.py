@@ -26,5 +26,6 @@ def describe_start_time(cluster: SimCluster, workloads: Sequence[Workload]) -> s
 def _assumed_seconds(cluster: SimCluster, pod: Stored) -> Iterator[float]:
     runtime = cluster.runtimes.get(field(pod.object, "spec.nodeName"))
     for container in runtime.pod_status(pod.uid).running() if runtime is not None else ():
-        if container.is_assumed_healthy and annotated_behaviour(pod.object, container.name) is None:
+        annotated = annotated_behaviour(pod.object, container.name)
+        if container.is_assumed_healthy and (annotated is None or annotated.has_only_calls):
             yield container.behaviour.ready_after_seconds

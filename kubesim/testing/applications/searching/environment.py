@@ -127,7 +127,7 @@ class Environment:
             f"Change {fix.field} of {fix.object}. {fix.advice}",
         ]
         if finding.assumption:
-            paragraphs.append(f"The downtime rests on an assumption. {finding.assumption}")
+            paragraphs.append(f"The downtime depends on an assumption. {finding.assumption}")
         self._write(directory, {"title": finding.summary, "about": "\n\n".join(paragraphs)}, finding.replay)
 
     async def _install(self, objects: Sequence[Object]) -> Installation:
