@@ -9,9 +9,11 @@ from hypothesis.stateful import invariant, rule
 from kubesim.presentation.stops.counterexample.reads import Reads
 from kubesim.scenario import load_scenario
 from kubesim.scenario.state_text import describe_state
-from kubesim.testing import ClusterMachine, always
+from kubesim.testing import ClusterMachine, always, install_application, survives
+from kubesim.testing.availability import drain
 from tests.kubelet.test_late_objects import KUBELET, change, start, use
 from tests.testing import test_race_stops
+from tests.testing.applications.test_checks import WEB, deployment, service
 from tests.testing.test_counterexample_stops import stops_after, workload
 
 
@@ -63,6 +65,28 @@ def test_the_cause_lists_the_faults_if_there_are_several(nodes):
     assert ("several faults" in say) == (len(nodes) == 2)
 
 
+def test_the_end_of_a_fault_is_not_a_second_fault():
+    async def body(cluster):
+        await cluster.apply(workload(2))
+        for seconds in (1, 0):
+            cluster.faults.slow("node-1", "control-plane", seconds)
+            await cluster.run_for(10)
+        assert cluster.count("pods") == 1
+
+    assert "several faults" not in stops_after(body, nodes=1)[-2].words.say
+
+
+def test_the_cause_of_a_failure_of_survives_is_that_of_its_finding():
+    async def body(cluster):
+        await install_application(deployment(WEB), service(8080))
+        await cluster.run_for(10)
+        await survives(drain(cluster.pods()[0].object["spec"]["nodeName"]))
+
+    words = stops_after(body, nodes=2, behavior="healthy")[-2].words
+    assert words.say.endswith("has only one replica.")
+    assert words.note.startswith("Possible fix: Change spec.replicas of Deployment")
+
+
 @pytest.mark.parametrize(
     ("kind", "mounts", "staleness", "purpose"),
     [
@@ -103,6 +127,10 @@ class Documented(Empty):
         assert not self.cluster.pods()
 
 
+class Described(Empty):
+    """Creates a Pod."""
+
+
 class TwoInvariants(Empty):
     """The cluster has nodes."""
 
@@ -113,7 +141,12 @@ class TwoInvariants(Empty):
 
 @pytest.mark.parametrize(
     ("machine", "name"),
-    [(Empty, "No Pod ever exists"), (Documented, "The cluster stays empty"), (TwoInvariants, "No pods")],
+    [
+        (Empty, "No Pod ever exists"),
+        (Documented, "The cluster stays empty"),
+        (Described, "No pods"),
+        (TwoInvariants, "No pods"),
+    ],
 )
 def test_the_docstring_of_a_machine_names_its_only_invariant(machine, name):
     with pytest.raises(AssertionError, match="saved as a scenario"):

@@ -21,6 +21,8 @@ from kubesim.testing.errors import BROKEN_INVARIANTS, BrokenInvariantError
 
 NAME_CHARACTERS_MAX = 80
 COLOURS = re.compile(r"\x1b\[[\d;]*m")
+# A docstring that says what a machine does, not what must hold: `Scales a Deployment`.
+DESCRIPTION = re.compile(r"\w+s,? (an?|the|and|that|how|whether)\b|.*\b(state machine|model of)\b", re.IGNORECASE)
 SAVED = "kubesim_counterexamples"  # An attribute of a test's function: the failures that its search has named.
 
 
@@ -52,8 +54,9 @@ def failure_of_machine(error: BaseException, machine: type) -> Failure:
     text, message = _property_and_message(error, function)
     name = slug(f"{machine.__name__} {text}")
     is_unnamed = method and not _summary_of(function) and text == _property_of(function)
-    if is_unnamed and not _has_other_invariants(frames[0].f_locals["self"], method):
-        text = _summary_of(machine) or text
+    claim = "" if DESCRIPTION.match(_summary_of(machine)) else _summary_of(machine)
+    if claim and is_unnamed and not _has_other_invariants(frames[0].f_locals["self"], method):
+        text = claim
     return Failure(_module_of(machine), name, text, message)
 
 
