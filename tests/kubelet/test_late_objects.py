@@ -115,3 +115,19 @@ async def test_without_a_delay_of_that_kind_the_kubelet_opens_no_watch(cluster, 
     cluster.faults.late_events(KUBELET, 100, only="configmaps")
     await cluster.run_for(1)
     assert "configmaps" in watched
+
+
+@pytest.mark.parametrize("fault", ["crash", "partition"])
+async def test_a_volume_gets_a_change_that_was_late_when_the_watch_broke(cluster, fault):
+    await use(cluster, mounts=True)
+    cluster.faults.late_events(KUBELET, 1, only="configmaps")
+    await change(cluster)
+    if fault == "crash":
+        cluster.faults.crash("apiserver")
+        cluster.faults.restart("apiserver")
+    else:
+        cluster.faults.partition("node-1", "control-plane")
+        await cluster.run_for(60)
+        cluster.faults.repair("node-1", "control-plane")
+    await cluster.run_for(70)
+    assert await cluster.kubectl("exec first -- cat /conf/V") == "new"
