@@ -172,7 +172,13 @@ def reads_of(counterexample: Counterexample, loads: Sequence[Load] = ()) -> Read
     failures = filter(None, (each.first_failure for each in loads))
     first = min(failures, key=lambda each: each.seconds, default=None)
     return Reads(
-        objects, tuple(counterexample.read_fields), claim, delays=tuple(counterexample.delays), failed_request=first
+        objects,
+        tuple(counterexample.read_fields),
+        claim,
+        delays=tuple(counterexample.delays),
+        failed_request=first,
+        cause=counterexample.cause,
+        fix=counterexample.fix,
     )
 
 

@@ -14,6 +14,8 @@ class Counterexample(Model):
 
     property: str = Field(min_length=1, description="The name of the broken property.")
     message: str = Field("", description="What the test reported.")
+    cause: str = Field(default="", description="Why it failed, if its check knew that, as `survives` does.")
+    fix: str = Field(default="", description="The advice for that cause.")
     state: dict[str, dict[str, Any]] = Field(
         min_length=1,
         description="Facts by object, such as `Deployment/web: {ready: 3, podsPerNode: [2, 1, 0]}`. Only the listed "

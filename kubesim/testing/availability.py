@@ -193,5 +193,9 @@ def _fail_on(findings: Sequence[Finding]) -> None:
         lines += [f"  cause: {text}" for text in finding.cause]
         lines += [f"  assumed: {finding.assumption}"] if finding.assumption else []
         lines.append(f"  change: {finding.fix.field} of {finding.fix.object}. {finding.fix.advice}")
-    if lines:
-        raise BrokenInvariantError("\n".join(lines))
+    if findings:
+        error = BrokenInvariantError("\n".join(lines))
+        fix = findings[0].fix
+        error.cause = " ".join(findings[0].cause)  # A disruption has been repaired, so the last state does not show it.
+        error.fix = f"Change {fix.field} of {fix.object}. {fix.advice}"
+        raise error

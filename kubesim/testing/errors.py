@@ -22,6 +22,8 @@ class BrokenInvariantError(AssertionError):
     """An invariant of the cluster or the operator was violated."""
 
     claim = ""  # What a test's condition states.
+    cause = ""  # If the check knows why it has failed.
+    fix = ""
 
 
 class MistakeError(AssertionError):
