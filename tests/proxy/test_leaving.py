@@ -1,9 +1,13 @@
 """The endpoint of a terminating Pod leaves the rules a moment late. Nothing else is late."""
 
+import asyncio
+
 import pytest
 
 from kubesim.api.traffic import ANSWERED, PROXY_RULES
+from kubesim.kubectl import Kubectl
 from kubesim.proxy.leaving import REMOVAL_SECONDS
+from kubesim.serve.control.time import TimeControl
 from tests.proxy.test_stale_proxies import ask, endpoints, serve
 
 SLEEP = (
@@ -113,3 +117,17 @@ async def test_without_a_service_a_wait_takes_no_extra_time(cluster, command):
     began = cluster.sim.clock.now()
     await cluster.kubectl(command)
     assert cluster.sim.clock.now() == began
+
+
+@pytest.mark.parametrize("command", ["rollout status deployment/web", "wait deployment/web --for=condition=Available"])
+async def test_in_a_paused_cluster_a_wait_that_is_over_returns(cluster, command):
+    await serve(cluster)
+    await TimeControl(cluster).pause({})
+    waiting = asyncio.create_task(Kubectl(cluster.client)(command))
+    for _ in range(10):
+        await cluster.sim.loop.end_of_instant()
+    has_returned = waiting.done()
+    cluster.gate.open()
+    cluster.sim.loop.virtual()
+    await waiting
+    assert has_returned
