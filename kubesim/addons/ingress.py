@@ -2,7 +2,8 @@
 
 Like ingress-nginx, it sends requests directly to the endpoints, round-robin. It returns 404 if no rule matches and 503
 if no endpoint is ready. If an endpoint refuses the connection or does not accept it within 5 seconds, the next one is
-tried, up to three in total. The controller writes the addresses of its nodes to the Ingress status.
+tried, up to three in total. The controller writes the addresses of its nodes to the Ingress status. Like kube-proxy, it
+keeps the endpoint of a terminating Pod for a moment (`kubesim.proxy.leaving`).
 
 TLS terminates here, with the certificate from the Secret that an Ingress specifies for the host. If that is missing or
 is for other names, the default certificate is used. A plain HTTP request for such a host is redirected with 308.
@@ -63,6 +64,7 @@ from kubesim.client.informer import Informer
 from kubesim.containers.http_message import NOTICE_HEADER
 from kubesim.controllers.controller import Controller, ControllerContext
 from kubesim.controllers.program import Program
+from kubesim.proxy.leaving import LeavingEndpoints
 from kubesim.sim import Decision, Simulation
 from kubesim.sim.clock import date_of
 from kubesim.sim.loop import IS_IN_BROWSER
@@ -156,6 +158,8 @@ class IngressController(Controller):
         self._services = self.informers.of(SERVICES)
         self._slices = self.informers.of(ENDPOINT_SLICES)
         self._slices.add_index("service", service_of_slice)
+        self._slices.add_handler(on_update=self._slice_changed)
+        self._leaving = LeavingEndpoints(context.sim.loop, lambda _: None)
         self._served_ingresses: list[Object] | None = None
         self._routes: list[Route] | None = None
         self._secrets: Informer | None = None  # Watched once an Ingress has a certificate.
@@ -281,7 +285,7 @@ class IngressController(Controller):
                     hops = (*hops, *reply.hops) if connection.trace else ()
                     return msgspec.structs.replace(reply, headers=shown, hops=hops), None
             elif reply.outcome == LOST and not connection.probing:
-                await asyncio.sleep(CONNECT_SECONDS)
+                await _wait_for_lost_connection(reply)
             if attempt < TRIES:
                 endpoint = self._endpoint(route, connection) or endpoint
         why = f"{endpoint[0]}:{endpoint[1]} does not respond ({reply.reason})"
@@ -306,6 +310,10 @@ class IngressController(Controller):
             self._routes = routes_of(self._served())
         return self._routes
 
+    def _slice_changed(self, old: Stored, new: Stored) -> None:
+        for key in service_of_slice(new):
+            self._leaving.note_update(key, old.object, new.object)
+
     def _endpoint(self, route: Route, connection: Connection) -> tuple[str, int] | None:
         """The next ready endpoint of a route's Service, in round-robin order."""
         key = f"{route.namespace}/{route.service}"
@@ -313,9 +321,10 @@ class IngressController(Controller):
         if service is None:
             return None
         names = _port_names(service, route)[:1]
+        slices = sorted(self._slices.by_index("service", key), key=lambda stored: stored.name)
         found = [
             (address, port.port)
-            for stored in sorted(self._slices.by_index("service", key), key=lambda stored: stored.name)
+            for stored in (*slices, *(Stored(0, each) for each in self._leaving.of(key)))
             for view in (stored.view(EndpointSlice),)
             for port in view.ports
             if port.name in names and port.port
@@ -431,3 +440,11 @@ def _port_names(service: Stored, route: Route) -> list[str]:
 def make_program(sim: Simulation, client: Client, trust: Trust) -> Program:
     """Creates the Ingress controller component."""
     return Program(sim, client, trust, [(IngressController, "nginx-ingress-controller")])
+
+
+async def _wait_for_lost_connection(reply: Reply) -> None:
+    try:
+        await asyncio.sleep(CONNECT_SECONDS)
+    except asyncio.CancelledError as error:  # The client has stopped waiting.
+        attach_reply(error, reply)
+        raise

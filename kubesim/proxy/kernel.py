@@ -246,7 +246,7 @@ class Kernel:
             service=service,
         )  # fmt: skip
         if further is None or (call := further.failed_call) is None:
-            return reply
+            return further if further is not None and further.route is not None else reply  # Behind an Ingress.
         namespace, _, pod = call.pod.partition("/")
         return msgspec.structs.replace(
             reply, hop=AT_POD, node=call.node, namespace=namespace, pod=pod, route=further.route, failed_call=call

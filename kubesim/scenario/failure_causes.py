@@ -13,6 +13,7 @@ from kubesim.api.meta import field
 from kubesim.api.resources import PODS
 from kubesim.api.traffic import ANSWERED, AT_NETWORK, LOST, FailedCall, Reply, RequestPath, kernel_of
 from kubesim.cluster import SimCluster
+from kubesim.proxy.table import Entry
 from kubesim.runtime.request_queue import OVERLOADED
 from kubesim.sim import subject_name
 
@@ -39,6 +40,9 @@ async def cause_of_timeout(cluster: SimCluster, path: RequestPath, reached: Repl
     """The same for a request that was still under way when its client stopped waiting. It had got to `reached`."""
     if reached is not None and reached.failed_call is not None:
         return await _cause_of_call(cluster, reached.failed_call.last())
+    if reached is not None and reached.route is not None:
+        cause = reached.reason or _silence(cluster, path.entry or path.node, reached.address) or "it does not respond"
+        return f"the Ingress controller sent it to the endpoint {reached.address}, and {cause}"
     sender = path.entry or path.node
     reason = path.reason or _silence(cluster, sender, path.target)
     reply = Reply(LOST, reason=reason, address=path.target, port=path.target_port, hop=AT_NETWORK)
@@ -84,13 +88,22 @@ def _stale_rule(cluster: SimCluster, reply: Reply, node: str) -> str:
             continue
         key = f"{entry.ports[0].namespace}/{endpoint.pod}"
         pod = cluster.get(PODS, key)
-        if pod is not None and "deletionTimestamp" not in pod.object["metadata"]:
+        if pod is not None and _target_uid(entry, reply.address) not in ("", pod.uid):
+            target = f"the deleted predecessor of the Pod {key}"
+        elif pod is None or pod.metadata.deletion_timestamp:
+            target = f"the Pod {key}, which is {'deleted' if pod is None else 'terminating'}"
+        else:
             continue
-        state = "deleted" if pod is None else "terminating"
-        cause = f"{node}'s kube-proxy still has a rule for the Pod {key}, which is {state}"
+        cause = f"{node}'s kube-proxy still has a rule for {target}"
         if kernel.frozen_seconds is not None:
             cause += f"; its rules have not been updated for {cluster.sim.clock.now() - kernel.frozen_seconds:.0f} s"
         elif kernel.is_late:
             cause += "; it receives its watch events late"
         return cause
     return ""
+
+
+def _target_uid(entry: Entry, address: str) -> str:
+    """The UID of the Pod whose endpoint has an address; "" if the endpoint names none."""
+    endpoints = (each for obj in reversed(entry.slice_objects) for each in obj.get("endpoints") or ())
+    return next((field(each, "targetRef.uid") or "" for each in endpoints if address in each["addresses"]), "")

@@ -5,7 +5,7 @@ The record says at which hop an attempt failed. The objects say why: `lookups.py
 """
 
 from kubesim.why.attempts.case import Case, recorded_cases
-from kubesim.why.attempts.explanation import describe_attempt, describe_sender, explain_attempt
+from kubesim.why.attempts.explanation import describe_attempt, describe_sender, explain_attempt, find_cause
 from kubesim.why.attempts.policies import allowed_connection
 from kubesim.why.attempts.selection import unresolved_attempts, with_attempts, with_awaited_attempt
 
@@ -15,6 +15,7 @@ __all__ = [
     "describe_attempt",
     "describe_sender",
     "explain_attempt",
+    "find_cause",
     "recorded_cases",
     "unresolved_attempts",
     "with_attempts",

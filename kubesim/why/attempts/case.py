@@ -114,10 +114,19 @@ def departed_pod(past: History, case: Case) -> Stored | None:
     if not failure.service:
         return None
     then = past.as_of(case.revision)
-    pods = (then.last_state("Pod", key) for key in past.keys("Pod", f"{failure.service.partition('/')[0]}/"))
+    keys = past.keys("Pod", f"{failure.service.partition('/')[0]}/")
+    pods = (pod for key in keys for pod in (then.last_state("Pod", key), _predecessor(then, key)))
     owners = [pod for pod in pods if pod is not None and field(pod.object, "status.podIP") == failure.address]
     last = max(owners, key=lambda pod: pod.revision, default=None)
     return last if last is not None and last.metadata.deletion_timestamp else None
+
+
+def _predecessor(past: History, key: str) -> Stored | None:
+    """The last state of the Pod that had the name of an existing one before it, as in a StatefulSet."""
+    if past.get("Pod", key) is None:
+        return None
+    created = min((each.change.new.revision for each in past.life(f"Pod {key}")), default=0)
+    return past.as_of(created - 1).last_state("Pod", key) if created > 1 else None
 
 
 def target_service(past: History, case: Case) -> Stored | None:
