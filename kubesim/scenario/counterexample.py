@@ -72,7 +72,7 @@ class CounterexampleCheck:
         spec = loaded.scenario.spec
         assert spec.counterexample is not None
         self._counterexample = spec.counterexample
-        self._loads = [each for each in loads if subject_of(each) in spec.counterexample.state]
+        self._loads = [each for name in spec.counterexample.state for each in loads if subject_of(each) == name]
         self._reads = reads_of(spec.counterexample)
         self._is_unchanged = seed is not None and spec.counterexample.fingerprint == fingerprint_of(loaded, seed)
         self._observer = observer
@@ -166,11 +166,10 @@ def describe_end(world: World, reads: Reads, loads: Sequence[Load]) -> str:
 
 
 def reads_of(counterexample: Counterexample, loads: Sequence[Load] = ()) -> Reads:
-    """What the test read before it failed, with the first failure of the `loads` that it read."""
+    """What the test read before it failed, with the first failure of the first of the `loads` that has one."""
     claim = f"{counterexample.property}\n{counterexample.message}"
     objects = tuple(counterexample.read_objects)
-    failures = filter(None, (each.first_failure for each in loads))
-    first = min(failures, key=lambda each: each.seconds, default=None)
+    first = next(filter(None, (each.first_failure for each in loads)), None)
     return Reads(
         objects,
         tuple(counterexample.read_fields),

@@ -10,13 +10,13 @@ from pydantic import ValidationError
 from kubesim.api.stored import Object
 from kubesim.history.narration.formats import clock
 from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic import Load, RequestResult
+from kubesim.scenario.traffic import NO_SENDER, Load, RequestResult
 from kubesim.sim import Tasks
 from kubesim.sim.doubts import Doubt
 from kubesim.testing.awaits import must_be_awaited
 from kubesim.testing.broken_conditions import calling_line
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.watched_cluster import WatchedCluster
+from kubesim.testing.tested_cluster import TestedCluster
 
 Rate = float | Sequence[tuple[float, float]]
 
@@ -27,12 +27,11 @@ FIRST_REQUEST_SECONDS = 0.0005
 class Clients:
     """The requests of one `cluster.traffic(...)`. Its `repr` has the counts, and the cause of the first failure."""
 
-    def __init__(self, cluster: WatchedCluster, tasks: Tasks, traffic: Traffic) -> None:
+    def __init__(self, cluster: TestedCluster, tasks: Tasks, traffic: Traffic) -> None:
         self.load = Load(cluster, traffic, math.inf, self._now, lambda _: None)
         self.load.on_result = self._on_result
-        self.read_seconds = -math.inf  # The time of the clock at which the test last read `failed`.
         self._cluster = cluster
-        self._zero_seconds = -math.inf  # Since the boot: when that read was, if it has returned 0.
+        self._zero_seconds = -math.inf  # Since the boot: when the test last read `failed`, if that was 0.
         self._first_failed_seconds = math.inf  # When the earliest of the failed requests was sent.
         self._results = 0
         self._has_new_result = asyncio.Event()
@@ -48,7 +47,9 @@ class Clients:
     def failed(self) -> int:
         """The number of requests that were refused, have timed out, or got an HTTP status of 400 or more."""
         failed = self.load.report.failed
-        self.read_seconds = self._cluster.sim.clock.now()
+        reads = self._cluster.traffic_reads
+        reads.pop(self.load, None)
+        reads[self.load] = self._cluster.sim.clock.now()
         self._zero_seconds = -math.inf if failed else self._now()
         self._cluster.witnesses.note_requests(calling_line(), has_results=self._results > 0)
         return failed
@@ -62,7 +63,10 @@ class Clients:
             await self._has_new_result.wait()
 
     def doubts(self) -> list[Doubt]:
-        """Whether the test has seen no failure only because it has not waited. Call it after `stop`."""
+        """Whether the sender never ran, or the test has not waited for a failure. Call it after `stop`."""
+        if 0 < self.sent == self.load.report.failures[NO_SENDER]:
+            reason = f"no request to {self.load.traffic.to} was sent, because its sender never ran"
+            return [Doubt(reason, "correct the traffic's `source`, or wait until that Pod is Ready")]
         if self._first_failed_seconds > self._zero_seconds:
             return []
         reason = f"`failed` was 0 when the test last read it, but a request to {self.load.traffic.to} was about to fail"
@@ -86,7 +90,7 @@ class Clients:
         self._cluster.evaluate_conditions_soon()
 
 
-def seconds_since_boot(cluster: WatchedCluster) -> float:
+def seconds_since_boot(cluster: TestedCluster) -> float:
     """The time in a test, which is also that in its counterexample."""
     return (cluster.sim.clock.now_ns() - cluster.booted_ns) / 1e9
 

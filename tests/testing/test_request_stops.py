@@ -16,6 +16,8 @@ from kubesim.testing.world import World
 
 SAVED = Path(".kubesim/test_request_stops/belief")
 FIRST = "The first request fails"
+SCALE_TO_0 = "scale deployment/web --replicas=0"
+WITHOUT_HOOK = '[{"op": "remove", "path": "/spec/template/spec/containers/0/lifecycle"}]'
 
 
 @pytest.fixture(autouse=True)
@@ -53,7 +55,7 @@ def play():
     return result, list(decode_lines(recording.getvalue().splitlines()))
 
 
-async def serve(cluster, replicas, *, sleep=0, annotations=None, **container):
+async def serve(cluster, replicas, *, sleep=0, annotations=None, kind="Deployment", **container):
     labels = {"app": "web"}
     container |= {
         "name": "web",
@@ -62,9 +64,9 @@ async def serve(cluster, replicas, *, sleep=0, annotations=None, **container):
     }
     template = {"metadata": {"labels": labels, "annotations": annotations or {}}, "spec": {"containers": [container]}}
     spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
-    await cluster.apply({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": spec})
-    await cluster.kubectl("expose deployment web --port=80")
-    await cluster.kubectl("rollout status deployment/web")
+    await cluster.apply({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": "web"}, "spec": spec})
+    await cluster.kubectl("create service clusterip web --tcp=80")
+    await cluster.kubectl(f"rollout status {kind.lower()}/web")
 
 
 async def lose_requests_in_a_rollout(cluster):
@@ -169,3 +171,71 @@ def test_a_failure_that_is_about_something_else_does_not_begin_with_a_request():
         assert cluster.count("pods") == 1
 
     assert FIRST not in fail(body)
+
+
+async def lose_requests(cluster, command, to="web", seconds=8):
+    users = cluster.traffic(to, rate=20)
+    await cluster.kubectl(command)
+    await cluster.run_for(seconds)
+    await users.stop()
+    assert users.failed == 0
+
+
+def test_a_pod_of_a_statefulset_is_not_confused_with_its_successor():
+    async def body(cluster):
+        await serve(cluster, 2, kind="StatefulSet")
+        await lose_requests(cluster, "rollout restart statefulset/web")
+
+    stops = fail(body)
+    assert "a rule for the deleted predecessor of Pod C" in stops[FIRST]
+    assert "It went to Pod `web-1`, which had just terminated" in stops["Why this happens"]
+    assert "Possible fix: A preStop hook" in stops["Why this happens"]
+
+
+def test_an_ingress_also_loses_requests_unless_the_pods_have_a_hook():
+    async def body(cluster):
+        await serve(cluster, 2, sleep=2)
+        await cluster.kubectl("create ingress web --class=nginx --rule=web.test/*=web:80")
+        await cluster.run_for(30)
+        await lose_requests(cluster, "rollout restart deployment/web", "http://web.test/")
+        await cluster.kubectl(f"patch deployment/web --type=json -p '{WITHOUT_HOOK}'")
+        await cluster.run_for(15)
+        await lose_requests(cluster, "scale deployment/web --replicas=1", "http://web.test/")
+
+    stops = fail(body, addons=["ingress"])
+    assert "because the Ingress controller sent it to the endpoint 10.244." in stops[FIRST]
+    assert "which had just terminated" in stops["Why this happens"]
+    assert "has no preStop hook" in stops["Why this happens"]
+
+
+@pytest.mark.parametrize(("command", "is_replaced"), [("delete pods -l app=web", True), (SCALE_TO_0, False)])
+def test_the_deletion_of_the_last_ready_pod_is_the_cause_of_a_service_without_endpoints(command, is_replaced):
+    async def body(cluster):
+        await serve(cluster, 1, sleep=1, readinessProbe={"tcpSocket": {"port": 80}, "initialDelaySeconds": 5})
+        await lose_requests(cluster, command)
+
+    cause = fail(body)["Why this happens"]
+    assert ("Pod A was deleted before another Pod was Ready" in cause) == is_replaced
+    assert ("at least two replicas" in cause) == is_replaced
+
+
+def test_a_slow_start_suggests_a_readiness_probe():
+    async def body(cluster):
+        await serve(cluster, 1, sleep=5, annotations={"kubesim.dev/behavior": '{"readyAfter": "5s"}'})
+        await lose_requests(cluster, "get pods", seconds=1)
+
+    assert "Possible fix: With a readinessProbe" in fail(body)["Why this happens"]
+
+
+def test_of_two_clients_the_one_that_was_read_last_is_explained():
+    async def body(cluster):
+        await serve(cluster, 2)
+        strangers = cluster.traffic("missing")
+        await cluster.run_for(2)
+        users = cluster.traffic("web", rate=20)
+        await cluster.kubectl("scale deployment/web --replicas=1")
+        await cluster.run_for(3)
+        assert strangers.failed > 0
+        assert users.failed == 0
+
+    assert fail(body)[FIRST].startswith("A request to web fails")

@@ -98,6 +98,7 @@ async def test_a_wait_ends_with_the_result_of_a_request(cluster):
         ({"rate": [(30, 1), (0, 5)]}, "the seconds of a curve must not decrease"),
         ({"timeout": "soon"}, "timeout: "),
         ({"timeout": 0}, "the timeout must be more than 0"),
+        ({"source": "node1"}, 'did you mean "node-1"'),
         ({"to": "web:http"}, "not a name or a URL"),
     ],
 )
@@ -126,6 +127,13 @@ async def test_not_waited(cluster):
     other = cluster.traffic("web", source="pod/client", timeout=30)
     await cluster.run_for(5)
     assert users.failed == 0 and other.sent and not other.failed
+
+async def test_no_sender(cluster):
+    await serve(cluster)
+    users = cluster.traffic("web", source="pod/missing")
+    await cluster.run_for(1)
+    await users.stop()
+    assert users.failed == users.sent
 
 async def test_stop_without_await(cluster):
     await serve(cluster)
@@ -162,6 +170,7 @@ TestWeb = Web.TestCase
     assert "no verdict: test_mine.py:" in failures["test_no_result_yet"]
     assert "no request had ended yet" in failures["test_no_result_yet"]
     assert "`failed` was 0 when the test last read it" in failures["test_not_waited"]
+    assert "its sender never ran" in failures["test_no_sender"]
     assert "await" in failures["test_stop_without_await"]
     assert "this should always hold" in failures["test_always_sees_what_follows_the_last_command"]
     assert failures["TestWeb"] == ""
