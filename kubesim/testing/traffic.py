@@ -16,7 +16,7 @@ from kubesim.sim.doubts import Doubt
 from kubesim.testing.awaits import must_be_awaited
 from kubesim.testing.broken_conditions import calling_line
 from kubesim.testing.errors import MistakeError
-from kubesim.testing.tested_cluster import TestedCluster
+from kubesim.testing.watched_cluster import WatchedCluster
 
 Rate = float | Sequence[tuple[float, float]]
 
@@ -27,7 +27,7 @@ FIRST_REQUEST_SECONDS = 0.0005
 class Clients:
     """The requests of one `cluster.traffic(...)`. Its `repr` has the counts, and the cause of the first failure."""
 
-    def __init__(self, cluster: TestedCluster, tasks: Tasks, traffic: Traffic) -> None:
+    def __init__(self, cluster: WatchedCluster, tasks: Tasks, traffic: Traffic) -> None:
         self.load = Load(cluster, traffic, math.inf, self._now, lambda _: None)
         self.load.on_result = self._on_result
         self._cluster = cluster
@@ -48,8 +48,8 @@ class Clients:
         """The number of requests that were refused, have timed out, or got an HTTP status of 400 or more."""
         failed = self.load.report.failed
         reads = self._cluster.traffic_reads
-        reads.pop(self.load, None)
-        reads[self.load] = self._cluster.sim.clock.now()
+        reads.pop(self.load.traffic.name, None)
+        reads[self.load.traffic.name] = self._cluster.sim.clock.now()
         self._zero_seconds = -math.inf if failed else self._now()
         self._cluster.witnesses.note_requests(calling_line(), has_results=self._results > 0)
         return failed
@@ -90,7 +90,7 @@ class Clients:
         self._cluster.evaluate_conditions_soon()
 
 
-def seconds_since_boot(cluster: TestedCluster) -> float:
+def seconds_since_boot(cluster: WatchedCluster) -> float:
     """The time in a test, which is also that in its counterexample."""
     return (cluster.sim.clock.now_ns() - cluster.booted_ns) / 1e9
 

@@ -58,6 +58,11 @@ class WatchedCluster(SimCluster):
             self.sim.loop.call_at_end_of_instant(listener)
 
     @cached_property
+    def traffic_reads(self) -> dict[str, float]:
+        """When the test last read `failed` of each traffic, by its name and in that order."""
+        return {}
+
+    @cached_property
     def cache_listeners(self) -> list[Callable[[], None]]:
         """Called at the end of an instant in which one of these kinds changed, or a request of the test ended."""
         return [self._waiter.evaluate_conditions]
