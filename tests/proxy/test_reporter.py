@@ -35,7 +35,7 @@ async def test_a_late_viewer_gets_the_shared_rules_and_those_of_a_disconnected_n
 async def test_a_change_is_reported_only_when_kube_proxy_has_synced_it(cluster):
     await serve(cluster)
     cluster.sim.trace.enable_details([PROXY_RULES])
-    for replicas, seconds, programmed in ((1, 0.1, 1), (0, 0.1, 1), (0, 1, 0)):
+    for replicas, seconds, programmed in ((1, 0.2, 2), (1, 0.2, 1), (0, 0.4, 1), (0, 1, 0)):
         await cluster.kubectl.run(f"scale deployment/web --replicas={replicas}")
         await cluster.run_for(seconds)
         assert reported(cluster, PROXY_RULES)[-1]["services"]["default/web"]["count"] == programmed
