@@ -10,9 +10,10 @@ A generated run also has the rules that were drawn and rejected.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from itertools import permutations
+from itertools import chain, combinations, permutations
 from typing import Any, NamedTuple
 
 from hypothesis.internal.conjecture.shrinker import StopShrinking
@@ -22,7 +23,7 @@ from hypothesis.stateful import STATE_MACHINE_RUN_LABEL, RuleStrategy
 __tracebackhide__ = True
 RULE_LABEL = calc_label_from_cls(RuleStrategy)
 BISECTED_MAX = 2**16  # Hypothesis needs fewer runs for a larger number.
-PAIRED_STEPS_MAX = 8  # `_replace_step` needs runs for each pair of steps.
+PAIRED_STEPS_MAX = 8  # `_shorten_pair` needs runs for each pair of steps.
 
 Nodes = Sequence[Any]
 
@@ -47,13 +48,14 @@ class StepShrinker:
                 return False
             count = len(self._steps())
             while (count := min(count, len(self._steps())) // 2) > 1:
-                self._delete_steps(count)
+                self._delete_steps(count, stride=count)
             before = None
             while before is not self._shrinker.shrink_target:
                 before = self._shrinker.shrink_target
                 self._delete_steps(1)
+                self._delete_steps(2)  # A step and its reversal, such as a crash and a restart.
                 self._delete_latencies()
-                while self._replace_step():
+                while self._shorten_pair():
                     pass
                 self._shrinker.remove_discarded()  # The values that a filter has rejected.
                 self._delete_elements()
@@ -61,15 +63,16 @@ class StepShrinker:
             self._shrinker.explain()  # It does nothing unless the settings list that phase.
         return True
 
-    def _delete_steps(self, count: int) -> None:
+    def _delete_steps(self, count: int, stride: int = 1) -> None:
         first = 0
         while first < len(steps := self._steps()):
             if not self._try_steps([*steps[:first], *steps[first + count :]]):
-                first += count
+                first += stride
 
-    def _replace_step(self) -> bool:
+    def _shorten_pair(self) -> bool:
         steps = self._steps()
-        return len(steps) <= PAIRED_STEPS_MAX and any(map(self._try_steps, _with_one_step_for_two(steps)))
+        proposals = chain(_without_two(steps), _with_one_step_for_two(steps))
+        return len(steps) <= PAIRED_STEPS_MAX and any(map(self._try_steps, proposals))
 
     def _delete_latencies(self) -> None:
         """Each is a pair of choices, after two others and before a last one; see `kubesim.testing.races.choices`."""
@@ -161,6 +164,11 @@ def _simplest(node: Any) -> int:
     return value if high is None else min(value, high)
 
 
+def _without_two(steps: Sequence[Step]) -> Iterator[list[Step]]:
+    for deleted in combinations(range(len(steps)), 2):
+        yield [step for at, step in enumerate(steps) if at not in deleted]
+
+
 def _with_one_step_for_two(steps: Sequence[Step]) -> Iterator[list[Step]]:
     """A step gets its largest arguments, so that one long wait replaces two. Or it moves to a step of the same rule."""
     for kept, deleted in permutations(range(len(steps)), 2):
@@ -171,7 +179,7 @@ def _with_one_step_for_two(steps: Sequence[Step]) -> Iterator[list[Step]]:
 
 def _raised(step: Step) -> Step:
     def raised(node: Any) -> Any:
-        largest = node.constraints["max_value"] if node.type == "integer" and not node.was_forced else None
-        return node if largest is None else node.copy(with_value=largest)
+        largest = None if node.was_forced else node.constraints.get("max_value")
+        return node if largest in (None, math.inf) else node.copy(with_value=largest)
 
     return step._replace(arguments=[*map(raised, step.arguments)])

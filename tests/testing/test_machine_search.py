@@ -179,6 +179,41 @@ def test_a_machine_with_one_rule_that_fails_at_the_end_is_shrunk():
     assert len(RUNS) < 80
 
 
+@pytest.mark.parametrize("number", range(4))
+def test_a_step_is_deleted_together_with_its_reversal(number):
+    class Machine(Waiting):
+        is_up = True
+        writes = 0
+
+        @rule()
+        def toggle(self):
+            self.is_up = not self.is_up
+
+        @precondition(lambda self: self.is_up)
+        @rule()
+        def write(self):
+            self.writes += 1
+
+        @invariant()
+        def holds(self):
+            assert self.is_up or self.writes < 5
+
+    assert printed_steps(Machine, number) == [*["write()"] * 5, "toggle()"]
+
+
+@pytest.mark.parametrize("number", range(4))
+def test_one_large_float_replaces_several_small_ones(number):
+    class Machine(ClusterMachine):
+        total = 0
+
+        @rule(seconds=st.floats(0, 10))
+        def pass_time(self, seconds):
+            self.total += seconds
+            assert self.total < 10
+
+    assert printed_steps(Machine, number) == ["pass_time(seconds=10.0)"]
+
+
 def test_a_failure_that_needs_no_step_has_none():
     class Machine(Waiting):
         @initialize(nodes=st.integers(1, 50))
