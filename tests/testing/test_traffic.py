@@ -1,9 +1,12 @@
 """`cluster.traffic`: a client in a test."""
 
+from contextlib import closing
+
 import pytest
 
 from kubesim.testing import always, eventually
 from kubesim.testing.errors import MistakeError
+from kubesim.testing.world import World
 from tests.testing.test_evidence import results  # noqa: F401 - a fixture
 
 pytest_plugins = ["pytester"]
@@ -174,3 +177,28 @@ TestWeb = Web.TestCase
     assert "await" in failures["test_stop_without_await"]
     assert "this should always hold" in failures["test_always_sees_what_follows_the_last_command"]
     assert failures["TestWeb"] == ""
+
+
+@pytest.mark.parametrize(
+    "timing",
+    [
+        {("kube-proxy/node-1", "endpointslices"): 1},
+        {("kube-proxy/node-1", "services"): 1},
+        {("controller-manager", "endpointslices"): 1},
+        {("controller-manager", "writes"): 0.05},
+        {("controller-manager", "pods"): 1, ("kube-proxy/node-1", "endpointslices"): 1},
+    ],
+    ids=str,
+)
+def test_no_request_fails_after_a_wait_with_the_latencies_of_the_search(timing):
+    async def body(cluster):
+        await serve(cluster, replicas=2)
+        await cluster.kubectl("scale deployment/web --replicas=1")
+        await cluster.kubectl("rollout status deployment/web")
+        users = cluster.traffic("web", rate=50)
+        await cluster.run_for(1)
+        await users.stop()
+        assert users.failed == 0
+
+    with closing(World({"seed": 7, "timing": timing})) as world:
+        world.run(body(world.cluster))

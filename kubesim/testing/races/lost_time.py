@@ -12,8 +12,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from kubesim.sim import Record, Simulation
+from kubesim.sim.fault_targets import KUBE_PROXY
 from kubesim.sim.faults import set_latency
-from kubesim.sim.latencies import Subject
+from kubesim.sim.latencies import WRITES, Subject
 from kubesim.sim.loop import nanoseconds
 from kubesim.testing.races.timings import Timing
 
@@ -23,6 +24,7 @@ WAIT_SECONDS_MIN = 1  # A shorter one only separates two actions, and does not r
 # A state machine lets this pass after each action, which is no wait. Invariants then see the action's effects, and a
 # scenario can repeat the order of all events.
 ACTION_SECONDS = 0.001
+BEFORE_ENDPOINTS = [("controller-manager", what) for what in ("pods", "services", "endpointslices", WRITES)]
 
 
 class LostTime:
@@ -45,6 +47,11 @@ class LostTime:
     def has_timing(self) -> bool:
         """Whether messages can be late."""
         return bool(self._timing)
+
+    @property
+    def delays_endpoints(self) -> bool:
+        """Whether the change of a Pod or a Service can reach a kube-proxy late."""
+        return any(name.startswith(KUBE_PROXY) or (name, what) in BEFORE_ENDPOINTS for name, what in self._timing)
 
     def start(self, timing: Timing) -> None:
         """Injects the latencies."""
