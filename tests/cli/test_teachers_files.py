@@ -70,7 +70,8 @@ def test_stays_has_one_verdict() -> None:
 
 def test_refused_also_matches_the_output_of_the_command() -> None:
     """The drain fails with a timeout; only its earlier output names the PodDisruptionBudget."""
-    assert told("refused", "--set=traffic.0.rate=0.5").count("Cannot evict pod") == 1
+    few_losses = ("--set=traffic.0.rate=0.5", "--set=traffic.0.failed.max=2")  # Its Pods have no preStop hook.
+    assert told("refused", *few_losses).count("Cannot evict pod") == 1
     assert 'was refused, but not with "quota"' in told("refused", "--set=steps.1.refused=quota", code=2)
 
 
