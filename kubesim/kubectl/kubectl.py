@@ -88,6 +88,7 @@ class Kubectl:
         self.config = own_config(namespace)
         self.earlier_rules = EarlierRule.NONE
         self.masks_secrets = False  # Whether the output omits the values of Secrets, because it is recorded.
+        self.reads_first = False  # Whether a step also reads an object before it changes it, as a call does.
         # For a simulated cluster: each surrounds every command, and gets its --timeout in seconds, or 0.
         self.around_commands: list[Callable[[float], AbstractContextManager[None]]] = []
         self.wait_for_proxies = client.wait_for_proxies  # `wait` and `rollout status` end with it.

@@ -38,7 +38,8 @@ async def objects_to_change(
     check_all(session)
     if command.switch("local") and session.dry_run == "server":
         raise KubectlError("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
-    reads = needs_objects or not session.is_step or is_local_only(session) or bool(command.flag("output"))
+    may_skip = session.is_step and not session.program.reads_first
+    reads = needs_objects or not may_skip or is_local_only(session) or bool(command.flag("output"))
     infos = await select(session, words, reads=reads, latest=latest)
     return [info if reads else info._replace(object={}) for info in infos]
 

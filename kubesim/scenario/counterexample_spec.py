@@ -33,6 +33,9 @@ class Counterexample(Model):
     delays: list[str] = Field(
         default=[], description="The `lateEvents` that the search for races has injected, such as `scheduler pods`."
     )
+    reads_first: bool = Field(
+        default=False, description="Commands such as `scale` first read their object, as `cluster.kubectl(…)` does."
+    )
     format: Literal[1, 2] = Field(
         default=1, description="With 1, `strictImages`, `rateLimits` and `defaultStorage` are false by default."
     )

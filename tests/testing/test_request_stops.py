@@ -90,6 +90,25 @@ def test_a_rollout_names_the_terminating_pod_and_the_hook():
     assert "Traffic summary" not in stops
 
 
+def test_commands_that_race_with_the_controllers_give_a_scenario():
+    """The UIDs of the Pods, and so the first one that is deleted, depend on the order of all requests."""
+
+    async def body(cluster):
+        await cluster.kubectl("create deployment web --image=nginx")
+        await cluster.kubectl("scale deployment/web --replicas=2")
+        uids = []
+        cluster.observer.listen(lambda change: uids.append(change.new.uid) if change.kind == "Pod" else None)
+        await cluster.run_for(10)
+        seen.append(set(uids))
+        assert not cluster.pods()
+
+    seen = []
+    fail(body)
+    assert seen[-1] == {
+        row["object"]["metadata"]["uid"] for row in play()[1] if row.get("kind") == "Pod" and row["verb"] == "ADDED"
+    }
+
+
 def test_a_fixed_manifest_does_not_reach_the_state_because_no_request_fails():
     async def body(cluster):
         await serve(cluster, 6)

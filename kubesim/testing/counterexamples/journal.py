@@ -8,7 +8,7 @@ import math
 import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import takewhile
 from pathlib import PurePath
@@ -49,6 +49,7 @@ REGISTRY_ARGUMENTS = {
     "limit": ("pulls", "window"),
     "private": ("username", "password"),
 }
+MAY_SKIP_READ = ("annotate", "label", "patch", "scale")  # A step sends fewer requests for these than a call does.
 SCENARIO_NAMES = {"lag": "lateEvents", "latency_seconds": "latency", "one_way": "oneWay"}
 
 
@@ -59,6 +60,7 @@ class Journal:
         self.steps: list[Object] = []
         self.files: dict[str, str] = {}  # The manifests, by their path in the scenario's directory.
         self.objects: list[Object] = []  # Those in the manifests that keep the values of Secrets.
+        self.reads_first = False  # See `Kubectl`.
         self.has_traffic_before_addons = False
         self.first_nodes = cluster.nodes
         self.options: Object = {}  # The options of the cluster that an installation has changed.
@@ -252,6 +254,8 @@ class JournalingKubectl(Kubectl):
 
     async def __call__(self, line: str, **options: Any) -> Output:
         """See `Kubectl`."""
+        with suppress(KubectlError):
+            self.journal.reads_first |= parse_command(line.strip().removeprefix("kubectl ")).verb.name in MAY_SKIP_READ
         with self.journal.command(self._as_step(line, options.get("stdin", ""))) as step:
             output = await super().__call__(line, **options)
             if output.code:
