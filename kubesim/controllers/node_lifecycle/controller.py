@@ -135,7 +135,8 @@ class NodeLifecycleController(Controller):
         since_ns = self.sim.loop.idle.last_activity_ns + round(self._config.monitor_period * NANOSECONDS_PER_SECOND)
         is_known = all(health.has_expired or health.probe_ns > since_ns for health in self._health.values())
         can_expire = any(health.grace_seconds < health.overdue_seconds for health in self._health.values())
-        return is_known and not can_expire and not self._nodes_to_retry
+        can_recover = any(health.is_catching_up(self.sim.loop.now_ns) for health in self._health.values())
+        return is_known and not can_expire and not can_recover and not self._nodes_to_retry
 
     async def _monitor_node_health(self) -> None:
         """Checks the heartbeats of all nodes once, then adjusts the eviction rates of the zones."""

@@ -41,6 +41,7 @@ class NodeHealth:
         "is_counted",
         "is_settled",
         "lease",
+        "lease_changed_ns",
         "lease_key",
         "lease_seconds",
         "node",
@@ -60,6 +61,7 @@ class NodeHealth:
         self.lease_seconds = DEFAULT_LEASE_SECONDS
         self.renew_time: str | None = None  # The latest renewTime of the Lease since the last status heartbeat.
         self.renewal_revision = 0  # The revision of the last Lease that counted as a heartbeat.
+        self.lease_changed_ns = 0  # When a new version of the Lease was observed, also one that is no heartbeat.
         self.objection: Decision | None = None  # Why the last check did not rely on the cached Lease.
         self.heartbeat: str | None = None  # The Ready condition's lastHeartbeatTime, or None without that condition.
         self.ready = ""  # The Ready condition's status: "True", "False" or "Unknown".
@@ -89,6 +91,11 @@ class NodeHealth:
         """Whether the grace period is over, and further checks change nothing until the node or its Lease changes."""
         return self.is_unreachable or (self.objection is not None and self.objection.rule is LEASE_NOT_LATER)
 
+    def is_catching_up(self, now_ns: int) -> bool:
+        """Whether the node still renews its Lease with a clock that was set back, so a renewal will count again."""
+        is_renewing = now_ns - self.lease_changed_ns < round(self.overdue_seconds * NANOSECONDS_PER_SECOND)
+        return is_renewing and self.objection is not None and self.objection.rule is LEASE_NOT_LATER
+
     def is_overdue(self, now_ns: int) -> bool:
         """Whether the node has missed a heartbeat, or its grace period has expired even earlier."""
         return now_ns - self.probe_ns >= round(min(self.overdue_seconds, self.grace_seconds) * NANOSECONDS_PER_SECOND)
@@ -103,6 +110,8 @@ class NodeHealth:
 
     def observe_lease(self, lease: Stored | None, now_ns: int) -> None:
         """Records the node's Lease. A later renewTime counts as a heartbeat."""
+        if lease is not self.lease:
+            self.lease_changed_ns = now_ns
         self.lease = lease
         if lease is None:
             return
