@@ -25,6 +25,7 @@ STANDARD = f"lib/python{PYTHON}"
 # Whole subsystems that the browser version never imports.
 LEFT_OUT = (
     "kubesim/_labs/",
+    "kubesim/drafts/",
     "kubesim/etcd/grpc/",
     "kubesim/grading/",
     "kubesim/labs/",
