@@ -303,6 +303,7 @@ class Rows:
         shown = [at for at, column in enumerate(columns) if self._is_wide or not column.get("priority")]
         name_at = next((at for at in shown if columns[at].get("format") == "name"), None)
         rows = []
+        sizes = []
         if table["rows"] and self._needs_heads:
             self._needs_heads = False
             heads = [*(columns[at]["name"] for at in shown), *(key.rpartition("/")[2] for key in self._labels)]
@@ -315,14 +316,26 @@ class Rows:
             cells += [labels.get(key, "") for key in self._labels]
             every = ",".join(sorted(f"{key}={value}" for key, value in labels.items())) if self._with_labels else ""
             rows.append(self._framed(event and event.ljust(8), metadata.get("namespace", ""), cells, every or "<none>"))
+            whole = [(self._prefix if at == name_at else "") + _text(row["cells"][at]) for at in shown]
+            sizes.append([_size(each) for each in self._framed(event, "", whole, "")[: len(rows[-1]) - 1]])
+        for place, column in enumerate(zip(*sizes, strict=True)):  # kubectl pads the first row to the most bytes.
+            rows[0][place] += " " * (max(column) - _size(rows[0][place]))
         return rows
 
     def _framed(self, event: str, namespace: str, cells: list[str], labels: str) -> list[str]:
         return [event] * bool(event) + [namespace] * self._with_namespace + cells + [labels] * self._with_labels
 
 
+def _size(text: str) -> int:
+    return len(text.encode(errors="replace"))
+
+
+def _text(value: Any) -> str:
+    return "" if value is None else go_text(value)
+
+
 def _cell(value: Any) -> str:
-    text = "" if value is None else go_text(value)
+    text = _text(value)
     return text if text.isprintable() else escaped(LINE_BREAK.sub("...", text))
 
 
