@@ -159,7 +159,8 @@ class StepShrinker:
 def _simplest(node: Any) -> int:
     """The integer that Hypothesis shrinks this one towards."""
     value: int = node.constraints["shrink_towards"]
-    low, high = node.constraints["min_value"], node.constraints["max_value"]
+    low = node.constraints["min_value"]
+    high = node.constraints["max_value"]
     value = value if low is None else max(value, low)
     return value if high is None else min(value, high)
 

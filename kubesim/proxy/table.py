@@ -41,7 +41,7 @@ class Entry:
 
     @property
     def slice_objects(self) -> list[Object]:
-        """The EndpointSlices from which the rules are made."""
+        """The EndpointSlices from which the rules are generated."""
         return [*self.leaving, *(stored.object for _, stored in sorted(self.slices.items()))]
 
     def endpoints(self, port: ServicePort) -> tuple[Endpoint, ...]:

@@ -375,7 +375,7 @@ def test_the_replaced_methods_can_get_new_parameters(monkeypatch):
     [(lambda: Bundle.do_draw(None, None), AttributeError), (lambda: pytest.skip("mine"), pytest.skip.Exception)],
 )
 def test_an_error_of_the_test_during_shrinking_is_not_blamed_on_hypothesis(act, expected):
-    """Hypothesis ends its search at a skip, and at an error that is raised inside one of its own files."""
+    """Hypothesis ends its search at a skip, and at an error from its own code."""
 
     class Machine(Waiting):
         @invariant()

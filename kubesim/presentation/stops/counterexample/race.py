@@ -92,7 +92,8 @@ class Race:
         note = [describe_origin(self._best)]
         delay = self._shown
         if self._relevance.reads.failed_request is not None:
-            say, note = [reasons[0].text], [*say, *note, *possible_fix(reasons[0])]
+            note = [*say, *note, *possible_fix(reasons[0])]
+            say = [reasons[0].text]
         elif (delay.has_arrived or delay.is_lost) and delay.meanwhile.weight is not Weight.ACTION and not delay.sequel:
             others = [self._attributed(each) for each in reasons if not (each.is_command or each.is_routine)]
             add_reasons(say, note, others, self._relevance)

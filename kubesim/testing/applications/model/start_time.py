@@ -12,7 +12,7 @@ from kubesim.testing.applications.model.workloads import Workload, annotated_beh
 
 
 def describe_start_time(cluster: SimCluster, workloads: Sequence[Workload]) -> str:
-    """States the assumption, and how to change it; "" if none is made about the containers of these workloads."""
+    """States the assumption, and how to change it; "" if no start time is assumed for these workloads."""
     pods = pods_by_workload(cluster)
     times = (seconds for each in workloads for pod in pods.get(each, ()) for seconds in _assumed_seconds(cluster, pod))
     if not (seconds := max(times, default=0)):
