@@ -318,8 +318,9 @@ class Rows:
             rows.append(self._framed(event and event.ljust(8), metadata.get("namespace", ""), cells, every or "<none>"))
             whole = [(self._prefix if at == name_at else "") + _text(row["cells"][at]) for at in shown]
             sizes.append([_size(each) for each in self._framed(event, "", whole, "")[: len(rows[-1]) - 1]])
+        has_heads = len(rows) > len(sizes)
         for place, column in enumerate(zip(*sizes, strict=True)):  # kubectl pads the first row to the most bytes.
-            rows[0][place] += " " * (max(column) - _size(rows[0][place]))
+            rows[0][place] += " " * (max(column) - (_size(rows[0][place]) if has_heads else column[0]))
         return rows
 
     def _framed(self, event: str, namespace: str, cells: list[str], labels: str) -> list[str]:
