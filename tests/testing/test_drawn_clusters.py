@@ -1,12 +1,11 @@
 """A property draws its cluster with `cluster_options`."""
 
 from kubesim.testing.sweep_runs import SWEEP
-from tests.testing.test_evidence import results  # noqa: F401 - a fixture
 
 pytest_plugins = ["pytester"]
 
 
-def test_each_example_gets_its_drawn_options_beside_those_of_the_marker(results, pytester):  # noqa: F811
+def test_each_example_gets_its_drawn_options_beside_those_of_the_marker(results, pytester):
     failures, _ = results("""
 few = settings(max_examples=3, database=None, derandomize=True)
 nodes = st.fixed_dictionaries({"nodes": st.integers(1, 3)})
@@ -53,7 +52,7 @@ async def test_typo(cluster, cluster_options):
     assert "cluster option 'node'" in failures["test_typo"]
 
 
-def test_the_values_of_a_sweep_override_the_drawn_ones(results, monkeypatch):  # noqa: F811
+def test_the_values_of_a_sweep_override_the_drawn_ones(results, monkeypatch):
     monkeypatch.setenv(SWEEP, '{"nodes": 2}')
     failures, _ = results("""
 @settings(max_examples=1, database=None)

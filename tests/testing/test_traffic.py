@@ -7,7 +7,6 @@ import pytest
 from kubesim.testing import always, eventually
 from kubesim.testing.errors import MistakeError
 from kubesim.testing.world import World
-from tests.testing.test_evidence import results  # noqa: F401 - a fixture
 
 pytest_plugins = ["pytester"]
 
