@@ -109,7 +109,7 @@ async def test_a_wrong_argument_is_named(cluster, arguments, message):
         cluster.traffic(**{"to": "web", **arguments})
 
 
-def test_a_count_without_evidence_is_no_pass(results):  # noqa: F811
+def test_a_count_without_evidence_is_no_pass(results):
     failures, _ = results(f"""{SERVE}
 from hypothesis.stateful import initialize, invariant
 from kubesim.testing import always
@@ -200,4 +200,41 @@ def test_no_request_fails_after_a_wait_with_the_latencies_of_the_search(timing):
         assert users.failed == 0
 
     with closing(World({"seed": 7, "timing": timing})) as world:
+        world.run(body(world.cluster))
+
+
+@pytest.mark.parametrize(
+    ("subject", "to"),
+    [
+        (("ingress", "endpointslices"), "http://web.test/"),
+        (("ingress", "services"), "http://web.test/"),
+        (("dns", "services"), "web"),
+    ],
+    ids=str,
+)
+def test_no_request_fails_after_a_wait_with_a_late_addon(subject, to):
+    async def body(cluster):
+        await cluster.kubectl("create ingress web --class=nginx --rule=web.test/*=web:80")
+        await cluster.kubectl("create deployment web --image=nginx")
+        await cluster.run_for(30)
+        await cluster.kubectl("expose deployment web --port=80")
+        await cluster.kubectl("rollout status deployment/web")
+        users = cluster.traffic(to, rate=20)
+        await cluster.run_for(1)
+        await users.stop()
+        assert users.failed == 0
+
+    with closing(World({"seed": 7, "timing": {subject: 1}, "addons": [subject[0]]})) as world:
+        world.run(body(world.cluster))
+
+
+def test_a_latency_that_holds_nothing_back_does_not_prolong_a_wait():
+    async def body(cluster):
+        await serve(cluster)
+        await cluster.run_for(10)
+        began = cluster.sim.clock.now()
+        await cluster.kubectl("rollout status deployment/web")
+        assert cluster.sim.clock.now() - began < 0.01
+
+    with closing(World({"seed": 7, "timing": {("controller-manager", "services"): 0.01}})) as world:
         world.run(body(world.cluster))

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from kubesim.sim import Record, Simulation
-from kubesim.sim.fault_targets import KUBE_PROXY
+from kubesim.sim.fault_targets import NETWORK_AGENTS
 from kubesim.sim.faults import set_latency
 from kubesim.sim.latencies import WRITES, Subject
 from kubesim.sim.loop import nanoseconds
@@ -25,6 +25,8 @@ WAIT_SECONDS_MIN = 1  # A shorter one only separates two actions, and does not r
 # scenario can repeat the order of all events.
 ACTION_SECONDS = 0.001
 BEFORE_ENDPOINTS = [("controller-manager", what) for what in ("pods", "services", "endpointslices", WRITES)]
+AFTER_ENDPOINTS = (*NETWORK_AGENTS, "ingress", "dns")  # A request passes these on its way to a Pod.
+RETRY_SECONDS = 1  # The first back-off of the EndpointSlice controller, whose cache may have been stale.
 
 
 class LostTime:
@@ -40,6 +42,7 @@ class LostTime:
         self._seconds_max: float = LOST_SECONDS_MAX
         self._limit_ns = 0  # For `total_ns`.
         self._since_ns = 0
+        self._released_ns = 0  # When a message last stopped being held back.
         self._timer: asyncio.TimerHandle | None = None  # It runs while the cluster loses time.
         self._waits = 0
 
@@ -47,11 +50,6 @@ class LostTime:
     def has_timing(self) -> bool:
         """Whether messages can be late."""
         return bool(self._timing)
-
-    @property
-    def delays_endpoints(self) -> bool:
-        """Whether the change of a Pod or a Service can reach a kube-proxy late."""
-        return any(name.startswith(KUBE_PROXY) or (name, what) in BEFORE_ENDPOINTS for name, what in self._timing)
 
     def start(self, timing: Timing) -> None:
         """Injects the latencies."""
@@ -95,6 +93,19 @@ class LostTime:
         if has_own_limit or loop.now_ns - began_ns >= nanoseconds(WAIT_SECONDS_MIN):
             self._allow(LOST_SECONDS_MAX)
 
+    async def wait_for_endpoints(self, sync_seconds: float) -> None:
+        """If Services can be late, waits until no message has been held back for one sync of kube-proxy."""
+        if not any(name.startswith(AFTER_ENDPOINTS) or (name, what) in BEFORE_ENDPOINTS for name, what in self._timing):
+            return
+        loop = self._sim.loop
+        quiet_ns = nanoseconds(max(sync_seconds, RETRY_SECONDS))
+        latest_ns = loop.now_ns + nanoseconds(LOST_SECONDS_MAX) + quiet_ns
+        while True:
+            held_ns = loop.now_ns if self._sim.network.latencies.is_holding else self._released_ns
+            if (rest_ns := min(held_ns + quiet_ns, latest_ns) - loop.now_ns) <= 0:
+                return
+            await asyncio.sleep(rest_ns / 1e9)
+
     def _is_behind(self, *, has_lost_time: bool) -> bool:
         change = self._sim.trace.last_change
         is_busy = change is not None and self._sim.loop.now_ns - change.time_ns <= nanoseconds(LOST_SECONDS_MAX)
@@ -113,6 +124,7 @@ class LostTime:
             self._timer.cancel()
             self._timer = None
             self.total_ns += loop.now_ns - self._since_ns
+            self._released_ns = loop.now_ns
         if self._sim.network.latencies.is_holding:
             self._since_ns = loop.now_ns
             self._timer = loop.call_at_ns(loop.now_ns + max(0, self._limit_ns - self.total_ns), self._reach_limit)
