@@ -173,7 +173,9 @@ def _fail_if(condition: Holds, text: str, *, result: bool) -> None:
     def see(_: object = None) -> None:
         if is_true(condition(cluster)) == result:
             observation = observe(cluster, partial(condition, cluster), result=result)
-            raise broken(f"this should always hold: {text}", text, observation, line)
+            error = broken(f"this should always hold: {text}", text, observation, line)
+            error.traffic_reads = dict(getattr(cluster, "traffic_reads", {}))  # See `WatchedCluster`.
+            raise error
 
     check_on_changes(see)
 

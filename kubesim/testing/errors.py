@@ -24,6 +24,7 @@ class BrokenInvariantError(AssertionError):
     claim = ""  # What a test's condition states.
     cause = ""  # If the check knows why it has failed.
     fix = ""
+    traffic_reads: dict[str, float] | None = None  # At the failure. Other conditions can read more in that instant.
 
 
 class MistakeError(AssertionError):

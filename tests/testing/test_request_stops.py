@@ -258,3 +258,26 @@ def test_of_two_clients_the_one_that_was_read_last_is_explained():
         assert users.failed == 0
 
     assert fail(body)[FIRST].startswith("A request to web fails")
+
+
+def test_of_two_conditions_the_client_of_the_broken_one_is_explained():
+    async def body(cluster):
+        await serve(cluster, 2)
+        strangers = cluster.traffic("missing")
+        users = cluster.traffic("web", rate=20)
+        always(lambda _: users.failed == 0)
+        always(lambda _: strangers.failed < 100)
+        await cluster.run_for(2)
+        await cluster.kubectl("scale deployment/web --replicas=1")
+        await cluster.run_for(3)
+
+    assert fail(body)[FIRST].startswith("A request to web fails")
+
+
+def test_a_rolling_update_of_all_pods_at_once_suggests_max_unavailable():
+    async def body(cluster):
+        await serve(cluster, 3, sleep=1, readinessProbe={"tcpSocket": {"port": 80}, "initialDelaySeconds": 2})
+        await cluster.kubectl("""patch deploy/web -p '{"spec":{"strategy":{"rollingUpdate":{"maxUnavailable":3}}}}'""")
+        await lose_requests(cluster, "rollout restart deployment/web", seconds=3)
+
+    assert "maxUnavailable is less than the replicas" in fail(body)["Why this happens"]

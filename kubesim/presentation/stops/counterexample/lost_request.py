@@ -35,8 +35,8 @@ from kubesim.why.attempts import Case, describe_attempt, explain_attempt, find_c
 from kubesim.why.attempts.case import cases_since, departed_pod, named, target_pod
 
 SPARE_POD_REMEDY = (
-    "Keep one Pod Ready while another is replaced: use at least two replicas, the RollingUpdate strategy, and for a "
-    "drain a PodDisruptionBudget."
+    "Keep one Pod Ready while another is replaced: use at least two replicas, a rolling update whose maxUnavailable is "
+    "less than the replicas, and for a drain a PodDisruptionBudget."
 )
 
 
