@@ -34,6 +34,10 @@ class Step(NamedTuple):
     rule: Nodes
     arguments: Nodes
 
+    def has_rule_of(self, other: Step) -> bool:
+        """Whether both steps call the same rule."""
+        return [node.value for node in self.rule] == [node.value for node in other.rule]
+
 
 class StepShrinker:
     """Proposes simpler runs to Hypothesis' `shrinker`, which executes them, and keeps the simplest one that fails."""
@@ -55,7 +59,7 @@ class StepShrinker:
                 self._delete_steps(1)
                 self._delete_steps(2)  # A step and its reversal, such as a crash and a restart.
                 self._delete_latencies()
-                while self._shorten_pair():
+                while self._merge_steps() or self._shorten_pair():
                     pass
                 self._shrinker.remove_discarded()  # The values that a filter has rejected.
                 self._delete_elements()
@@ -68,6 +72,9 @@ class StepShrinker:
         while first < len(steps := self._steps()):
             if not self._try_steps([*steps[:first], *steps[first + count :]]):
                 first += stride
+
+    def _merge_steps(self) -> bool:
+        return any(map(self._try_steps, _with_fewer_larger_steps(self._steps())))
 
     def _shorten_pair(self) -> bool:
         steps = self._steps()
@@ -165,6 +172,12 @@ def _simplest(node: Any) -> int:
     return value if high is None else min(value, high)
 
 
+def _with_fewer_larger_steps(steps: Sequence[Step]) -> Iterator[list[Step]]:
+    """A step is deleted, and the others of its rule get their largest arguments: three long waits replace four."""
+    for at, deleted in enumerate(steps):
+        yield [_raised(step) if step.has_rule_of(deleted) else step for step in (*steps[:at], *steps[at + 1 :])]
+
+
 def _without_two(steps: Sequence[Step]) -> Iterator[list[Step]]:
     for deleted in combinations(range(len(steps)), 2):
         yield [step for at, step in enumerate(steps) if at not in deleted]
@@ -174,7 +187,7 @@ def _with_one_step_for_two(steps: Sequence[Step]) -> Iterator[list[Step]]:
     """A step gets its largest arguments, so that one long wait replaces two. Or it moves to a step of the same rule."""
     for kept, deleted in permutations(range(len(steps)), 2):
         yield [_raised(step) if at == kept else step for at, step in enumerate(steps) if at != deleted]
-        if [node.value for node in steps[kept].rule] == [node.value for node in steps[deleted].rule]:
+        if steps[kept].has_rule_of(steps[deleted]):
             yield [steps[kept] if at == deleted else step for at, step in enumerate(steps) if at != kept]
 
 

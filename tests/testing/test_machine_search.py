@@ -201,6 +201,24 @@ def test_a_step_is_deleted_together_with_its_reversal(number):
     assert printed_steps(Machine, number) == [*["write()"] * 5, "toggle()"]
 
 
+@pytest.mark.parametrize("number", range(8))
+def test_a_step_and_its_reversal_are_deleted_around_a_step_that_is_needed(number):
+    class Machine(Waiting):
+        is_up = True
+        writes = 0
+
+        @rule()
+        def toggle(self):
+            self.is_up = not self.is_up
+
+        @rule()
+        def write(self):
+            self.writes += 1
+            assert not self.is_up or self.writes < 3
+
+    assert printed_steps(Machine, number) == ["write()"] * 3
+
+
 @pytest.mark.parametrize("number", range(4))
 def test_one_large_float_replaces_several_small_ones(number):
     class Machine(ClusterMachine):
@@ -212,6 +230,18 @@ def test_one_large_float_replaces_several_small_ones(number):
             assert self.total < 10
 
     assert printed_steps(Machine, number) == ["pass_time(seconds=10.0)"]
+
+
+@pytest.mark.parametrize("number", range(3))
+@pytest.mark.parametrize(("seconds", "count"), [(170, 3), (350, 6), (590, 10)])
+def test_a_long_time_takes_as_few_waits_as_possible(number, seconds, count):
+    class Machine(Waiting):
+        @invariant()
+        def holds(self):
+            assert sum(self.steps) < seconds
+
+    assert len(printed_steps(Machine, number)) == count
+    assert sum(RUNS[-1]) == seconds
 
 
 def test_a_failure_that_needs_no_step_has_none():
