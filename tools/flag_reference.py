@@ -6,7 +6,7 @@ import sys
 from itertools import groupby
 from operator import attrgetter
 
-from kubesim.flags.table import FLAGS, Flag
+from kubesim.flags.table import FLAGS, VALUE_MAX, Flag
 
 INTRODUCTION = """\
 # Control plane flags
@@ -39,13 +39,16 @@ NOTES = {
     "etcd": "These flags need several members: `--etcd-members 3`, or `etcdMembers: 3` in a scenario.",
     "kubelet": "The settings apply to all nodes. The two names in camel case are fields of the kubelet's configuration "
     "file.\nA real kubelet has no flags for them, so do not pass them to `minikube start`.",
+    "metrics-server": "This is an argument of [the addon](addons.md#metrics-server), with the default of "
+    "metrics-server's own manifest.\nA real minikube does not accept it in `--extra-config`.",
 }
 
 
 def row(flag: Flag) -> str:
     """The table row of one flag."""
     minimum = f" At least `{flag.format(flag.minimum)}`." if flag.minimum else ""
-    return f"| `{flag.name}` | `{flag.format(flag.default)}` | {flag.meaning}{minimum} |"
+    maximum = f" At most `{flag.format(flag.maximum)}`." if flag.maximum < VALUE_MAX else ""
+    return f"| `{flag.name}` | `{flag.format(flag.default)}` | {flag.meaning}{minimum}{maximum} |"
 
 
 def page() -> str:

@@ -10,12 +10,14 @@ from kubesim.api.extension import (
     METRICS_GROUP,
     METRICS_VERSION,
 )
+from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
 
 NAMESPACE = "kube-system"
 SERVICE = "metrics-server"
 IMAGE = "registry.k8s.io/metrics-server/metrics-server:v0.8.0"
 PORT = 10250
+RESOLUTION = "--metric-resolution=15s"
 APP = {"k8s-app": SERVICE}
 LABELS = {**APP, "kubernetes.io/minikube-addons": SERVICE, "addonmanager.kubernetes.io/mode": "Reconcile"}
 RBAC = "rbac.authorization.k8s.io"
@@ -56,7 +58,7 @@ _CONTAINER: Object = {
         f"--secure-port={PORT}",
         "--kubelet-preferred-address-types=InternalIP,ExternalIP,Hostname",
         "--kubelet-use-node-status-port",
-        "--metric-resolution=15s",
+        RESOLUTION,
         "--kubelet-insecure-tls",
     ],
     "ports": [{"name": "https", "containerPort": PORT, "protocol": "TCP"}],
@@ -139,3 +141,12 @@ MANIFESTS: tuple[Object, ...] = (
         },
     },
 )
+
+
+def with_resolution(obj: Object, seconds: float) -> Object:
+    """One of the objects, for a metrics-server that scrapes at this interval."""
+    if obj["kind"] != "Deployment":
+        return obj
+    chosen = f"--metric-resolution={seconds:g}s"
+    container = _CONTAINER | {"args": [chosen if each == RESOLUTION else each for each in _CONTAINER["args"]]}
+    return with_fields(obj, {"containers": [container]}, "spec", "template", "spec")

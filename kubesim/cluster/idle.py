@@ -8,13 +8,14 @@ from contextlib import ExitStack
 from kubesim.api.resources import HORIZONTAL_POD_AUTOSCALERS, MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
 from kubesim.api.stored import Object
 from kubesim.cluster.apiservers import ApiServers
+from kubesim.flags.configuration import RESOLUTION_SECONDS_MAX
 from kubesim.flags.history import flags_at
 from kubesim.runtime import ContainerRuntime
 from kubesim.runtime.processes import next_usage_change_ns
 from kubesim.sim import NANOSECONDS_PER_SECOND, Simulation
 
 HEARTBEAT_RESOURCES = frozenset({"leases", "nodes/status", "nodes/*", "*/status", "*", "*/*"})
-SCRAPE_LAG_SECONDS = 20  # Until a scrape has seen a change.
+SCRAPE_LAG_SECONDS = RESOLUTION_SECONDS_MAX + 5  # Until a scrape has seen a change.
 
 
 def restrict_skips(

@@ -1,22 +1,26 @@
-"""metrics-server: scrapes each kubelet every 15 s and serves resource usage to `kubectl top` and the HPA.
+"""metrics-server: scrapes each kubelet periodically, and serves resource usage to `kubectl top` and the HPA.
 
 The real one is a Pod that reads /metrics/resource from each kubelet, keeps two samples in memory and serves the
 metrics.k8s.io API through an APIService. Here that Pod is a placeholder: the API server forwards requests only while it
-is ready, but this component does the work on the control plane host. It reads /stats/summary, whose rates need no
-second sample.
+is ready, but this component does the work on the control plane host. The real one divides the CPU time between its
+two samples by the time between them. This one requests the average over that window from /stats/summary, so it needs no
+second sample, and scrapes can be skipped in idle time.
 
-Upstream: sigs.k8s.io/metrics-server. Left out: usage history, network and disk metrics, watches.
+Upstream: sigs.k8s.io/metrics-server. Left out: usage history, network and disk metrics, watches, and the absence of
+metrics for a container that is less than 10 s old.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from operator import attrgetter
 
 import msgspec
 
 from kubesim.api import json_codec
+from kubesim.api.durations import go_duration
 from kubesim.api.errors import MethodNotSupportedError, NotFoundError
 from kubesim.api.extension import (
     DISCOVER,
@@ -24,6 +28,7 @@ from kubesim.api.extension import (
     METRICS_SERVER_ENDPOINT,
     NODE_METRICS,
     POD_METRICS,
+    is_metrics_server,
 )
 from kubesim.api.resources import NODES, PODS, Resource
 from kubesim.api.selection import SelectionPredicate
@@ -34,9 +39,13 @@ from kubesim.api.wire import KubeletCall, KubeletError, Request, Response
 from kubesim.client.client import Client
 from kubesim.client.informer import Informer, Informers
 from kubesim.client.pod_groups import PodGroups
-from kubesim.sim import NetworkError, Simulation, Tasks
+from kubesim.flags.command_line import simulated_flags
+from kubesim.flags.extra_config import ExtraConfig, FlagError
+from kubesim.flags.history import flags_at
+from kubesim.runtime.cpu_time import window_of
+from kubesim.sim import NANOSECONDS_PER_SECOND, NetworkError, Simulation, Tasks
+from kubesim.sim.clock import parse_timestamp_ns
 
-RESOLUTION_SECONDS = 15.0  # --metric-resolution
 SCRAPE_SECONDS_MAX = 10.0
 ALSO_KNOWN_AS = {NODE_METRICS: "nodemetrics", POD_METRICS: "podmetrics"}
 
@@ -45,6 +54,7 @@ class Sample(msgspec.Struct, frozen=True):
     """The resource usage at the time of a scrape."""
 
     timestamp: str
+    window_seconds: float  # CPU usage is the average over this time before the timestamp.
     usage: dict[str, tuple[int, int]]  # By container ("" for a node): nanocores, bytes.
 
 
@@ -70,27 +80,39 @@ class MetricsServer:
             await self._pods.wait_synced()
             self._sim.network.attach(METRICS_SERVER_ENDPOINT, self._host, self.handle)
             while True:
-                await self._scrape()
-                await self._sim.loop.sleep_period(RESOLUTION_SECONDS)
+                resolution = self._resolution()
+                await self._scrape(resolution)
+                await self._sim.loop.sleep_period(resolution)
         finally:
             self._sim.network.detach(METRICS_SERVER_ENDPOINT)
             await self._tasks.stop()
 
     # -- scraping the kubelets ----------------------------------------------------------------------------
 
-    async def _scrape(self) -> None:
+    def _resolution(self) -> float:
+        """The `--metric-resolution` of the newest metrics-server Pod, or else that of the cluster's flags."""
+        found = [
+            (pod.object["metadata"]["creationTimestamp"], resolution)
+            for pod in self._pods.list()
+            if (resolution := resolution_of(pod.object))
+        ]
+        if found:
+            return max(found)[1]
+        return flags_at(self._sim.trace.flag_changes, self._sim.clock.now_ns()).metrics_server.resolution
+
+    async def _scrape(self, resolution: float) -> None:
         """Scrapes all nodes concurrently. A node that does not respond has no metrics until it responds again."""
         names = [node.name for node in self._nodes.list()]
         for gone in [name for name in self._of_nodes if name not in names]:
             self._forget(gone)
         for name in names:
-            self._tasks.spawn(self._scrape_node(name), f"scrape/{name}")
+            self._tasks.spawn(self._scrape_node(name, resolution), f"scrape/{name}")
 
-    async def _scrape_node(self, name: str) -> None:
+    async def _scrape_node(self, name: str, resolution: float) -> None:
         try:
             async with asyncio.timeout(SCRAPE_SECONDS_MAX):
                 session = await self._sim.network.request(
-                    "metrics-server", f"kubelet/{name}", KubeletCall("stats/summary")
+                    "metrics-server", f"kubelet/{name}", KubeletCall("stats/summary", options={"window": resolution})
                 )
                 chunks = []
                 while (frame := await session.receive()) is not None:
@@ -100,13 +122,9 @@ class MetricsServer:
             return
         summary = json_codec.loads(b"".join(chunks))
         node = summary["node"]
-        self._of_nodes[name] = Sample(node["cpu"]["time"], {"": used_by(node)})
+        self._of_nodes[name] = Sample(node["cpu"]["time"], resolution, {"": used_by(node)})
         self._of_pods[name] = {
-            pod["podRef"]["uid"]: Sample(
-                node["cpu"]["time"], {container["name"]: used_by(container) for container in pod["containers"]}
-            )
-            for pod in summary["pods"]
-            if pod["containers"]
+            pod["podRef"]["uid"]: sample_of(pod, resolution) for pod in summary["pods"] if pod["containers"]
         }
 
     def _forget(self, node: str) -> None:
@@ -169,7 +187,7 @@ class MetricsServer:
             metadata["labels"] = labels
         obj: Object = {
             "kind": resource.kind, "apiVersion": resource.api_version, "metadata": metadata,
-            "timestamp": sample.timestamp, "window": f"{RESOLUTION_SECONDS:g}s",
+            "timestamp": sample.timestamp, "window": go_duration(sample.window_seconds),
         }  # fmt: skip
         if resource == NODE_METRICS:
             obj["usage"] = usage_of(*sample.usage[""])
@@ -181,6 +199,27 @@ class MetricsServer:
         plural = ALSO_KNOWN_AS[resource]
         details = {"name": key, "group": METRICS_GROUP, "kind": plural}
         return NotFoundError(f'{plural}.{METRICS_GROUP} "{key}" not found', details)
+
+
+def resolution_of(pod: Object) -> float | None:
+    """The `--metric-resolution` of a metrics-server Pod. None for another Pod, or for a value that is not simulated."""
+    for container in pod["spec"]["containers"]:
+        if not is_metrics_server(container["image"]):
+            continue
+        words = [*(container.get("command") or ()), *(container.get("args") or ())]
+        if flags := simulated_flags("metrics-server", words):
+            with suppress(FlagError):
+                return ExtraConfig(flags).metrics_server.resolution
+    return None
+
+
+def sample_of(pod: Object, resolution: float) -> Sample:
+    """Converts a Pod's entry of /stats/summary. Its window is that of its newest container."""
+    timestamp = pod["cpu"]["time"]
+    started = max(container["startTime"] for container in pod["containers"])
+    age_seconds = (parse_timestamp_ns(timestamp) - parse_timestamp_ns(started)) / NANOSECONDS_PER_SECOND
+    usage = {container["name"]: used_by(container) for container in pod["containers"]}
+    return Sample(timestamp, window_of(age_seconds, resolution), usage)
 
 
 def used_by(stats: Object) -> tuple[int, int]:

@@ -12,6 +12,7 @@ JITTER_FACTOR = 1.2  # A candidate for leader adds up to this many retry periods
 RENEW_FRACTION = 0.25  # A kubelet renews its Lease after this part of the Lease's duration.
 OVERDUE_INTERVALS = 1.2  # A heartbeat is overdue after this many renewal intervals, which allows for jitter.
 ELECTION_MS_MAX = 50_000
+RESOLUTION_SECONDS_MAX = 60  # A container runtime keeps the CPU time of its containers for this long.
 
 
 class LeaderElectionConfiguration(msgspec.Struct, frozen=True):
@@ -91,6 +92,12 @@ class HeartbeatConfiguration(msgspec.Struct, frozen=True):
     def overdue_seconds(self) -> float:
         """The time within which a healthy kubelet has certainly renewed its Lease."""
         return self.renew_seconds * OVERDUE_INTERVALS
+
+
+class MetricsServerConfiguration(msgspec.Struct, frozen=True):
+    """The arguments of the addon metrics-server. The default is that of its own manifest."""
+
+    resolution: float = 15
 
 
 class EtcdConfiguration(msgspec.Struct, frozen=True):

@@ -13,7 +13,7 @@ class Delays(NamedTuple):
     take_over: float  # From a restart until there are leaders again.
     detection: float  # From a node's failure until it is marked Ready=Unknown.
     toleration: float
-    polling: float  # Until the HPA controller and the kubelets have checked for changes.
+    polling: float  # Until metrics-server, the HPA controller and the kubelets have checked for changes.
 
 
 def extra_delays(flags: ExtraConfig) -> Delays:
@@ -30,9 +30,10 @@ def detection_seconds(flags: ExtraConfig) -> float:
 def _delays(flags: ExtraConfig) -> Delays:
     manager = flags.controller_manager
     elections = max(manager.leader_election.take_over_seconds, flags.scheduler.take_over_seconds)
+    scrapes = 2 * flags.metrics_server.resolution  # Only the second average is entirely from after a change.
     return Delays(
         take_over=elections + 2 * flags.etcd.election_seconds,
         detection=detection_seconds(flags),
         toleration=max(flags.apiserver.not_ready_toleration_seconds, flags.apiserver.unreachable_toleration_seconds),
-        polling=max(manager.hpa.sync_period, flags.kubelet.status_update_frequency),
+        polling=scrapes + max(manager.hpa.sync_period, flags.kubelet.status_update_frequency),
     )

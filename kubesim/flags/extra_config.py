@@ -18,10 +18,11 @@ from kubesim.flags.configuration import (
     HeartbeatConfiguration,
     HpaConfiguration,
     LeaderElectionConfiguration,
+    MetricsServerConfiguration,
     NodeLifecycleConfiguration,
 )
 from kubesim.flags.removed import REMOVED_FLAGS
-from kubesim.flags.table import COMPONENTS, FLAGS, VALUE_MAX, Flag
+from kubesim.flags.table import COMPONENTS, FLAGS, Flag
 
 EXAMPLE = "controller-manager.node-monitor-grace-period=20s"
 SIMILARITY_MIN = 0.8
@@ -49,6 +50,7 @@ class ExtraConfig:
         self.scheduler = self.leader_election("scheduler")
         self.etcd = self.apply("etcd", EtcdConfiguration())
         self.kubelet = self.apply("kubelet", HeartbeatConfiguration())
+        self.metrics_server = self.apply("metrics-server", MetricsServerConfiguration())
 
     def leader_election(self, component: str) -> LeaderElectionConfiguration:
         """The leader election of the scheduler or the controller manager."""
@@ -131,8 +133,8 @@ def _parse(flag: Flag, text: str) -> float:
         value = flag.parse(text)
     except ValueError as error:
         raise FlagError(flag.component, f"{_invalid(flag, text)}: {error}", default) from None
-    if not flag.minimum <= value <= VALUE_MAX:
-        limit = f"below {flag.format(flag.minimum)}" if value < flag.minimum else f"above {flag.format(VALUE_MAX)}"
+    if not flag.minimum <= value <= flag.maximum:
+        limit = f"below {flag.format(flag.minimum)}" if value < flag.minimum else f"above {flag.format(flag.maximum)}"
         raise FlagError(flag.component, f"{flag.name}={text}: kubesim does not simulate values {limit}", default)
     return value
 

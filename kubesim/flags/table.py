@@ -8,17 +8,21 @@ import msgspec
 
 from kubesim.api.durations import go_duration
 from kubesim.flags.configuration import (
+    RESOLUTION_SECONDS_MAX,
     ApiServerConfiguration,
     EtcdConfiguration,
     HeartbeatConfiguration,
     HpaConfiguration,
     LeaderElectionConfiguration,
+    MetricsServerConfiguration,
     NodeLifecycleConfiguration,
 )
 from kubesim.flags.values import boolean, duration, integer, milliseconds, number
 
+ADDONS = ("metrics-server",)  # minikube's `--extra-config` does not accept these.
 # As minikube names them.
-COMPONENTS = ("apiserver", "controller-manager", "scheduler", "etcd", "kubeadm", "kube-proxy", "kubelet")
+COMPONENTS = ("apiserver", "controller-manager", "scheduler", "etcd", "kubeadm", "kube-proxy", "kubelet", *ADDONS)
+METRIC_RESOLUTION = "metrics-server.metric-resolution"
 PERIOD_SECONDS_MIN = 0.1  # Upstream accepts a period of 0, but such a loop would stop the virtual clock.
 VALUE_MAX = 2**31 - 1
 
@@ -32,6 +36,7 @@ class Flag(msgspec.Struct, frozen=True):
     parse: Callable[[str], float]
     meaning: str
     minimum: float = 0  # The smallest value that is simulated.
+    maximum: float = VALUE_MAX
     is_file_only: bool = False  # Upstream has it only in a configuration file, so minikube cannot set it.
 
     @property
@@ -119,6 +124,10 @@ _ROWS = (
     Flag("kubelet.nodeLeaseDurationSeconds", HeartbeatConfiguration, "lease_duration_seconds", integer,
          "The duration of a node's Lease. The kubelet renews it after a quarter of this time.",
          minimum=1, is_file_only=True),
+
+    Flag(METRIC_RESOLUTION, MetricsServerConfiguration, "resolution", duration,
+         "How often metrics-server scrapes the kubelets. CPU usage is an average over this time.",
+         minimum=10, maximum=RESOLUTION_SECONDS_MAX),
 )
 # fmt: on
 FLAGS = {flag.key: flag for flag in _ROWS}

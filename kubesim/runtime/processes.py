@@ -30,6 +30,7 @@ from kubesim.api.quantity import value
 from kubesim.api.traffic import ANSWERED, CONNECTED, Addresses, Connection, Name, Reply, containers_on, kernel_of
 from kubesim.containers.behaviour import Dependency
 from kubesim.runtime.cluster_view import ClusterView
+from kubesim.runtime.cpu_time import add_cpu_time, average_cpu_milli
 from kubesim.runtime.cri import (
     CONTAINER_MEMORY,
     Container,
@@ -50,7 +51,6 @@ ENDING_SIGNALS = (2, 3, SIGTERM)  # With SIGINT and SIGQUIT.
 SEND_SECONDS = 0.001  # The time to send a delayed response.
 OOM_KILLED = "OOMKilled"
 OOM_SECONDS_MIN = 0.05  # A process has to start before it can exceed its limit.
-RATE_SECONDS = 30  # The window over which the CPU usage rate is measured.
 REQUEST_CPU_MILLISECONDS = 5  # Unless the user has described the container. One `wget` loop then scales an HPA.
 HORIZON_SECONDS = 1e6  # How far to look beyond the last change in any container's usage.
 PERIOD_SECONDS = 2.0
@@ -247,15 +247,15 @@ class Processes:
 
     # -- resource usage -------------------------------------------------------------------------------
 
-    def stats(self, container: Container) -> ContainerStats:
-        """The current resource usage, capped at the limits."""
+    def stats(self, container: Container, window_seconds: float) -> ContainerStats:
+        """The current resource usage, capped at the limits. Counted CPU time is averaged over the window."""
         behaviour = container.behaviour
         now_ns = self._sim.clock.now_ns()
         workload = container.workload
         seconds = (now_ns - container.started_ns) / NANOSECONDS_PER_SECOND
         cpu, memory = workload.usage(seconds) if workload is not None else behaviour.usage_at(seconds)
         if container.cpu_milliseconds:  # An assumed cost limits no rate, so it can add up to more than the node has.
-            cpu = max(cpu, min(cpu + round(self._rate(container, now_ns)), self._cpu_milli))
+            cpu = max(cpu, min(cpu + round(average_cpu_milli(container, now_ns, window_seconds)), self._cpu_milli))
         memory += added_memory(container)
         queue = self._queues.get(container.id)
         cpu_limit = container.limit("cpu") if queue is None else queue.capacity_milli
@@ -296,11 +296,7 @@ class Processes:
 
     def count_cpu(self, container: Container, milliseconds: float) -> None:
         """Accounts for CPU time."""
-        second = self._sim.clock.now_ns() // NANOSECONDS_PER_SECOND
-        spent = container.cpu_milliseconds
-        spent[second] = spent.get(second, 0.0) + milliseconds
-        if len(spent) > RATE_SECONDS + 1:
-            del spent[next(iter(spent))]
+        add_cpu_time(container, self._sim.clock.now_ns(), milliseconds)
 
     def check_memory(self, container: Container) -> None:
         """OOM-kills the container if it exceeds its memory limit."""
@@ -308,14 +304,6 @@ class Processes:
         limit = container.limit("memory")
         if limit is not None and memory_demand(container, self._sim.clock.now_ns()) > limit:
             self._sim.loop.call_soon(self._out_of_memory, container)
-
-    def _rate(self, container: Container, now_ns: int) -> float:
-        """The recent CPU usage of requests and programs, in millicores."""
-        since = now_ns // NANOSECONDS_PER_SECOND - RATE_SECONDS
-        for second in [second for second in container.cpu_milliseconds if second < since]:
-            del container.cpu_milliseconds[second]
-        age_seconds = (now_ns - container.started_ns) / NANOSECONDS_PER_SECOND
-        return sum(container.cpu_milliseconds.values()) / max(1.0, min(RATE_SECONDS, age_seconds))
 
     def _seconds_until_oom(self, container: Container, since_seconds: float = 0.0) -> float | None:
         limit = container.limit("memory")

@@ -219,11 +219,11 @@ def test_a_fault_during_idle_time_has_the_same_effects(
     assert skipping[1:] == plain[1:]
 
 
-def compare_runs(setup, seconds):
+def compare_runs(setup, seconds, flags=None):
     """Asserts that a cluster does the same with and without skipping. Returns the writes and the skipped seconds."""
 
     async def play(*, skips):
-        cluster = SimCluster(2)
+        cluster = SimCluster(2, extra_config=flags)
         cluster.sim.loop.skips_idle_time = skips
         writes = Writes(cluster)
         async with cluster:
@@ -275,6 +275,19 @@ def test_an_autoscaler_sees_usage_that_changes_without_a_timer(behavior, metric,
     rescaled = [time_ns for time_ns, _, value in writes if b"SuccessfulRescale" in value]
     assert rescaled[0] > 900e9
     assert skipped >= skipped_min
+
+
+def test_an_autoscaler_sees_a_change_of_usage_that_is_scraped_almost_a_minute_later():
+    async def setup(cluster):
+        await Addons(cluster).enable("metrics-server")
+        web = deployment("web", 1)
+        behavior = '{"usage": [{"afterSeconds": 665, "cpuMilli": 150}]}'
+        web["spec"]["template"]["metadata"]["annotations"] = {"kubesim.dev/behavior": behavior}
+        await cluster.apply(web, autoscaler(resource_metric("cpu", "100m")))
+
+    writes, skipped = compare_runs(setup, 900, {"metrics-server.metric-resolution": "60s"})
+    assert any(b"SuccessfulRescale" in value for _, _, value in writes)
+    assert skipped > 0
 
 
 @pytest.mark.parametrize(

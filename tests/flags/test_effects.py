@@ -6,6 +6,7 @@ import pytest
 
 from kubesim.addons import Addons
 from kubesim.api.conditions import is_ready
+from kubesim.api.extension import POD_METRICS
 from kubesim.api.resources import DEPLOYMENTS, LEASES, NODES, PODS
 from kubesim.cluster import SimCluster
 from kubesim.flags.table import FLAGS
@@ -73,6 +74,18 @@ async def replicas(target, flags, *, seconds=90, unready=0, others=None):
         await cluster.kubectl.run(f"autoscale deployment web --max=3 --cpu-percent={target}")
         await cluster.run_for(seconds)
         return cluster.get(DEPLOYMENTS, "default/web").object["spec"]["replicas"]
+
+
+async def first_metrics(flags):
+    """The time until `kubectl top` shows a Pod that is created just after a scrape."""
+    async with SimCluster(1, extra_config=flags) as cluster:
+        await Addons(cluster).enable("metrics-server")
+        await cluster.run_for(61)
+        await cluster.kubectl.run("run web --image=nginx")
+        start = cluster.sim.clock.now()
+        while not (await cluster.client.list(POD_METRICS, "default")).items:
+            await cluster.run_for(1)
+        return cluster.sim.clock.now() - start
 
 
 async def second_sync(flags):
@@ -186,6 +199,7 @@ EFFECTS = {
     "kubelet.node-status-update-frequency": ("1s", status_repair, 2, 3.2),
     "kubelet.nodeStatusReportFrequency": ("20s", partial(writes, NODES, "node-1"), 2, 4),
     "kubelet.nodeLeaseDurationSeconds": (8, partial(writes, LEASES, "node-1"), 28, 30),
+    "metrics-server.metric-resolution": ("60s", first_metrics, 59, 60),
 }
 
 

@@ -16,9 +16,9 @@ def running(cluster):
     return runtime, runtime.pod_status(only_pod(cluster).uid).running()[0]
 
 
-def cpu_milli(cluster):
+def cpu_milli(cluster, window_seconds=15):
     runtime, container = running(cluster)
-    return runtime.container_stats(container).cpu_milli
+    return runtime.container_stats(container, window_seconds).cpu_milli
 
 
 def load_rules(cluster):
@@ -48,14 +48,14 @@ async def test_above_the_capacity_the_latency_rises_and_then_requests_are_refuse
     decided(cluster.sim, only_pod(cluster), "runtime.load.overloaded", demand=1000, capacity=500, is_full=True)
     await cluster.run_for(5)
     assert load_rules(cluster) == ["runtime.load.recovered"]
-    assert cpu_milli(cluster) == report.answered * 100 / 30  # The refused requests cost nothing.
+    assert cpu_milli(cluster, 30) == report.answered * 100 / 30  # The refused requests cost nothing.
 
 
 async def test_requests_that_time_out_still_use_the_cpu(cluster):
     await deploy(cluster)
     report = await start_load(cluster, 10, 20, timeout=0.45)
     await cluster.run_for(2)
-    assert (report.answered, report.failures["timed out"], cpu_milli(cluster)) == (3, 102, 350)
+    assert (report.answered, report.failures["timed out"], cpu_milli(cluster, 30)) == (3, 102, 350)
 
 
 @pytest.mark.parametrize(("answer_time", "latency"), [("100ms", 0.2), ("700ms", 0.7)])
@@ -77,7 +77,7 @@ async def test_the_assumed_cost_of_requests_does_not_exceed_the_cpus_of_the_node
     await cluster.run_for(30)
     for _ in range(20_000):
         runtime.count_request(container)
-    await cluster.run_for(20)
+    await cluster.run_for(14)
     assert runtime.container_stats(container).cpu_milli == 2000
     assert " 2000m " in await cluster.kubectl("top nodes")
 
@@ -126,7 +126,7 @@ async def test_the_assumed_cost_of_a_request_is_usage_without_a_capacity(cluster
     await cluster.run_for(40)
     report = await start_load(cluster, 100, 3)
     assert max(report.latencies) == 0
-    assert cpu_milli(cluster) == 1 + 50  # 300 requests of 5 ms in a window of 30 s.
+    assert cpu_milli(cluster) == 1 + 100  # 300 requests of 5 ms in a window of 15 s.
 
 
 async def test_the_delay_of_a_response_adds_to_its_latency_and_uses_no_capacity(cluster):

@@ -97,7 +97,11 @@ async def test_a_busy_sidecar_does_not_hide_the_remedy_for_the_minimum(cluster):
 
 
 async def test_a_limited_decision_says_that_its_usage_is_an_estimate(cluster):
-    await cluster.apply(deployment(2, app={"cpu": "600m"}, proxy={"cpu": "5m"}))
+    """The new Pods become ready within the window of their first metrics, so those do not count."""
+    manifest = deployment(2, app={"cpu": "600m"}, proxy={"cpu": "5m"})
+    probe = {"exec": {"command": ["true"]}, "initialDelaySeconds": 5}
+    manifest["spec"]["template"]["spec"]["containers"][0]["readinessProbe"] = probe
+    await cluster.apply(manifest)
     await cluster.kubectl.run("autoscale deployment web --min=2 --max=20 --cpu=50%")
     await cluster.run_until(lambda: cluster.get("deployment", "web").object["spec"]["replicas"] == 8)
     stated(ask(cluster, "hpa/web"), "hpa.scale-limited", is_adjusted=True)

@@ -23,7 +23,7 @@ from kubesim.client.http import HttpTransport
 from kubesim.compare.real_cluster.errors import THE_SCENARIO
 from kubesim.compare.real_cluster.new_cluster import NewCluster
 from kubesim.flags.command_line import simulated_flags
-from kubesim.flags.table import FLAGS
+from kubesim.flags.table import ADDONS, FLAGS
 
 READ_SECONDS_MAX = 5.0
 KUBELET_FIELDS = {
@@ -88,8 +88,9 @@ def fit_flags(wanted: Mapping[str, str], real: list[Setting], new_cluster: NewCl
 
 
 def required_flags(wanted: Mapping[str, str]) -> dict[str, str]:
-    """Those of a scenario's flags that a cluster does not have by default."""
-    return {key: text for key, text in wanted.items() if key in LEADER_ELECTION or not is_default(key, text)}
+    """Those of a scenario's flags that a cluster does not have by default. A replay installs no addons."""
+    flags = {key: text for key, text in wanted.items() if key.partition(".")[0] not in ADDONS}
+    return {key: text for key, text in flags.items() if key in LEADER_ELECTION or not is_default(key, text)}
 
 
 def is_same(key: str, one: str, other: str) -> bool:

@@ -25,6 +25,7 @@ from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.server.metrics import KubeletMetrics
 from kubesim.kubelet.server.stats_summary import summary
 from kubesim.runtime import ContainerRuntime
+from kubesim.runtime.cpu_time import WINDOW_SECONDS
 from kubesim.runtime.cri import Container, ContainerEnvironment, ContainerState, HttpRequest
 from kubesim.sim import Simulation, Tasks
 
@@ -68,7 +69,7 @@ class KubeletServer:
             return self._port_forward(call)
         if call.path == POD_HTTP:
             return await self._pod_http(call)
-        return self._page(call.path)
+        return self._page(call)
 
     def _start(self, serve: Callable[[Session], Any], name: str, head: dict[str, Any] | None = None) -> Session:
         """Serves one end of a new session in a kubelet task, and returns the other end."""
@@ -146,8 +147,8 @@ class KubeletServer:
 
     # -- node endpoints --------------------------------------------------------------------------------
 
-    def _page(self, path: str) -> Session:
-        path = path.partition("?")[0].strip("/")
+    def _page(self, call: KubeletCall) -> Session:
+        path = call.path.partition("?")[0].strip("/")
         if path in ("healthz", "healthz/log", "healthz/ping", "healthz/syncloop"):
             return _complete_response(TEXT_HEAD, b"ok")
         if path in ("pods", "runningpods"):
@@ -161,9 +162,9 @@ class KubeletServer:
         if path.partition("/")[0] == "metrics" and (page := self._metrics.page(path.partition("/")[2])) is not None:
             return _complete_response(METRICS_HEAD, page)
         if path == "stats/summary":
-            return _complete_response(
-                JSON_HEAD, json_codec.dumps(summary(self._sim.clock, self._runtime, self._node, self._pods()))
-            )
+            window_seconds = call.options.get("window", WINDOW_SECONDS)
+            stats = summary(self._sim.clock, self._runtime, self._node, self._pods(), window_seconds)
+            return _complete_response(JSON_HEAD, json_codec.dumps(stats))
         raise KubeletError(NOT_FOUND, "404 page not found\n")
 
     def _configuration(self) -> dict[str, Any]:

@@ -35,15 +35,20 @@ CONTROL_PLANE_USAGE = {
 }
 
 
-def summary(clock: Clock, runtime: ContainerRuntime, node: NodeConfig, pods: Iterable[PodState]) -> Object:
-    """The response: statistics for the node, and for each Pod with a sandbox and its running containers."""
+def summary(
+    clock: Clock, runtime: ContainerRuntime, node: NodeConfig, pods: Iterable[PodState], window_seconds: float
+) -> Object:
+    """The response: statistics for the node, and for each Pod with a sandbox and its running containers.
+
+    CPU usage is an average over the window.
+    """
     now = clock.timestamp()
     running = {pod: each for pod in pods if (each := pod_usage(runtime, pod)).known}
     used = running.values()
     runtime.disk.container_bytes = sum(each.disk for each in used)
-    pod_stats = [_pod_stats(pod, each, runtime, now) for pod, each in running.items()]
+    pod_stats = [_pod_stats(pod, each, runtime, now, window_seconds) for pod, each in running.items()]
     containers = (each for pod in running for each in runtime.pod_status(pod.uid).running())
-    cpu_milli = SYSTEM_CPU_MILLI + sum(runtime.container_stats(each).cpu_milli for each in containers)
+    cpu_milli = SYSTEM_CPU_MILLI + sum(runtime.container_stats(each, window_seconds).cpu_milli for each in containers)
     nanocores = min(cpu_milli, milli(node.capacity.get("cpu", "2"))) * NANOCORES_PER_MILLI  # Pods do not compete.
     capacity = value(node.capacity["memory"])
     memory = system_memory(capacity) + sum(each.memory for each in used)
@@ -62,12 +67,12 @@ def summary(clock: Clock, runtime: ContainerRuntime, node: NodeConfig, pods: Ite
     }
 
 
-def _pod_stats(pod: PodState, total: PodUsage, runtime: ContainerRuntime, now: str) -> Object:
+def _pod_stats(pod: PodState, total: PodUsage, runtime: ContainerRuntime, now: str, window_seconds: float) -> Object:
     containers = []
     by_name = {each.name: each for each in total.containers}
     for container in runtime.pod_status(pod.uid).running():
         usage = by_name[container.name]
-        cpu_milli = runtime.container_stats(container).cpu_milli
+        cpu_milli = runtime.container_stats(container, window_seconds).cpu_milli
         cpu_milli, memory = control_plane_usage(pod, container) or (cpu_milli, usage.memory)
         used = _usage(now, cpu_milli * NANOCORES_PER_MILLI, memory)
         written = 0 if usage.volume else usage.disk

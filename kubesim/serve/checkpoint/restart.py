@@ -7,6 +7,7 @@ from contextlib import suppress
 
 from kubesim.addons import Addons
 from kubesim.api.errors import ApiError
+from kubesim.api.extension import METRICS_SERVER
 from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.defaults import STORAGE_ADDONS
 from kubesim.flags.delays import extra_delays
@@ -42,6 +43,7 @@ def take_checkpoint(
         local_images=tuple(sorted(cluster.registries.local_images)),
         used_images=tuple(sorted(cluster.registries.used_images)),
         addons=tuple(cluster.enabled_addons),
+        metric_resolution=cluster.extra_config.metrics_server.resolution,
         faults=tuple(active_faults(cluster)) if suspends else (),
         removed_manifests=pods.removed() if pods and suspends else (),
         etcd_directory=pods.restored_directory if pods else "",
@@ -85,9 +87,12 @@ class Restart:
             await inject_again(cluster, fault)
         if self._described.kube_proxy is not None:
             await self._described.kube_proxy.relabel_nodes()
-        for name in self._new_addons():
+        installations = [(name, addons.create_missing_objects) for name in self._new_addons()]
+        if self._has_new_metric_resolution():
+            installations.append((METRICS_SERVER, addons.apply_objects))
+        for name, install in installations:
             try:
-                await addons.create_missing_objects(name)
+                await install(name)
             except ApiError as error:  # The user can only remove a webhook or a quota once the cluster is served.
                 self.notes.append(f"The addon {name} is incomplete ({error}); fix that, and enable it again.")
         await asyncio.sleep(max(0, _take_over_seconds(cluster) - cluster.sim.clock.now()))
@@ -143,6 +148,11 @@ class Restart:
         if exercise is not None and exercise.start is not None:  # It may have deleted their objects on purpose.
             installed += tuple(exercise.start.scenario.spec.cluster.addons)
         return [name for name in self._cluster.enabled_addons if name not in installed]
+
+    def _has_new_metric_resolution(self) -> bool:
+        """Whether `--extra-config` has changed the argument of an enabled metrics-server."""
+        resolution = self._cluster.extra_config.metrics_server.resolution
+        return METRICS_SERVER in self._cluster.enabled_addons and resolution != self._saved.metric_resolution
 
 
 def _take_over_seconds(cluster: SimCluster) -> float:

@@ -45,6 +45,7 @@ class Checkpoint(msgspec.Struct, frozen=True):
     local_images: tuple[str, ...] = ()  # Those that were loaded, and that no registry has.
     used_images: tuple[str, ...] = ()  # See `Registries.used_images`.
     addons: tuple[str, ...] = ()  # Those whose objects have been created. They belong to the user from then on.
+    metric_resolution: float = 15  # The value of the flag when the cluster last ran.
     faults: tuple[Object, ...] = ()
     removed_manifests: tuple[str, ...] = ()  # The components that `kubesim component stop` has stopped.
     etcd_directory: str = ""  # The directory on the first node from which etcd has already been restored.

@@ -92,6 +92,12 @@ def test_a_new_cluster_is_like_minikube_on_linux(start):
     assert "runs the simulator kubesim" in output
 
 
+def test_only_a_new_cluster_gets_minikubes_metric_resolution(start, home):
+    assert start("minikube")[0].default_flags == {"metrics-server.metric-resolution": "60s"}
+    Profile(home, "minikube").save(Settings(minikube_env=True))
+    assert start("minikube")[0].default_flags == {}
+
+
 def test_options_override_those_defaults(start):
     settings, _ = start("minikube", "--cpus", "2", "--port", "9443")
     assert (settings.port, settings.cpus) == (9443, 2)

@@ -9,7 +9,7 @@ import pytest
 from kubesim.api.errors import ForbiddenError
 from kubesim.compare.real_cluster.new_cluster import NewCluster
 from kubesim.compare.real_cluster.real_flags import KUBELET_FIELDS, fit_flags, flags_of_pod, read_flags
-from kubesim.flags.table import FLAGS
+from kubesim.flags.table import FLAGS, METRIC_RESOLUTION
 
 GRACE = "controller-manager.node-monitor-grace-period"
 LEASE = "kubelet.nodeLeaseDurationSeconds"
@@ -57,6 +57,13 @@ def test_a_flag_that_cannot_be_read_is_a_warning_unless_it_has_its_default() -> 
     lacks, (warning,) = fit_flags({GRACE: "20s"}, [], ONE_NODE)
     assert not lacks
     assert "could not be checked" in warning
+
+
+def test_the_flag_of_an_addon_is_neither_checked_nor_advised() -> None:
+    """`scenarios save` stores it for a cluster of `minikube-env`, and minikube would reject it."""
+    assert fit_flags({METRIC_RESOLUTION: "60s"}, manager(), ONE_NODE) == ([], [])
+    with_addon = fit_flags({METRIC_RESOLUTION: "60s", GRACE: "20s"}, manager(), ONE_NODE)
+    assert with_addon == fit_flags({GRACE: "20s"}, manager(), ONE_NODE)
 
 
 def test_every_flag_of_the_kubelet_has_a_field() -> None:

@@ -76,7 +76,7 @@ def test_the_cpu_metric_and_the_ready_pods_follow_the_load_with_a_delay():
 
     assert labels("Target utilization") == ["measured: 50%", "replicas: 2", "ready: 2"]
     assert labels("The metric is delayed") == ["measured: 50%", "replicas: 2", "ready: 2"]
-    assert labels("The Pods are starting") == ["measured: 94%", "replicas: 4", "ready: 2"]
+    assert labels("The Pods are starting") == ["measured: 93%", "replicas: 4", "ready: 2"]
     assert labels("Spare capacity") == ["measured: 50%", "replicas: 4", "ready: 4"]
 
 
