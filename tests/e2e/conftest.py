@@ -81,6 +81,7 @@ PROGRAMS = {
     "test_python_clients": ("kubectl",),
     "test_real_components": ("kubectl", "kube-scheduler", "kube-controller-manager"),
     "test_real_control_plane": ("kubectl", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),
+    "test_real_hpa": ("kube-controller-manager",),
     "test_real_kubelet": ("kubectl",),
     "test_real_search": ("kube-controller-manager",),
     "test_realcluster": ("kubectl",),
