@@ -82,7 +82,8 @@ class MetricsServer:
             while True:
                 resolution = self._resolution()
                 await self._scrape(resolution)
-                await self._sim.loop.sleep_period(resolution)
+                with self._sim.loop.idle.extend_lead_time(round(resolution * NANOSECONDS_PER_SECOND)):
+                    await self._sim.loop.sleep_period(resolution)
         finally:
             self._sim.network.detach(METRICS_SERVER_ENDPOINT)
             await self._tasks.stop()

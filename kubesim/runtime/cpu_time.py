@@ -9,7 +9,6 @@ from kubesim.flags.configuration import RESOLUTION_SECONDS_MAX
 from kubesim.runtime.cri import Container
 from kubesim.sim import NANOSECONDS_PER_SECOND
 
-WINDOW_SECONDS = 15.0  # Unless the reader chooses another window.
 WINDOW_SECONDS_MIN = 10.0  # metrics-server computes no average over a shorter time.
 
 

@@ -40,6 +40,7 @@ __all__ = [
 ]  # fmt: skip
 CONTAINER_MEMORY = "container_memory"  # The trace record of how a container's memory will change from now on.
 NODE_MEMORY = "node_memory"  # The trace record of a node's use without Pods, and the use at which its kubelet evicts.
+CPU_WINDOW_SECONDS = 15.0  # CPU usage is an average over this time, unless its reader chooses another.
 NO_TLS_STATUS = -1  # The result of a TLS request to a port that does not serve TLS.
 NO_HOST_STATUS = -2  # The result of a request to a name that does not resolve.
 REGISTRY_UNAVAILABLE = "RegistryUnavailable"  # The prefix of a pull error if the registry is unreachable.

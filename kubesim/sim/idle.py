@@ -62,7 +62,8 @@ class IdleTime:
         self.skips: list[Skip] = []
         self.quiet_ns = QUIET_NS
         self.heartbeat_ns_max = HEARTBEAT_NS_MAX
-        self._lead_ns = LEAD_NS
+        self._heartbeat_lead_ns = LEAD_NS
+        self._lead_periods_ns: dict[object, int] = {}
         self.last_activity_ns = 0
         self.next_attempt_ns = self.quiet_ns  # An earlier attempt to skip would fail.
         self._now_ns = now_ns
@@ -85,7 +86,20 @@ class IdleTime:
         extra_ns = max(0, interval_ns - self.heartbeat_ns_max)
         self.heartbeat_ns_max += extra_ns
         self.quiet_ns += extra_ns
-        self._lead_ns += extra_ns
+        self._heartbeat_lead_ns += extra_ns
+
+    @contextmanager
+    def extend_lead_time(self, period_ns: int) -> Iterator[None]:
+        """Inside the block, a job with this period runs once between a skip and the next other timer."""
+        withdraw = _register(self._lead_periods_ns, period_ns)
+        try:
+            yield
+        finally:
+            withdraw()
+
+    @property
+    def _lead_ns(self) -> int:
+        return max((self._heartbeat_lead_ns, *self._lead_periods_ns.values()))
 
     def has_skipped_since(self, time_ns: int) -> bool:
         """Whether any time after this one was skipped."""
@@ -167,12 +181,12 @@ class IdleTime:
         return timer.set_ns > self.last_activity_ns if timer.is_idle is None else timer.is_idle()
 
 
-def _register[Function](functions: dict[object, Function], function: Function) -> Callable[[], None]:
+def _register[Entry](entries: dict[object, Entry], entry: Entry) -> Callable[[], None]:
     key = object()
-    functions[key] = function
+    entries[key] = entry
 
     def withdraw() -> None:
-        functions.pop(key, None)
+        entries.pop(key, None)
 
     return withdraw
 

@@ -135,7 +135,7 @@ spec:
           say: >-
             The users now send twice as many requests, but the HPA still has the old measurement. CPU usage is
             collected only every 15 seconds, as an average over that time.
-          note: The addon metrics-server collects it. minikube's does so every 60 seconds, so an HPA there reacts later.
+          note: The addon metrics-server collects it. On minikube, the interval is 60 seconds, so an HPA reacts later.
         - see: hpa.scale hpa
           where: {replicas: 4}
           after: 10s

@@ -115,7 +115,7 @@ def printable_text(path: Path) -> str:
 def save(folder: Path, profile_name: str, home: Path) -> None:
     """Save the history of the running cluster as a scenario: the kubectl changes and faults, with their times.
 
-    `kubesim run FOLDER` repeats them on a new cluster, with the same outcome.
+    `kubesim run FOLDER` repeats them on a new cluster, with the same outcome. An HPA can scale at other times.
 
     \b
     Example:

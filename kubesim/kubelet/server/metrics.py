@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubesim.api.quantity import value
+from kubesim.flags.configuration import RESOLUTION_SECONDS_MAX
 from kubesim.kubelet.eviction.pod_usage import (
     container_usage,
     pod_usage,
@@ -138,9 +139,10 @@ class KubeletMetrics:
         self._pod_cpu_seconds = {pod: self._pod_cpu_seconds.get(pod, 0.0) for pod in self._pods()}
         used = []
         for pod, container in found:
-            usage = self._runtime.container_stats(container).cpu_milli, container_usage(self._runtime, container).memory
-            cpu_milli, memory_bytes = control_plane_usage(pod, container) or usage
             seconds, at = before.get(container.id, (0.0, container.started_ns / NANOSECONDS_PER_SECOND))
+            stats = self._runtime.container_stats(container, min(now - at, RESOLUTION_SECONDS_MAX))
+            usage = stats.cpu_milli, container_usage(self._runtime, container).memory
+            cpu_milli, memory_bytes = control_plane_usage(pod, container) or usage
             added_seconds = cpu_milli / 1000 * (now - at)
             seconds += added_seconds
             self._pod_cpu_seconds[pod] += added_seconds

@@ -25,8 +25,7 @@ from kubesim.kubelet.pod_state import PodState
 from kubesim.kubelet.server.metrics import KubeletMetrics
 from kubesim.kubelet.server.stats_summary import summary
 from kubesim.runtime import ContainerRuntime
-from kubesim.runtime.cpu_time import WINDOW_SECONDS
-from kubesim.runtime.cri import Container, ContainerEnvironment, ContainerState, HttpRequest
+from kubesim.runtime.cri import CPU_WINDOW_SECONDS, Container, ContainerEnvironment, ContainerState, HttpRequest
 from kubesim.sim import Simulation, Tasks
 
 BAD_REQUEST = 400
@@ -162,7 +161,7 @@ class KubeletServer:
         if path.partition("/")[0] == "metrics" and (page := self._metrics.page(path.partition("/")[2])) is not None:
             return _complete_response(METRICS_HEAD, page)
         if path == "stats/summary":
-            window_seconds = call.options.get("window", WINDOW_SECONDS)
+            window_seconds = call.options.get("window", CPU_WINDOW_SECONDS)
             stats = summary(self._sim.clock, self._runtime, self._node, self._pods(), window_seconds)
             return _complete_response(JSON_HEAD, json_codec.dumps(stats))
         raise KubeletError(NOT_FOUND, "404 page not found\n")

@@ -308,10 +308,23 @@ def machine(node: NodeConfig) -> Object:
     return found | ({"runtime": node.runtime} if node.runtime != plain.runtime else {})
 
 
+def is_scaled_by_usage(cluster: SimCluster, workload: Stored) -> bool:
+    """Whether its replicas depend on the times of metrics-server's scrapes, which a new cluster does not repeat."""
+    target = (workload.namespace, workload.object["kind"], workload.name)
+    for autoscaler in cluster.observer.latest.get("HorizontalPodAutoscaler", {}).values():
+        spec = autoscaler.object["spec"]
+        if (autoscaler.namespace, spec["scaleTargetRef"]["kind"], spec["scaleTargetRef"]["name"]) != target:
+            continue
+        if any(metric["type"] in ("Resource", "ContainerResource") for metric in spec["metrics"]):
+            return True
+    return False
+
+
 def outcome(cluster: SimCluster, writer: ScenarioWriter) -> list[Object]:
     """The expectations: the present state, which the run must reach."""
     workloads = (stored for kind in READY for stored in cluster.observer.latest.get(kind, {}).values())
-    found = [writer.expectation(stored) for stored in workloads if not stored.namespace.startswith("kube-")]
+    own = (stored for stored in workloads if not stored.namespace.startswith("kube-"))
+    found = [writer.expectation(stored) for stored in own if not is_scaled_by_usage(cluster, stored)]
     for stored in cluster.observer.latest.get("Node", {}).values():
         status = condition(stored.object, "Ready").get("status")
         if status != "True":

@@ -25,6 +25,7 @@ from kubesim.containers.listening import (
 )
 from kubesim.containers.running_container import RunningContainer
 from kubesim.containers.unknown_program import skipped_program
+from kubesim.flags.delays import extra_delays
 from kubesim.proxy.endpoint import endpoints_of
 from kubesim.why.attempts.connections import ANY_ADDRESS_REMEDY, describe_forwarding
 from kubesim.why.attempts.ingresses import PROTOCOL_REMEDY, REWRITE_REMEDY
@@ -36,7 +37,7 @@ from kubesim.why.observations import is_selected
 from kubesim.why.past import History
 
 PODS_MAX = 500
-LOAD_SECONDS = 60  # Older requests no longer affect a Pod's metrics.
+LOAD_SECONDS = 60  # With the default flags, older requests no longer affect an HPA's metrics.
 FILE_SERVERS = ("nginx", "httpd")
 
 
@@ -104,10 +105,15 @@ class EndpointInspector:
             if not is_modelled and (program := skipped_program(next(iter(log_tail(inside)), ""))):
                 self._result.skipped_programs.append((pod, program))
         loaded = list(filter(_has_assumed_load, containers))
-        if any(self._past.now_ns / 1e9 - second < LOAD_SECONDS for each in loaded for second in each.cpu_milliseconds):
+        if loaded and self._is_still_measured(loaded):
             self._result.assumed_load.append(pod)
         elif loaded:
             self._result.earlier_load.append(pod)
+
+    def _is_still_measured(self, containers: list[Container]) -> bool:
+        """Whether the containers' requests are so recent that an HPA can still see them."""
+        oldest = self._past.now_ns / 1e9 - LOAD_SECONDS - extra_delays(self._past.flags).polling
+        return any(second > oldest for each in containers for second in each.cpu_milliseconds)
 
     async def _inspect_slice(self, service: Stored, endpoint_slice: Stored, pods: dict[str, Stored]) -> None:
         endpoints = endpoints_of([endpoint_slice.object])

@@ -61,7 +61,7 @@ spec:
     measurements:
       - title: Failed requests
         failedRequests: users
-        atMost: 250
+        atMost: 230
         hint: >-
           The HPA adds Pods only while the CPU use is above the target, and adds more if it is far above. Are the Pods
           late in the first wave, or were they removed before the second?

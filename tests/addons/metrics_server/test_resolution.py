@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from kubesim.addons import ADDONS, Addons
@@ -10,6 +12,7 @@ from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from kubesim.flags.extra_config import ExtraConfig, FlagError
 from kubesim.flags.table import METRIC_RESOLUTION
+from kubesim.sim import run
 
 AS_MINIKUBE = {METRIC_RESOLUTION: "60s"}
 
@@ -47,6 +50,45 @@ async def test_cpu_time_counts_in_exactly_one_scrape(flags, seconds, expected):
         assert await node_window(cluster) == expected[1]
         await cluster.run_for(seconds)
         assert await web_metrics(cluster) == ("1m", expected[1])
+
+
+@pytest.mark.parametrize("flags", [{}, AS_MINIKUBE])
+def test_the_metrics_are_current_after_skipped_time(flags):
+    async def final_metrics(*, skips):
+        cluster = SimCluster(1, extra_config=flags)
+        cluster.sim.loop.skips_idle_time = skips
+        async with cluster:
+            await cluster.kubectl.run("run web --image=nginx")
+            await Addons(cluster).enable("metrics-server")
+            await cluster.run_for(122)
+            serve_requests(cluster, 600)
+            await cluster.kubectl.run("label pod web loaded=yes")
+            await cluster.run_for(330)
+            assert bool(cluster.sim.loop.idle.skips) == skips
+            metrics = (await cluster.client.get(POD_METRICS, "web", "default")).object
+            return metrics["containers"][0]["usage"]["cpu"], metrics["timestamp"]
+
+    assert run(lambda: final_metrics(skips=True)) == run(lambda: final_metrics(skips=False))
+
+
+@pytest.mark.parametrize("seconds", [5, 15, 30, 60])
+@pytest.mark.parametrize("served_at", [2, 52])
+@pytest.mark.cluster(nodes=1)
+async def test_the_counter_for_prometheus_has_the_cpu_time_at_any_scrape_interval(cluster, seconds, served_at):
+    async def counter() -> float:
+        page = await cluster.kubectl("get --raw /api/v1/nodes/node-1/proxy/metrics/resource")
+        return float(re.findall(r'^container_cpu_usage_seconds_total{.*pod="web".*} (\S+)$', page, re.MULTILINE)[0])
+
+    await cluster.kubectl.run("run web --image=nginx")
+    await cluster.run_for(70)
+    before = await counter()
+    for second in range(1, 121):
+        await cluster.run_for(1)
+        if second == served_at:
+            serve_requests(cluster, 600)
+        if second % seconds == 0:
+            after = await counter()
+    assert after - before == pytest.approx(3 + 0.12, abs=0.01)
 
 
 @pytest.mark.cluster(nodes=1, extra_config=AS_MINIKUBE)

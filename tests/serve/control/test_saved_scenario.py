@@ -339,3 +339,18 @@ def test_a_saved_scenario_has_the_image_rules_of_its_cluster(tmp_path: Path) -> 
     assert ("strictImages" in section, section["registries"]) == (False, [{"delete": "loaded:latest"}])
     assert [key for key, (_, phase) in outcome.items() if phase == "Running"] == ["default/local"]
     assert run(again) == outcome
+
+
+@pytest.mark.cluster(nodes=1)
+async def test_no_replicas_are_expected_of_a_workload_that_is_scaled_by_its_usage(cluster: SimCluster) -> None:
+    """A new cluster scrapes at other times, so its HPA can decide up to a minute earlier or later."""
+    await Addons(cluster).enable("metrics-server")
+    for command in (
+        "create deploy web --image=nginx",
+        "create deploy db --image=redis",
+        "autoscale deploy web --max=3",
+    ):
+        await cluster.kubectl.run(command)
+    await cluster.run_for(10)
+    spec = yaml.safe_load((await saved_scenario(cluster, "lesson", {}, {}))["scenario.yaml"])["spec"]
+    assert [each["eventually"]["get"] for each in spec["expect"]] == ["deployment/db"]

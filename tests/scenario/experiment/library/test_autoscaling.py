@@ -36,6 +36,9 @@ class TestAutoscaling(ExperimentTests):
             assert is_early == ("window=0" in key)
         assert all(without > max(waiting) for without, *waiting in self.runs.along("window", FAILED))
 
+    def test_the_only_solution_has_both_spare_capacity_and_a_wait(self):
+        assert self.runs.solutions == [("target=50", "window=180", "startup=45s")]
+
     def test_both_cost_idle_pods(self):
         assert all(map(falls, self.runs.along("target", COST)))
         assert all(map(rises, self.runs.along("window", COST)))
