@@ -19,6 +19,7 @@ CONDA_PACKAGES = (
     f"kubernetes-client={CONDA_KUBERNETES}",
     "etcd=3.4.16",
     "coredns=1.8.4",
+    "python=3.15",
 )
 # The Docker of Debian 12 gives a privileged container all capabilities, and fails because the machine drops some.
 DEBIAN_RELEASE = "trixie"
@@ -26,7 +27,7 @@ DEBIAN_PACKAGES = (
     "systemd,systemd-sysv,dbus,procps,kmod,sudo,openssh-server,ca-certificates",  # The operating system.
     "containerd,runc,containernetworking-plugins,iproute2,iptables,conntrack,ethtool,socat",  # For the kubelet.
     "docker.io,docker-cli",  # For clusters with several nodes.
-    "busybox-static,catatonit,curl,nginx,memcached,nats-server",  # For the images.
+    "busybox,catatonit,curl,nginx,memcached,nats-server",  # For the images.
 )
 # minikube starts the services that it needs, and logs in to a node as the user `docker`.
 CUSTOMIZATION = """
