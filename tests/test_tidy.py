@@ -32,6 +32,7 @@ FORBIDDEN_OUTSIDE_SIM = {
     "asyncio.as_completed", "asyncio.all_tasks", "asyncio.to_thread", "asyncio.run", "copy.deepcopy",
     "asyncio.wait_for",  # Use `asyncio.timeout`.
 }  # fmt: skip
+RUNS_IN_A_REAL_POD = ROOT / "compare/real_cluster/in_pod/program.py"
 FORBIDDEN_METHODS = {"run_in_executor", "RAND_bytes"}
 NOT_IN_A_VIRTUAL_RUN = (
     "aiohttp", "grpclib", "google.protobuf", "prometheus_client", "cryptography", "hypothesis", "pytest",
@@ -74,7 +75,7 @@ def test_only_the_sim_package_uses_real_clocks_and_randomness() -> None:
     """Otherwise the same seed would not give the same run."""
     found = []
     for path in FILES:
-        if path.is_relative_to(ROOT / "sim"):
+        if path.is_relative_to(ROOT / "sim") or path == RUNS_IN_A_REAL_POD:
             continue
         for node in nodes_of(path):
             if not isinstance(node, ast.Attribute):

@@ -170,12 +170,12 @@ class RunningContainer:
 
     def simulates_entrypoint(self) -> bool:
         """Whether process 1 is a simulated script, so that the files it writes are known."""
-        from kubesim.containers.shell.programs import is_simulated
-
         main = self.container.main
         behaviour = self.container.behaviour
         if main.is_own or behaviour.log or behaviour.start_error or not self._profile.interprets_commands:
             return False
+        from kubesim.containers.shell.programs import is_simulated
+
         return is_simulated(main.known, main.words) or bool(missing_program_error(main.known, main.words[0]))
 
     def termination_message(self, environment: ContainerEnvironment, code: int) -> str:

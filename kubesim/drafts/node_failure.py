@@ -37,7 +37,8 @@ def draft_lesson(name: str, setup: Setup, tiers: Tiers) -> Draft:
     at_seconds = tiers.ready_seconds + STEP_SECONDS
     placement = _best_placement(setup, tiers, target, at_seconds)
     outage = run(partial(_outage_of, placement, tiers, target, at_seconds))
-    files = placement.setup.files(name, introduction_of(tiers, outage), body_of(tiers, outage))
+    introduction = introduction_of(tiers, outage) + setup.replay_settings()
+    files = placement.setup.files(name, introduction, body_of(tiers, outage))
     summary = f"The lesson sends requests to {tiers.url}, and powers off the node of {target.name}."
     return Draft(files, [*check_lesson(files), summary])
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from kubesim.api.manifest import without
+from kubesim.api.meta import field
 from kubesim.api.services import ZONE
 from kubesim.api.stored import Object
 from kubesim.api.yaml_writer import UNLIMITED_WIDTH, dump_all
@@ -22,9 +23,10 @@ from kubesim.testing.applications.installing.nodes import ClusterShape, fit_node
 from kubesim.testing.applications.installing.webhooks import KINDS as WEBHOOK_KINDS
 
 MANIFEST = "app.yaml"
+BUILT_IN_NAMESPACES = ("default", "kube-system", "kube-public")
 EXISTING = (
     STORED_CLASS,
-    *({"kind": "Namespace", "metadata": {"name": name}} for name in ("default", "kube-system", "kube-public")),
+    *({"kind": "Namespace", "metadata": {"name": name}} for name in BUILT_IN_NAMESPACES),
 )
 FIRST_KINDS = INSTALL_ORDER[: INSTALL_ORDER.index("Secret")]  # Admission reads them when a later object is created.
 UNSTATED = ("The load is low", "The programs listen")  # These assumptions hold only in `test app`.
@@ -49,6 +51,20 @@ class Setup(NamedTuple):
     def with_nodes(self, count: int) -> Setup:
         """The same with another number of nodes."""
         return self._replace(nodes=_nodes_for(self.objects, count))
+
+    def replay_settings(self) -> str:
+        """The lines of a `spec` that let a real cluster run it."""
+        names = [obj["metadata"]["name"] for obj in self.objects if obj["kind"] == "Namespace"]
+        names = [name for name in names if name not in BUILT_IN_NAMESPACES]
+        settings: Object = {"namespaces": json.dumps(names)} if names else {}
+        if any(
+            obj["kind"] == "PersistentVolumeClaim" or field(obj, "spec.volumeClaimTemplates") for obj in self.objects
+        ):
+            settings["hostPathStorage"] = "true"
+        if any(obj["kind"] == "CronJob" for obj in self.objects):
+            settings["clockPeriod"] = "60s"
+        marked = "  replayable: true  # `kubesim compare scenario` can run it on your minikube.\n"
+        return marked + (f"  replay: {_flow(settings)}\n" if settings else "")
 
     def files(self, name: str, introduction: str, body: str) -> Files:
         """A scenario's files. The two texts are the fields of its `spec` before and after the cluster."""

@@ -17,7 +17,8 @@ from kubesim.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_
 from kubesim.scenario.live_stops import LiveStops
 from kubesim.scenario.runner import ScenarioRun
 from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic import Load, Report
+from kubesim.scenario.traffic import Load
+from kubesim.scenario.traffic_report import Report
 from kubesim.sim import SimulationError, run
 
 INSTALLATION = f"  until: 1s\n  steps: [{{kubectl: apply -f {MANIFEST}, stops: []}}]\n"

@@ -19,13 +19,13 @@ from kubesim.client.observer import Change, Observer
 from kubesim.history.where import World
 from kubesim.presentation.stops.counterexample.reads import Reads
 from kubesim.presentation.stops.sentences import code_span, escape_markdown
-from kubesim.scenario.counterexample_spec import Counterexample
+from kubesim.scenario.counterexample_spec import TRAFFIC, Counterexample
 from kubesim.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.scenario.fingerprint import fingerprint_of
 from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.state_facts import Facts, differences, facts_of
 from kubesim.scenario.state_text import describe_state
-from kubesim.scenario.traffic import Load
+from kubesim.scenario.traffic_report import BaseLoad
 from kubesim.sim.doubts import Doubt
 
 LAST_INSTANT_NS = 1000
@@ -33,6 +33,9 @@ DIFFERENCES_MAX = 2  # In one stop.
 MESSAGE_CHARACTERS_MAX = 240
 IS_CHANGED = "Its steps, manifests, cluster or seed differ from the test's"
 MAY_BE_CHANGED = "The file has no fingerprint, so it may have been edited"
+NO_LOSS = "no failed request"
+BEFORE_ANY_RESPONSE = "only before any was answered"
+NO_CONTRADICTION = "neither confirms nor contradicts the counterexample"
 TO_DECIDE = "To decide it, make any changes in the test too, and run the test"
 
 
@@ -67,7 +70,7 @@ class CounterexampleCheck:
     """Follows the end of one run. `seed` is None unless the run has a new simulated cluster."""
 
     def __init__(
-        self, loaded: Loaded, seed: int | None, observer: Observer, origin_ns: int, loads: Sequence[Load]
+        self, loaded: Loaded, seed: int | None, observer: Observer, origin_ns: int, loads: Sequence[BaseLoad]
     ) -> None:
         spec = loaded.scenario.spec
         assert spec.counterexample is not None
@@ -99,8 +102,10 @@ class CounterexampleCheck:
         """A test can fail in the instant in which a request does."""
         await asyncio.sleep(LAST_INSTANT_NS / 1e9)
 
-    async def conclude(self, seconds: float) -> Conclusion:
+    async def conclude(self, seconds: float, *, is_real: bool) -> Conclusion:
         """The run fails if it has reached the state, and has no verdict otherwise."""
+        if is_real and self._counterexample.losing_traffic():
+            return self._conclude_by_requests(seconds)
         await asyncio.sleep(1e-9)  # Finishes the instant.
         self._observer.flush()
         self._look()
@@ -122,6 +127,23 @@ class CounterexampleCheck:
         if self._is_unchanged:
             return Conclusion(verdict, end_of_failure(self._counterexample, self._reads, self._description), "")
         return self._undecided(verdict, "The same state is reached", f"{text}. {self._description}", self._doubt())
+
+    def _conclude_by_requests(self, seconds: float) -> Conclusion:
+        """How many requests a real cluster loses is a matter of chance, so any number confirms the counterexample."""
+        names = self._counterexample.losing_traffic()
+        loads = [each for each in self._loads if each.traffic.name in names and not each.skipped]
+        if not loads:
+            unsent = Doubt("this run has not sent the requests that the test lost", "see its warnings")
+            return Conclusion(unsent, {}, "")
+        seen = "; ".join(each.describe_failures() for each in loads)
+        if any(each.recorded().has_loss for each in loads):
+            text = f'This run loses requests, as the test of "{self._counterexample.property}" did'
+            verdict = TrafficExpectation(text, f"until {seconds:g} s", seconds, seen, Verdict.FAILED, NO_LOSS)
+            return Conclusion(verdict, {}, "")
+        if any(each.report.failed for each in loads):
+            seen += f", but {BEFORE_ANY_RESPONSE}"
+        missed = Doubt(f"{seen}, which {NO_CONTRADICTION}", "a loss can depend on a race; run it again")
+        return Conclusion(missed, {}, "")
 
     def _doubt(self) -> str:
         """Why reaching the state does not show that the property is broken."""
@@ -149,23 +171,23 @@ def end_of_failure(counterexample: Counterexample, reads: Reads, description: st
     return {"stop": stop, "reads": reads.as_object()}
 
 
-def subject_of(load: Load) -> str:
+def subject_of(load: BaseLoad) -> str:
     """The name of a load among the facts."""
-    return f"Traffic/{load.traffic.name}"
+    return TRAFFIC + load.traffic.name
 
 
-def traffic_facts(loads: Sequence[Load]) -> Facts:
+def traffic_facts(loads: Sequence[BaseLoad]) -> Facts:
     """The facts about the loads whose failures a test has read."""
-    return {subject_of(each): {"failed": each.report.failed} for each in loads}
+    return {subject_of(each): {"failed": each.report.failed} for each in loads if not each.skipped}
 
 
-def describe_end(world: World, reads: Reads, loads: Sequence[Load]) -> str:
+def describe_end(world: World, reads: Reads, loads: Sequence[BaseLoad]) -> str:
     """Describes the requests and the objects that the test read."""
     counts = [f"{each.describe_failures()}." for each in loads]
     return " ".join([*counts, describe_state(world, reads)]).strip()
 
 
-def reads_of(counterexample: Counterexample, loads: Sequence[Load] = ()) -> Reads:
+def reads_of(counterexample: Counterexample, loads: Sequence[BaseLoad] = ()) -> Reads:
     """What the test read before it failed, with the first failure of the first of the `loads` that has one."""
     claim = f"{counterexample.property}\n{counterexample.message}"
     objects = tuple(counterexample.read_objects)

@@ -8,6 +8,8 @@ from pydantic import Field
 
 from kubesim.scenario.model import Model
 
+TRAFFIC = "Traffic/"  # Begins the name of a load among the facts.
+
 
 class Counterexample(Model):
     """The state in which [a property test](property-tests.md#counterexamples) failed. A run that ends in it fails."""
@@ -39,3 +41,8 @@ class Counterexample(Model):
     format: Literal[1, 2] = Field(
         default=1, description="With 1, `strictImages`, `rateLimits` and `defaultStorage` are false by default."
     )
+
+    def losing_traffic(self) -> list[str]:
+        """The names of the loads whose failed requests the test has read."""
+        failing = (name for name, facts in self.state.items() if name.startswith(TRAFFIC) and facts.get("failed"))
+        return [name.removeprefix(TRAFFIC) for name in failing]

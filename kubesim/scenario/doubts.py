@@ -21,18 +21,19 @@ from kubesim.sim.fault_effects import NoEffectError
 QUOTED_OR_ESCAPED = re.compile(r"""\\.|'[^']*'|"(\\.|[^"\\])*["]""", re.DOTALL)
 WAITING_VERBS = ("rollout status", "wait")
 UNSENT_TRAFFIC = Doubt(
-    "nothing was checked, because a replay sends no traffic", "add an expectation about objects, or use `kubesim run`"
+    "nothing was checked, because this replay cannot check its traffic",
+    "add an expectation about objects, or use `kubesim run`",
 )
 
 
-def doubts_of_run(loaded: Loaded, judged: Iterable[TrackedExpectation], *, is_real: bool) -> Iterator[Doubt]:
-    """The doubts about a run that has ended, apart from those that its cluster has recorded."""
+def doubts_of_run(loaded: Loaded, judged: Iterable[TrackedExpectation], *, has_counted: bool) -> Iterator[Doubt]:
+    """The doubts about a run that has ended, apart from its cluster's. `has_counted`: it has checked its traffic."""
     spec = loaded.scenario.spec
     yield from doubts_in_file(loaded)
     if not loaded.variation.is_changed_lesson:  # The change may be why an object does not exist.
         for entry in judged:
             yield from _doubts_in_selection(entry, spec.expect[entry.index].check)
-    if is_real and _expects_traffic(spec) and not spec.expect and not spec.counterexample:
+    if _expects_traffic(spec) and not (has_counted or spec.expect or spec.counterexample or loaded.experiment):
         yield UNSENT_TRAFFIC
 
 
@@ -109,7 +110,7 @@ def _doubts_in_fault(loaded: Loaded, index: int, fault: Fault) -> Iterator[Doubt
 
 def _expects_traffic(spec: Spec) -> bool:
     """Whether the scenario has an expectation about the results of its requests."""
-    return any(each.answered is not None or each.failed is not None or each.answers for each in spec.traffic)
+    return any(each.has_expectations for each in spec.traffic)
 
 
 def _field(loaded: Loaded, *path: str | int) -> str:

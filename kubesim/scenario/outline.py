@@ -12,16 +12,30 @@ from kubesim.phrases import pluralize
 from kubesim.scenario.counterexample_spec import Counterexample
 from kubesim.scenario.loaded import Loaded
 from kubesim.scenario.model import Model
-from kubesim.scenario.schema import Check, Expectation, Spec
-from kubesim.scenario.traffic import describe_expectations
+from kubesim.scenario.schema import Answers, Check, Count, Expectation, Spec, Traffic
 
-NO_REQUESTS = "a replay sends no requests to Pods"
+NO_PACKETS = "a replay skips `packet` steps"
+
+
+class LoadOutline(Model):
+    """The expectations of one load."""
+
+    name: str
+    answered: Count | None = None
+    failed: Count | None = None
+    answers: list[Answers] = Field(default=[])
+
+    @classmethod
+    def of(cls, traffic: Traffic) -> Self:
+        """Leaves out the target, whose URL can contain a token."""
+        return cls(name=traffic.name, answered=traffic.answered, failed=traffic.failed, answers=traffic.answers)
 
 
 class Outline(Model):
     """The expectations, and the planned times to which their windows refer."""
 
     expect: list[Expectation] = Field(default=[])
+    traffic: list[LoadOutline] = Field(default=[])
     step_times: list[float | None] = Field(default=[])  # None for a step without `at`.
     until: float = 0
     same_output: list[int] = Field(default=[])
@@ -29,6 +43,7 @@ class Outline(Model):
     changes: list[str] = Field(default=[])  # As they were given to `--set`.
     counterexample: Counterexample | None = None
     is_transient: bool = False  # Whether the counterexample's state ends within seconds of the test's failure.
+    follows_placement: bool = False  # Whether the simulated run has placed its Pods as the real one did.
 
     @classmethod
     def of(cls, loaded: Loaded) -> Self:
@@ -39,6 +54,7 @@ class Outline(Model):
             expect = [each.model_copy(update={"say": "", "by": None}) for each in expect]
         return cls.model_construct(
             expect=expect,
+            traffic=[LoadOutline.of(each) for each in spec.traffic],
             step_times=[step.at for step in spec.steps],
             until=spec.until,
             same_output=spec.replay.same_output,
@@ -78,12 +94,12 @@ def without_secret_values(expectation: Expectation) -> Expectation:
 
 
 def unchecked_by_replay(spec: Spec) -> list[tuple[str, str]]:
-    """The expectations of the traffic and of the steps that a replay skips, each with the reason."""
-    found = [(text, NO_REQUESTS) for traffic in spec.traffic for text in describe_expectations(traffic)]
+    """The expectations of the steps that a replay skips, each with the reason."""
+    found = []
     for number, step in enumerate(spec.steps):
         if (packet := step.packet) is not None and packet.answered is not None:
             connections = f"{packet.answered} of {pluralize(packet.times, 'connection')}"
-            found.append((f"in step {number}, {packet.to} answers {connections} from {packet.from_}", NO_REQUESTS))
+            found.append((f"in step {number}, {packet.to} answers {connections} from {packet.from_}", NO_PACKETS))
         for line in step.kubectl:
             if line in spec.replay.skip_commands:
                 outcome = "fails" if step.refused else "succeeds"

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Iterable, Sequence
 from fnmatch import fnmatchcase
+from functools import partial
 from typing import NamedTuple
 
 from kubesim.api.meta import field
@@ -18,6 +20,7 @@ from kubesim.scenario.schema import Fault
 NODE_OF = "node of "
 REFERENCE = re.compile(r"(pod|deployment|statefulset|daemonset|replicaset|job)/(?:([a-z0-9-]+)/)?([a-z0-9.*-]+)")
 ENDING_VERBS = ("restart", "resume", "repair", "release")
+GetByKey = Callable[[str], Stored | None]
 
 
 class PodNodeError(LookupError):
@@ -47,23 +50,36 @@ def pod_reference(target: str) -> PodReference | None:
     return PodReference(match[1], match[2] or "default", match[3])
 
 
+def names_node_of_pod(fault: Fault | None) -> bool:
+    """Whether a fault has such a target."""
+    return fault is not None and any(map(pod_reference, fault.names))
+
+
 def on_node(target: str, node: str) -> str:
     """Replaces `node of …` in a target with a node's name."""
     return target.partition(NODE_OF)[0] + node
 
 
+def with_node(fault: Fault, node: str) -> Fault:
+    """The fault if its Pod runs on this node."""
+    return _with_targets(fault, [on_node(name, node) if pod_reference(name) else name for name in fault.names])
+
+
+def _with_targets(fault: Fault, names: Sequence[str]) -> Fault:
+    return fault.model_copy(update={fault.verbs[0]: tuple(names) if len(names) == 2 else names[0]})
+
+
 class PodNodes:
     """Resolves such targets for one run. A fault that ends another one gets the same node, wherever the Pod is now."""
 
-    def __init__(self, cluster: SimCluster) -> None:
-        self._cluster = cluster
+    def __init__(self, find_node: Callable[[PodReference], str]) -> None:
+        self._find_node = find_node
         self._faulted: dict[PodReference, str] = {}
 
     def resolve(self, fault: Fault) -> Fault:
         """The fault with the names of nodes. Raises PodNodeError."""
         is_ending = fault.verbs[0] in ENDING_VERBS or is_zero(fault)
-        names = tuple(self._resolve_target(name, is_ending=is_ending) for name in fault.names)
-        return fault.model_copy(update={fault.verbs[0]: names if len(names) == 2 else names[0]})
+        return _with_targets(fault, [self._resolve_target(name, is_ending=is_ending) for name in fault.names])
 
     def _resolve_target(self, target: str, *, is_ending: bool) -> str:
         reference = pod_reference(target)
@@ -71,7 +87,7 @@ class PodNodes:
             return target
         if is_ending and reference in self._faulted:
             return on_node(target, self._faulted[reference])
-        node = node_of(self._cluster, reference)
+        node = self._find_node(reference)
         if not is_ending:
             self._faulted[reference] = node
         return on_node(target, node)
@@ -79,10 +95,15 @@ class PodNodes:
 
 def node_of(cluster: SimCluster, reference: PodReference) -> str:
     """The node of the first such Pod by name that is scheduled, and is not ending. Raises PodNodeError."""
-    for pod in sorted(cluster.all(PODS), key=lambda each: each.key):
+    return node_among(cluster.all(PODS), partial(cluster.get, REPLICA_SETS), reference)
+
+
+def node_among(pods: Iterable[Stored], get_replica_set: GetByKey, reference: PodReference) -> str:
+    """The same among these Pods."""
+    for pod in sorted(pods, key=lambda each: each.key):
         node: str = pod.object["spec"].get("nodeName", "")
         is_ending = pod.metadata.deletion_timestamp or field(pod.object, "status.phase") in TERMINAL_PHASES
-        if node and not is_ending and _is_selected(cluster, pod, reference):
+        if node and not is_ending and _is_selected(pod, get_replica_set, reference):
             return node
     raise PodNodeError(
         f"no Pod of {reference.kind}/{reference.name} is on a node in the namespace {reference.namespace}; "
@@ -90,9 +111,9 @@ def node_of(cluster: SimCluster, reference: PodReference) -> str:
     )
 
 
-def _is_selected(cluster: SimCluster, pod: Stored, reference: PodReference) -> bool:
+def _is_selected(pod: Stored, get_replica_set: GetByKey, reference: PodReference) -> bool:
     def find(kind: str, key: str) -> Stored | None:
-        return cluster.get(REPLICA_SETS, key) if kind == REPLICA_SETS.kind else None
+        return get_replica_set(key) if kind == REPLICA_SETS.kind else None
 
     if pod.namespace != reference.namespace:
         return False

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import BeforeValidator, Field, field_validator, model_validator
+from pydantic import BeforeValidator, Field, PlainSerializer, field_validator, model_validator
 from pydantic.alias_generators import to_camel, to_snake
 
 from kubesim.api.selectors import parse_label_selector
@@ -432,7 +432,12 @@ def parse_share(value: object) -> float:
     return float(str(value).removesuffix("%")) / 100
 
 
-Share = Annotated[float, BeforeValidator(parse_share)]
+def format_share(share: float) -> str:
+    """`10%`."""
+    return f"{100 * share:.10f}".rstrip("0").removesuffix(".") + "%"
+
+
+Share = Annotated[float, BeforeValidator(parse_share), PlainSerializer(format_share, when_used="json")]
 
 
 class Answers(Model):
@@ -500,6 +505,11 @@ class Traffic(Model):
         except ValueError:
             raise ValueError(f'"{self.to}" is not a name or a URL; the port must be a number up to 65535') from None
         return self
+
+    @property
+    def has_expectations(self) -> bool:
+        """Whether the results of its requests can fail a run."""
+        return self.answered is not None or self.failed is not None or bool(self.answers)
 
     def rate_at(self, seconds: float) -> float:
         """The request rate `seconds` after the load starts. A load curve is interpolated linearly."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import ExitStack, suppress
 from functools import cache
 from itertools import takewhile
@@ -59,7 +59,7 @@ from kubesim.scenario.stage import Stage, Viewer
 from kubesim.scenario.step_order import REAL_LAG_SECONDS, beginning_with_a_step, catch_up
 from kubesim.scenario.stops import kinds_named_by
 from kubesim.scenario.stored_names import with_current_hashes
-from kubesim.scenario.traffic import Load, traffic_expectations
+from kubesim.scenario.traffic_report import BaseLoad, traffic_expectations
 from kubesim.scenario.verdicts import Verdicts
 from kubesim.sim import Record, Tasks, because
 from kubesim.sim.doubts import Doubt
@@ -79,6 +79,7 @@ class StagedRun:
 
     server = KUBERNETES_VERSION
     has_new_cluster = False  # Only then does its seed determine the run.
+    records_requests = False  # Whether its recording has the time of each failed request, for a comparison.
 
     def __init__(
         self,
@@ -144,8 +145,6 @@ class StagedRun:
         cluster = self.stage
         looking_on = await self._start_observing()
         loads = self._loads()
-        if self._meter is not None:
-            looking_on.append(self._meter.start(loads, self.scenario.spec.until))
         end: Object = {}
         counterexample = None
         if self.scenario.spec.counterexample is not None:
@@ -166,9 +165,11 @@ class StagedRun:
             self._judge(is_end=True)
             for entry in self.judged:
                 self._verdicts.report_at_end(entry, self.now)
-            self._count(loads)
+            for load in loads:
+                await load.finish()
+                self._count(load)
             if counterexample is not None:
-                end = self._conclude(await counterexample.conclude(self.now))
+                end = self._conclude(await counterexample.conclude(self.now, is_real=self._is_real))
             if not in_vain:
                 self._weigh_doubts()
             if in_vain or (counterexample is None and self._result().has_failed):
@@ -222,7 +223,7 @@ class StagedRun:
     def _weigh_doubts(self) -> None:
         """Adds the scenario's doubts to those of its cluster, and reports them if the run would pass."""
         doubts = self.stage.sim.trace.doubts
-        doubts.extend(doubts_of_run(self.loaded, self.judged, is_real=self._is_real))
+        doubts.extend(doubts_of_run(self.loaded, self.judged, has_counted=bool(self._counted)))
         if doubts and makes_claim(self.loaded):
             self._doubts = list(doubts)
             if all(entry.verdict is Verdict.MET for entry in self._all_judged()):
@@ -449,20 +450,19 @@ class StagedRun:
 
     # -- traffic ----------------------------------------------------------------------------------------
 
-    def _loads(self) -> list[Load]:
-        """The loads of the scenario; a real cluster has none."""
+    def _loads(self) -> Sequence[BaseLoad]:
+        """The loads of the scenario. The run calls this once, at its second 0."""
         return []
 
-    def _count(self, loads: list[Load]) -> None:
-        """Reports the results of all requests at the end of the run."""
-        for load in loads:
+    def _count(self, load: BaseLoad) -> None:
+        """Reports the results of a load's requests at the end of the run."""
+        if not load.skipped:
             self.narrator.say(load.actor, load.report.words(), "output")
-            if self._writer is not None:
-                time_ns = self._since(self.stage.sim.clock.now_ns())
-                self._writer.line(time_ns, {"traffic": load.report.summary()})
-            for entry in traffic_expectations(load, self.now):
-                self._counted.append(entry)
-                self._verdicts.report_traffic(entry)
+        if self._writer is not None:
+            load.record(self._writer, self._since(self.stage.sim.clock.now_ns()), each_failure=self.records_requests)
+        for entry in traffic_expectations(load, self.now):
+            self._counted.append(entry)
+            self._verdicts.report_traffic(entry)
 
     # -- observing ------------------------------------------------------------------------------------
 

@@ -9,12 +9,9 @@ request passes through DNS, the node's proxy rules, the endpoint and the contain
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from typing import Any, NamedTuple
-
-import msgspec
+from typing import NamedTuple
 
 from kubesim.api.attempts import QUEUE_FULL
 from kubesim.api.resources import PODS
@@ -36,13 +33,12 @@ from kubesim.api.urls import Target, split_url
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.events import Line
 from kubesim.history.narration.traffic_outages import FAILURE, describe_recovery
-from kubesim.phrases import pluralize
 from kubesim.presentation.stops.counterexample.reads import FailedRequest
 from kubesim.proxy.path_log import CALLS, LazyCalls
-from kubesim.scenario.expectations import TrafficExpectation, Verdict
 from kubesim.scenario.failure_causes import cause_of, cause_of_timeout
 from kubesim.scenario.packets import NO_NAME, TIMED_OUT, hops_field, short_url
-from kubesim.scenario.schema import Answers, Count, Traffic
+from kubesim.scenario.schema import Traffic
+from kubesim.scenario.traffic_report import OK_CODES, BaseLoad
 from kubesim.sim import Tasks
 from kubesim.why.sender import Sender, resolve_without_dns, with_loopback, with_resolver
 
@@ -56,7 +52,6 @@ QUIET_SECONDS = 2.0  # An outage is over after this long without a failure.
 SAMPLE_SECONDS = 0.09  # Between two recorded results of heavy traffic, until there are SAMPLES_MAX of them.
 SAMPLES_MAX = 3000
 LATE_SAMPLE_SECONDS = 10.0
-OK_CODES = range(200, 400)
 Tell = Callable[[Line], None]
 
 
@@ -67,116 +62,7 @@ class RequestResult(NamedTuple):
     latency_seconds: float | None  # None if it failed.
 
 
-class Report(msgspec.Struct):
-    """The results of one load's requests. Latencies are in virtual seconds and only cover successful requests."""
-
-    name: str
-    sent: int = 0
-    answered: int = 0
-    failures: Counter[str] = msgspec.field(default_factory=Counter)  # By reason.
-    pods: Counter[str] = msgspec.field(default_factory=Counter)  # By the Pod that responded.
-    meant: Counter[int] = msgspec.field(default_factory=Counter)  # Matching responses, by index in `answers`.
-    latencies: list[float] = []
-    first_failure: float | None = None  # Seconds from the start of the run.
-    last_failure: float | None = None
-
-    @property
-    def failed(self) -> int:
-        """The number of failed requests."""
-        return sum(self.failures.values())
-
-    def quantile(self, share: float) -> float:
-        """The latency that this share of the responses did not exceed; 0 if there are none."""
-        ordered = sorted(self.latencies)
-        return ordered[min(len(ordered) - 1, int(share * len(ordered)))] if ordered else 0.0
-
-    def summary(self) -> dict[str, Any]:
-        """The results as plain data."""
-        return {
-            "name": self.name,
-            "sent": self.sent,
-            "answered": self.answered,
-            "failed": self.failed,
-            "failures": dict(sorted(self.failures.items())),
-            "pods": dict(sorted(self.pods.items())),
-            "latencySeconds": {"p50": self.quantile(0.5), "p95": self.quantile(0.95), "max": self.quantile(1.0)},
-            "firstFailure": self.first_failure,
-            "lastFailure": self.last_failure,
-        }
-
-    def words(self) -> str:
-        """The results in one sentence."""
-        verb = "was" if self.sent == 1 else "were"
-        text = f"{self.answered} of {pluralize(self.sent, 'request')} {verb} answered"
-        if self.pods:
-            text += f" by {pluralize(len(self.pods), 'Pod')}"
-        if self.quantile(1.0):
-            text += f" (median {self.quantile(0.5):.3f} s, slowest {self.quantile(1.0):.3f} s)"
-        if self.failed and self.first_failure is not None and self.last_failure is not None:
-            what = ", ".join(f"{count} {reason}" for reason, count in self.failures.most_common())
-            text += f"; {self.failed} failed: {what}; from {self.first_failure:.1f} s to {self.last_failure:.1f} s"
-        return text
-
-
-def traffic_expectations(load: Load, end: float) -> list[TrafficExpectation]:
-    """Evaluates the expectations of a load."""
-    traffic = load.traffic
-    report = load.report
-    found = []
-    for verb, count, number in (
-        ("were answered", traffic.answered, report.answered),
-        ("failed", traffic.failed, report.failed),
-    ):
-        if count is not None:
-            holds = count.min <= number and (count.max is None or number <= count.max)
-            text = describe_total(count, traffic.name, verb)
-            verdict = Verdict.MET if report.sent and holds else Verdict.FAILED
-            found.append(TrafficExpectation(text, f"until {load.until:g} s", end, report.words(), verdict))
-    for index, answers in enumerate(traffic.answers):
-        least, most = answers.bounds
-        share = report.meant[index] / (report.sent or 1)
-        seen = f"{report.meant[index]} of {pluralize(report.sent, 'request')}, {share:.1%}"
-        wanted = describe_share(answers, traffic.name)
-        verdict = Verdict.MET if report.sent and least <= share <= most else Verdict.FAILED
-        found.append(TrafficExpectation(answers.say or wanted, f"until {load.until:g} s", end, seen, verdict, wanted))
-    return found
-
-
-def describe_expectations(traffic: Traffic) -> list[str]:
-    """The texts of a load's expectations, without running it."""
-    counts = {"were answered": traffic.answered, "failed": traffic.failed}
-    totals = [describe_total(count, traffic.name, verb) for verb, count in counts.items() if count is not None]
-    return [*totals, *(answers.say or describe_share(answers, traffic.name) for answers in traffic.answers)]
-
-
-def describe_total(count: Count, name: str, verb: str) -> str:
-    """`no requests from customers failed`."""
-    requests = amount(count)
-    predicate = verb.replace("were", "was") if requests.endswith("request") else verb
-    return f"{requests} from {name} {predicate}"
-
-
-def describe_share(answers: Answers, name: str) -> str:
-    """`5% to 15% of the requests of customers are answered by Pods with track=canary`."""
-    shares = " to ".join(dict.fromkeys(f"{100 * bound:g}%" for bound in answers.bounds))
-    how = (
-        f" by Pods with {answers.selector}" if answers.selector else "",
-        f" with HTTP {answers.code}" if answers.code else "",
-        f' with "{answers.contains}"' if answers.contains else "",
-    )
-    return f"{shares} of the requests of {name} are answered{''.join(how)}"
-
-
-def amount(count: Count) -> str:
-    """`no requests`, `at most 3 requests` …"""
-    if count.max is None:
-        return f"at least {pluralize(count.min, 'request')}"
-    if not count.max:
-        return "no requests"
-    return f"{count.min} to {count.max} requests" if count.min else f"at most {pluralize(count.max, 'request')}"
-
-
-class Load:
+class Load(BaseLoad):
     """One load on one cluster. `now` gives seconds from the start of the run."""
 
     def __init__(
@@ -188,14 +74,9 @@ class Load:
         tell: Tell,
         quiet_seconds: float = QUIET_SECONDS,
     ) -> None:
-        self.traffic = traffic
-        self.report = Report(traffic.name)
-        self.actor = f"traffic/{traffic.name}"
-        self.first_failure: FailedRequest | None = None
+        super().__init__(traffic, until)
         self.on_result: Callable[[RequestResult], None] | None = None
         self._cluster = cluster
-        end = max(0.0, until - traffic.timeout)  # The last responses must arrive before the run ends.
-        self.until = end if traffic.until is None else min(traffic.until, end)
         self._now = now
         self._tell = tell
         self._quiet_seconds = quiet_seconds
@@ -208,11 +89,6 @@ class Load:
         self._target = Target.of(split_url(traffic.to))
         self._call = self._target.http_call()
         self._selectors = [parse_label_selector(answers.selector) for answers in traffic.answers]
-
-    def describe_failures(self) -> str:
-        """`3 of 50 requests to web failed`."""
-        report = self.report
-        return f"{report.failed} of {pluralize(report.sent, 'request')} to {short_url(self.traffic.to)} failed"
 
     async def run(self) -> None:
         """Sends requests until its end time, then waits for the last responses."""
@@ -251,8 +127,8 @@ class Load:
 
     async def _request(self) -> None:
         """Sends one request, including its DNS lookup, and records the result."""
-        self.report.sent += 1
         started = self._now()
+        self.report.note_request(started)
         paths: LazyPaths = []
         calls: LazyCalls = []
         try:
@@ -275,11 +151,10 @@ class Load:
         if self.on_result is not None:
             self.on_result(RequestResult(round(started, 4), None if failure else self._now() - started))
         if failure or reply is None:
-            self._note_failure(failure)
+            self._note_failure(failure, started)
             return
-        self.report.answered += 1
+        self.report.note_response(started, self._now() - started)
         self.report.pods[f"{reply.namespace}/{reply.pod}" if reply.pod else reply.node] += 1
-        self.report.latencies.append(self._now() - started)
         self._note_recovery()
 
     def _record(self, failure: str, reply: Reply | None, paths: LazyPaths, calls: LazyCalls) -> None:
@@ -391,12 +266,9 @@ class Load:
         if self._failing_since is None and reason not in self._causes:
             self._causes[reason] = await cause_of(self._cluster, reply, sender)
 
-    def _note_failure(self, reason: str) -> None:
+    def _note_failure(self, reason: str, sent_seconds: float) -> None:
         now = self._now()
-        report = self.report
-        report.failures[reason] += 1
-        report.first_failure = now if report.first_failure is None else report.first_failure
-        report.last_failure = now
+        self.report.note_failure(reason, sent_seconds, now)
         if self._failing_since is None:
             self._failing_since = now
             cause = self._causes.get(reason, "")

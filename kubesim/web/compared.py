@@ -20,6 +20,7 @@ from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.recording.moments import recorded
 from kubesim.phrases import pluralize
 from kubesim.web.compared_lives import object_part
+from kubesim.web.compared_requests import request_lanes
 from kubesim.web.report import file_of
 from kubesim.web.run_data import data_of, position_of_line
 
@@ -40,6 +41,8 @@ def compared_page(report: Report) -> str:
     are_told = all(any("line" in row for row in run.rows) for run in first)
     sides = [with_command_writes(without_verdicts(run.rows)) if are_told else anonymous(run.rows) for run in first]
     datas = [data_of(rows, has_slider=False) for rows in sides]
+    for data, run in zip(datas, first, strict=True):
+        data["requests"] = request_lanes(run.rows)
     story = side_by_side(datas[0]["lines"], datas[1]["lines"], [*first[0].nodes, *first[1].nodes])
     title = datas[0]["title"] or report.name or "Two recordings"
     parts = [*head(report, title), *expectations(report), *differences(report), *timelines(report)]
@@ -133,6 +136,10 @@ def timelines(report: Report) -> Iterator[str]:
     yield f'<ul class="timeline-legend" aria-label="Legend"><li>Each bar is a Pod:</li>{entries}'
     yield '<li><i class="is-fault"></i>fault</li><li>● a component acts, which only kubesim records</li>'
     yield "<li>Busy moments are stretched, and idle time is shortened.</li></ul>"
+    if request_lanes(report.a[0].rows) or request_lanes(report.b[0].rows):
+        yield '<ul class="timeline-legend" aria-label="Legend of the traffic"><li>Below the nodes is the traffic:</li>'
+        yield '<li><i class="is-running is-line"></i>requests are sent</li>'
+        yield '<li><i class="is-failed is-column"></i>the share that fails, up to the gray line at 100%</li></ul>'
     yield "</section>"
 
 

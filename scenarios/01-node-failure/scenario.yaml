@@ -26,6 +26,13 @@ spec:
       controller-manager.node-monitor-grace-period: ${grace}
       apiserver.default-unreachable-toleration-seconds: ${toleration}
   until: 8m
+  traffic:
+    - name: users
+      to: web
+      at: 50s
+      until: 3m20s
+      rate: [{after: 70s, rate: 10}, {after: 71s, rate: 1}]  # A comparison needs many requests to measure a share.
+      failed: {min: 100, max: 220}
   steps:
     - at: 0s
       open: controller-manager

@@ -22,6 +22,8 @@ spec:
     nodes: 3
     images: ${newVersion}
   until: 3m
+  traffic:
+    - {name: users, to: web, at: 55s, until: 1m25s, rate: 10, answered: {min: 200}}
   steps:
     - at: 0s
       open: controller-manager
@@ -97,7 +99,6 @@ spec:
           title: The next step
           say: >-
             The controller sets the old ReplicaSet's replicas to {old_replicas}, and the new one's to {new_replicas}.
-            The ReplicaSet controller then deletes and creates the Pods.
           ask:
             question: What happens to the old ReplicaSet in the end?
             choices:
@@ -121,6 +122,7 @@ spec:
           say: >-
             Every Pod runs revision {new_revision}. There were never more than {total_highest:#Pod}, not counting
             terminating Pods, and never fewer than {available_lowest} available.
+          note: Requests can still fail, because they reach a deleted Pod for a moment.
         - mark: old
           title: Rollback
           say: >-

@@ -21,7 +21,6 @@ spec:
             trap "exit 0" TERM
             awk 'BEGIN { m = "x"; while (length(m) < 1e6) m = m m; while (1) { a[++n] = n m; if (n > 29) system("sleep 1") } }' &
             wait $!
-      "example.com/cache:2": {image: "busybox:1.37", command: [sleep, "3600"]}
   seed: 1
   parameters:
     limit: {title: The memory limit, default: 96Mi, values: [64Mi, 96Mi, 192Mi, 512Mi]}

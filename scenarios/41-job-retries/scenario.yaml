@@ -10,11 +10,6 @@ spec:
     its Pod failure policy treats as non-retriable. The third succeeds, running two Pods in parallel, and is cleaned up
     automatically.
   replayable: true
-  replay:
-    standIns:
-      "example.com/flaky:1": {image: "busybox:1.36", command: [sh, -c, sleep 3; exit 1]}
-      "example.com/hopeless:1": {image: "busybox:1.37", command: [sh, -c, sleep 3; exit 42]}
-      "example.com/good:1": {image: "nginx:1.27", command: [sleep, "10"]}
   seed: 1
   parameters:
     restartPolicy: {title: The restart policy of the Job flaky, default: Never, values: [Never, OnFailure]}

@@ -11,12 +11,9 @@ spec:
   replayable: true
   replay:
     clockPeriod: 5m
-    standIns:
-      "example.com/report:1": {image: "busybox:1.36", command: [sleep, "${duration}"]}
   seed: 1
   parameters:
     restartAt: {title: When the controller manager starts again, default: 26m, min: 6m, max: 34m}
-    # Each value has one unit, because the stand-in's `sleep` does not accept `1m30s`.
     duration: {title: How long a report takes, default: 20s, values: [20s, 1m, 90s, 2m, 4m, 5m, 6m, 7m, 10m, 15m, 20m]}
   cluster:
     nodes: 1

@@ -11,10 +11,6 @@ spec:
   replayable: true
   replay:
     minNodes: 4
-    standIns:
-      "example.com/agent:1": {image: "nginx:1.26"}
-      "example.com/agent:2": {image: "nginx:1.27"}
-      "example.com/agent:3": {image: "nginx:1.28", command: [sleep, "3600"]}
   seed: 1
   parameters:
     maxSurge: {title: Nodes with an extra Pod during an update, default: 0, min: 0, max: 4}

@@ -99,3 +99,4 @@ spec:
       from: 12s
       by: 25s
       say: the mirror Pod is recreated, and the container is not restarted
+      timing: {later: 100s, because: a v1.37 kubelet notices a deleted mirror Pod only at its next periodic sync}

@@ -9,9 +9,6 @@ spec:
     A shop runs as root. Its namespace is then labeled to enforce the `restricted` Pod Security Standard, which forbids
     that. Nothing fails until the Pod has to be replaced.
   replayable: true
-  replay:
-    standIns:
-      "example.com/shop:1": {image: "busybox:1.36", command: [sh, -c, 'trap "exit 0" TERM; sleep 3600 & wait']}
   cluster:
     nodes: 1
   until: 2m

@@ -9,10 +9,6 @@ spec:
     Version 2 of a shop becomes ready but returns an error for every request. You test it as a canary: one new Pod next
     to four Pods of version 1, behind the same Service, so that only a small share of the traffic is affected.
   replayable: true
-  replay:
-    standIns:
-      "example.com/shop:1": {image: "nginx:1.27"}
-      "example.com/shop:2": {image: "nginx:1.28"}
   cluster:
     nodes: 2
     images:

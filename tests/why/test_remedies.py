@@ -134,6 +134,16 @@ async def test_one_wget_loop_scales_an_hpa(cluster, image):
     assert len(cluster.pods("shop")) > 2
 
 
+@pytest.mark.cluster(nodes=1, extra_config={"metrics-server.metric-resolution": "60s"})
+async def test_an_hpa_names_the_assumed_cost_while_a_slow_scrape_still_shows_it(cluster):
+    await Addons(cluster).enable("metrics-server")
+    await run_all(cluster, WEB[0], "set resources deployment web --requests=cpu=10m", WEB[1], seconds=0)
+    await run_all(cluster, "autoscale deployment web --max=1", seconds=121)
+    await run_all(cluster, "exec deploy/web -- sh -c 'for n in $(seq 200); do curl -s web; done'", seconds=90)
+    assert "cpu: 180%/80%" in await cluster.kubectl("get hpa")
+    assert "costs 5 ms" in (await explain(cluster, "hpa/web"))[0]
+
+
 async def test_an_hpa_names_the_assumed_cost_while_it_stabilizes(cluster):
     await Addons(cluster).enable("metrics-server")
     await run_all(cluster, f"{WEB[0]} --replicas=3", "set resources deployment web --requests=cpu=100m", WEB[1])

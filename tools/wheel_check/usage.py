@@ -38,7 +38,7 @@ def test_every_documented_name_can_be_imported():
 def test_a_lesson_runs_in_an_empty_directory_and_leaves_it_empty(tmp_path):
     command = [Path(sys.executable).with_name("kubesim"), "run", "node-failure", "--no-ask"]
     printed = subprocess.run(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True, check=True).stdout
-    assert "7 of 7 expectations met" in printed
+    assert "8 of 8 expectations met" in printed
     assert list(tmp_path.iterdir()) == []
 
 

@@ -52,7 +52,7 @@ def compare_scenario(
         code = FAILED
     else:
         raise ComparisonError(comparison.replayed[name].refusal or result.problem)
-    if (counterexample := loaded.scenario.spec.counterexample) is not None:
+    if (counterexample := loaded.scenario.spec.counterexample) is not None and not counterexample.losing_traffic():
         is_unchecked = result.report is not None and result.report.is_inconclusive
         is_transient = is_unchecked and has_transient_state(loaded)
         advice = advice_for(counterexample, request, is_transient=is_transient)

@@ -104,6 +104,7 @@ def plan_lines(session: Session, plan: Plan, loaded: Loaded) -> Iterator[str]:
     """Describes what a run would do."""
     import shlex
 
+    from kubesim.compare.real_cluster.in_pod.container import IMAGE
     from kubesim.compare.real_cluster.requirements import real_image
 
     title = loaded.scenario.spec.title
@@ -123,10 +124,13 @@ def plan_lines(session: Session, plan: Plan, loaded: Loaded) -> Iterator[str]:
         yield f"impossible: {why}"
     for pod in plan.static_pods:
         yield f"written before the clock starts, as root and without admission control: {pod.text}"
-    if images := dict.fromkeys(real_image(loaded, image) for image in plan.images):
+    of_clients = [IMAGE] if plan.programs.senders.nodes else []
+    if images := dict.fromkeys([*(real_image(loaded, image) for image in plan.images), *of_clients]):
         yield f"pulled before the clock starts, unless a node has them: {', '.join(images)}"
     for step in plan.steps:
         lines = [f"kubectl {line}" for line in step.kubectl]
+        if step.choice and step.acts:
+            lines.append(f"one of these, for {step.choice}:")
         for act in step.acts:
             lines += [f"{act.operation.text}: {shlex.join(command)}" for command in act.commands]
         lines += [f"impossible: {why}" for why in step.impossible]

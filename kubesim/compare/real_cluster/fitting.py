@@ -13,7 +13,7 @@ import msgspec
 
 from kubesim.api.conditions import is_ready
 from kubesim.api.masking import masked_command
-from kubesim.api.meta import field
+from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import milli, value
 from kubesim.api.quota.amounts import pod_requests, texts
 from kubesim.api.stored import Object
@@ -28,6 +28,7 @@ BOOT_SECONDS = 10  # Of a simulated cluster.
 RUNTIMES = ("containerd", "docker", "cri-o")
 TOPOLOGY = "topology.kubernetes.io/"
 CONTROL_PLANE_LABELS = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
+CONTROL_PLANE_TAINT = {"key": CONTROL_PLANE_LABELS[0], "effect": "NoSchedule"}  # As kubeadm sets it.
 NO_ACTION: Object = {"fault": None, "etcd": None, "registry": []}  # The defaults of these fields of a step.
 
 
@@ -92,6 +93,14 @@ def is_control_plane(node: Object) -> bool:
     return any(label in labels for label in CONTROL_PLANE_LABELS)
 
 
+def with_control_plane_taint(node: RealNode) -> RealNode:
+    """The node as it is while the scenario's Pods are kept away from the control plane."""
+    if not (is_control_plane(node.object) and node.is_schedulable):
+        return node
+    taints = [*(field(node.object, "spec.taints") or ()), CONTROL_PLANE_TAINT]
+    return msgspec.structs.replace(node, object=with_fields(node.object, {"taints": taints}, "spec"))
+
+
 def node_map(
     scenario: list[str], cluster: list[Object], faulted: Collection[str] = (), named: Collection[str] = ()
 ) -> dict[str, str]:
@@ -148,6 +157,11 @@ def are_hollow(nodes: Sequence[RealNode]) -> bool:
     return {node.runtime_version for node in nodes} == {HOLLOW_VERSION}
 
 
+def run_real_containers(nodes: Sequence[RealNode]) -> bool:
+    """Whether the nodes are neither hollow nor simulated. kubesim's kubelet reports its name as its machine ID."""
+    return not are_hollow(nodes) and all(field(each.object, "status.nodeInfo.machineID") != each.name for each in nodes)
+
+
 def seconds_until_start(spec: Spec, unix_seconds: float) -> float:
     """The wait until the time of day is that of a simulated run's start, apart from whole `replay.clockPeriod`s."""
     if not spec.replay.clock_period:
@@ -200,6 +214,6 @@ def simulated_counterpart(loaded: Loaded, replay: Object) -> Loaded:
         }
         nodes = [{**node, "kubelet": kubelets.get(node["name"])} for node in replay["nodes"]]
         changes["nodes"] = [NodeSpec.model_validate(node) for node in nodes]
-    # A replay sends no requests to Pods, and the nodes that would send them may not exist.
+    # A replay skips `packet` steps, and only its recording shows when it has sent its traffic.
     steps = [step.model_copy(update={"packet": None}) for step in spec.steps]
     return with_spec(loaded, cluster=spec.cluster.model_copy(update=changes), steps=steps, traffic=[])

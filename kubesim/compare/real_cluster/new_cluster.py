@@ -64,6 +64,8 @@ def new_cluster_for(loaded: Loaded, flags: Mapping[str, str], current_context: s
     required = requirements_of(loaded)
     # No fault may target the node of the control plane.
     nodes = max(len(node_names(loaded.scenario)), required.min_nodes, len(required.faulted_nodes) + 1)
+    if required.faults_node_of_pod:  # Then that node runs none of the scenario's Pods.
+        nodes = max(nodes, required.min_nodes + 1)
     faults = [step.fault for step in loaded.scenario.spec.steps if step.fault is not None]
     stops_runtime = any(operation.what == RUNTIME for fault in faults for operation in operations(fault) or ())
     return NewCluster(current_context, nodes, stops_runtime, flags)

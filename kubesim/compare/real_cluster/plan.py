@@ -26,15 +26,21 @@ from kubesim.compare.real_cluster.fitting import (
     fit_cpu,
     is_control_plane,
     node_map,
+    with_control_plane_taint,
     without_skipped_commands,
 )
+from kubesim.compare.real_cluster.in_pod.container import IMAGE
+from kubesim.compare.real_cluster.in_pod.plan import ProgramPlan, plan_programs
+from kubesim.compare.real_cluster.in_pod.senders import why_not_sent
 from kubesim.compare.real_cluster.new_cluster import NewCluster
 from kubesim.compare.real_cluster.renaming import DEFAULT, NODE_LEASES
 from kubesim.compare.real_cluster.requirements import (
     Requirements,
     checks_of,
     manifests_of,
+    names_of_images,
     pod_specs_in,
+    replaced_images,
     requirements_of,
 )
 from kubesim.compare.real_cluster.static_pods import StaticPod, static_pods_of, why_impossible, write_commands
@@ -45,7 +51,7 @@ from kubesim.phrases import pluralize
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.scenario import Loaded
 from kubesim.scenario.nodes import node_names
-from kubesim.scenario.pod_nodes import pod_reference
+from kubesim.scenario.pod_nodes import names_node_of_pod, pod_reference, with_node
 from kubesim.scenario.schema import Step
 
 NOT_MARKED = "its author has not marked it replayable"
@@ -79,6 +85,7 @@ class PlannedStep(msgspec.Struct, frozen=True):
     disrupts: list[str]  # Why it affects the whole cluster.
     impossible_commands: list[str] = []
     impossible_actions: dict[str, str] = {}  # The step's other impossible fields, each with a description.
+    choice: str = ""  # A target such as `node of deployment/db`. Then the run chooses one of the `acts`.
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -102,6 +109,8 @@ class Plan(msgspec.Struct, frozen=True):
     flags: dict[str, str] = {}  # The cluster's simulated flags that differ from their defaults.
     lacks: list[str] = []  # What else the scenario needs of the cluster, and how to get it.
     aliases: dict[str, str] = {}  # Like `nodes`, for unused nodes whose names the scenario gives to others.
+    programs: ProgramPlan = ProgramPlan()
+    tainted: list[str] = []  # The control plane's nodes that get a taint, because a fault can target any Pod's node.
 
     @property
     def impossible(self) -> list[str]:
@@ -124,17 +133,43 @@ class Plan(msgspec.Struct, frozen=True):
     def disrupts(self) -> list[str]:
         """The actions that affect the whole cluster, each with its step."""
         steps = [f"step {step.number} ({step.when}): {why}" for step in self.steps for why in step.disrupts]
-        return [*(f"before the first step: writing {pod.text}" for pod in self.static_pods), *steps]
+        setup = [*(f"writing {pod.text}" for pod in self.static_pods), *(f"tainting {name}" for name in self.tainted)]
+        return [*(f"before the first step: {action}" for action in setup), *steps]
+
+    @property
+    def scenario_names(self) -> dict[str, str]:
+        """Maps the cluster's node names to the scenario's."""
+        return {real: name for name, real in (self.nodes | self.aliases).items()}
 
 
-def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: str, new_cluster: NewCluster) -> Plan:
+def fit_plan(loaded: Loaded, driver: Driver, given: Sequence[RealNode], tool: str, new_cluster: NewCluster) -> Plan:
     """Plans the replay on a cluster with these nodes. `tool` is the program that created the cluster."""
-    settings = loaded.scenario.spec.replay
     required = requirements_of(loaded)
+    if not required.faults_node_of_pod:
+        return _fit_to_nodes(loaded, required, driver, given, tool, new_cluster)
+    cluster = list(map(with_control_plane_taint, given))
+    plan = _fit_to_nodes(loaded, required, driver, cluster, tool, new_cluster)
+    if not plan.too_few_nodes and any(step.choice and step.acts for step in plan.steps):
+        tainted = [new.name for old, new in zip(given, cluster, strict=True) if new is not old]
+        notes = [f"{name} gets a taint, so that the Pods run on nodes that can be stopped" for name in tainted]
+        return msgspec.structs.replace(plan, tainted=tainted, adaptations=[*plan.adaptations, *notes])
+    # With --skip-impossible, the other steps run without the taint.
+    others = msgspec.structs.replace(required, faults_node_of_pod=False)
+    untainted = _fit_to_nodes(loaded, others, driver, given, tool, new_cluster)
+    return msgspec.structs.replace(untainted, too_few_nodes=plan.too_few_nodes)
+
+
+def _fit_to_nodes(
+    loaded: Loaded, required: Requirements, driver: Driver, cluster: Sequence[RealNode], tool: str,
+    new_cluster: NewCluster,
+) -> Plan:  # fmt: skip
+    settings = loaded.scenario.spec.replay
     names = node_names(loaded.scenario)
     available = [node for node in cluster if node.is_available]
     schedulable = [node for node in available if node.is_schedulable]
     nodes = node_map(names, [node.object for node in schedulable], required.faulted_nodes, required.named_nodes)
+    if required.faults_node_of_pod:  # The Pod can also run on a node that the scenario does not have.
+        nodes |= {node.name: node.name for node in schedulable if node.name not in (*nodes, *nodes.values())}
     control_planes = [node.name for node in cluster if is_control_plane(node.object)]
     control_plane = control_planes[0] if len(control_planes) == 1 else ""
     targets = {**nodes, CONTROL_PLANE: control_plane} if control_plane else nodes
@@ -145,8 +180,8 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
     if len(schedulable) < required.min_nodes or not set(required.named_nodes) <= set(nodes):
         too_few_nodes = nodes_needed(required, len(schedulable), tool, new_cluster)
     unused = [node.name for node in cluster if node.name not in nodes.values()]
-    plan = make_plan(loaded, driver, targets, len(schedulable))
-    return msgspec.structs.replace(
+    plan = make_plan(loaded, driver, targets, len(schedulable), may_choose=required.faults_node_of_pod)
+    plan = msgspec.structs.replace(
         plan,
         lacks=[*runtime_needed(plan, driver, cluster, new_cluster), *programs_needed(plan, driver, targets)],
         nodes=nodes,
@@ -160,6 +195,29 @@ def fit_plan(loaded: Loaded, driver: Driver, cluster: Sequence[RealNode], tool: 
         milli_cpu=required.milli_cpu,
         cpu=cpu,
         min_version=settings.min_version,
+    )
+    return with_programs(plan, loaded, required)
+
+
+def with_programs(plan: Plan, loaded: Loaded, required: Requirements) -> Plan:
+    """Adds the clients of the traffic and the stand-ins."""
+    is_available = any(node.name == plan.control_plane for node in plan.real_nodes)
+    programs = plan_programs(loaded, required, plan.real_nodes, plan.nodes, plan.control_plane if is_available else "")
+    spec = loaded.scenario.spec
+    warnings = [*plan.warnings, *programs.warnings()]
+    replaced = names_of_images([*replaced_images(loaded), *programs.imitated])
+    if images := [image for image in spec.cluster.images if image not in replaced]:
+        warnings.append(
+            f"containers of {', '.join(images)} run the real images; the behavior defined in {THE_SCENARIO} is ignored"
+        )
+    adaptations = [*plan.adaptations, *programs.adaptations(loaded, plan.scenario_names)]
+    images = [image for image in plan.images if image not in programs.unused]
+    return msgspec.structs.replace(
+        plan,
+        programs=programs,
+        warnings=warnings,
+        adaptations=adaptations,
+        images=[*images, IMAGE] if programs.imitated else images,
     )
 
 
@@ -188,7 +246,9 @@ def programs_needed(plan: Plan, driver: Driver, nodes: dict[str, str]) -> list[s
 def nodes_needed(required: Requirements, present: int, tool: str, new_cluster: NewCluster) -> str:
     """Says which nodes a scenario needs, and how to create them."""
     problem = f"needs {pluralize(required.min_nodes, 'schedulable node')}, and the cluster has {present}"
-    if present >= required.min_nodes:
+    if required.faults_node_of_pod:
+        problem = f"needs {pluralize(required.min_nodes, 'worker node')}, since the control plane must keep running"
+    elif present >= required.min_nodes:
         problem = (
             f"needs {pluralize(len(required.faulted_nodes), 'worker node')}, since the control plane must keep running"
         )
@@ -200,7 +260,8 @@ def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
     """Describes what a replay changes in the scenario."""
     settings = loaded.scenario.spec.replay
     found = []
-    for image, stand_in in settings.stand_ins.items():
+    for image in replaced_images(loaded):
+        stand_in = settings.stand_ins[image]
         words = " ".join(stand_in.command).strip().replace("\n", "; ")
         command = f" with the command `{words}`" if words else ""
         found.append(f"{stand_in.image}{command} replaces {image}")
@@ -219,10 +280,15 @@ def adaptations_of(loaded: Loaded, cpu: CpuFit) -> list[str]:
     return found
 
 
-def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: int) -> Plan:
-    """Plans all steps. `nodes` maps scenario node names to the cluster's; `present` is the cluster's node count."""
+def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: int, *, may_choose: bool = True) -> Plan:
+    """Plans all steps. `nodes` maps scenario node names to the cluster's; `present` is the cluster's node count.
+
+    `may_choose`: all of `nodes` are workers, so a fault can target the node of a Pod.
+    """
     spec = without_skipped_commands(loaded).scenario.spec
-    steps = [plan_step(loaded, driver, nodes, index, step) for index, step in enumerate(spec.steps)]
+    steps = [
+        plan_step(loaded, driver, nodes, index, step, may_choose=may_choose) for index, step in enumerate(spec.steps)
+    ]
     plan = Plan(steps, nodes, warnings_of(loaded, present) + reboot_warnings(steps))
     for pod in static_pods_of(loaded):
         if why := why_impossible(pod, driver, nodes):
@@ -232,7 +298,9 @@ def make_plan(loaded: Loaded, driver: Driver, nodes: dict[str, str], present: in
     return plan
 
 
-def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int, step: Step) -> PlannedStep:
+def plan_step(
+    loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int, step: Step, *, may_choose: bool
+) -> PlannedStep:
     """Plans one step."""
     planned = PlannedStep(index, when_of(step), list(map(masked_command, step.kubectl)), [], [], [])
     for line in step.kubectl:
@@ -251,12 +319,16 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int,
         return planned
     verb = step.fault.verbs[0]
     found = operations(step.fault)
-    if any(map(pod_reference, step.fault.names)):
-        planned.impossible.append(
-            f"the fault {verb} names the node of a Pod, but a replay must know its nodes before it starts; "
-            "name a node, and select it with a nodeSelector"
-        )
-    elif found is None:
+    choice = next(filter(pod_reference, step.fault.names), "")
+    if choice and not may_choose:
+        planned.impossible.append(f"{verb} {choice}: that needs worker nodes, and a driver that can inject this fault")
+        planned.impossible_actions["fault"] = f"{verb} {choice}"
+        return planned
+    if choice:
+        planned = msgspec.structs.replace(planned, choice=choice)
+        faults = (with_node(step.fault, node) for node in nodes if node != CONTROL_PLANE)
+        found = [each for fault in faults for each in operations(fault) or ()] or None
+    if found is None:
         planned.impossible.append(
             f"the fault {verb} of {getattr(step.fault, verb)} cannot be injected into a real cluster"
         )
@@ -274,6 +346,8 @@ def plan_step(loaded: Loaded, driver: Driver, nodes: dict[str, str], index: int,
         else:
             planned.acts.append(PlannedFault(operation, commands))
             planned.disrupts.append(f"{operation.text} ({shlex.join(commands[0])})")
+    if choice and planned.acts:
+        planned.disrupts[-len(planned.acts) :] = [f"{verb} {choice}"]
     if not planned.acts:
         planned.impossible_actions["fault"] = found[0].text if found else f"{verb} in step {index}"
     return planned
@@ -360,6 +434,8 @@ def why_not_replayable(loaded: Loaded) -> str:
     commands = (parse_command(line) for step in spec.steps for line in step.kubectl)
     specs = pod_specs_in([manifests_of(loaded, command) for command in commands])
     largest = max((total_requests(each, "cpu") for each in specs), default=0)
+    required = requirements_of(loaded)
+    unsent = next(filter(None, (why_not_sent(loaded, traffic, required) for traffic in spec.traffic)), "")
     reasons = {
         "it needs a highly available control plane": cluster.etcd_members > 1 or cluster.apiservers > 1,
         "it needs simulated image registries": cluster.registries,
@@ -368,8 +444,8 @@ def why_not_replayable(loaded: Loaded) -> str:
         "it needs specially configured nodes": isinstance(cluster.nodes, list) or cluster.kubelet,
         "it needs a custom scheduler configuration": cluster.scheduler_config,
         f"it needs kubesim's addon {', '.join(missing_addons(loaded))}": missing_addons(loaded),
-        "it shows traffic, which is only generated in a simulation": spec.traffic
-        or any(step.packet for step in spec.steps),
+        "it shows single connections, which only a simulation can trace": any(step.packet for step in spec.steps),
+        f"its traffic cannot be sent there, because {unsent}": unsent,
         "its Pods fill the simulated nodes, and it does not set `replay.freeCpu`": largest >= LARGE_MILLI_CPU,
     }
     return next((reason for reason, holds in reasons.items() if holds), NOT_MARKED)
@@ -380,16 +456,13 @@ def warnings_of(loaded: Loaded, present: int) -> list[str]:
     spec = loaded.scenario.spec.cluster
     wanted = len(node_names(loaded.scenario))
     found = []
-    if present != wanted:
+    follows_placement = any(names_node_of_pod(step.fault) for step in loaded.scenario.spec.steps)
+    if present != wanted and not follows_placement:
         found.append(
             f"{THE_SCENARIO} is for {pluralize(wanted, 'node')}, the cluster has {present}: placements may differ"
         )
-    if loaded.scenario.spec.traffic or any(step.packet is not None for step in loaded.scenario.spec.steps):
-        found.append("connections and traffic are only generated in a simulation: these steps are skipped")
-    if images := [image for image in spec.images if image not in loaded.scenario.spec.replay.stand_ins]:
-        found.append(
-            f"containers of {', '.join(images)} run the real images; the behavior defined in {THE_SCENARIO} is ignored"
-        )
+    if any(step.packet is not None for step in loaded.scenario.spec.steps):
+        found.append("`packet` steps run only in a simulation, and are skipped")
     if spec.runtime != "containerd":
         found.append(f"the nodes keep their container runtime; {THE_SCENARIO}'s setting {spec.runtime} is ignored")
     if spec.scheduler_config:

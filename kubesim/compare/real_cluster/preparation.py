@@ -1,6 +1,6 @@
-"""Prepares a real cluster before a replay's clock starts: pulls images, and reserves surplus CPU.
+"""Prepares a real cluster before a replay's clock starts: pulls images, reserves surplus CPU, and taints nodes.
 
-Both use Pods that are bound directly to a node. They are in a separate namespace, so that they are not recorded.
+Its Pods are bound directly to a node. They are in a separate namespace, so that they are not recorded.
 """
 
 from __future__ import annotations
@@ -10,11 +10,13 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kubesim.api.image_names import normalised
 from kubesim.api.meta import field
-from kubesim.api.resources import PODS
+from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
+from kubesim.api.wire import MERGE_PATCH, Request
 from kubesim.client.client import Client
 from kubesim.compare.real_cluster.errors import UnavailableRegistryError
-from kubesim.compare.real_cluster.fitting import RealNode, are_hollow
+from kubesim.compare.real_cluster.fitting import CONTROL_PLANE_TAINT, RealNode, are_hollow
+from kubesim.compare.real_cluster.journal import Journal
 from kubesim.compare.real_cluster.pull_failures import PULL_ERRORS, TOO_SLOW, FailedPull, no_verdict_message
 from kubesim.compare.real_cluster.wanted_images import WantedImages
 
@@ -111,6 +113,14 @@ async def reserve_cpu(client: Client, namespace: str, milli_cpu: Mapping[str, in
         pod = bound_pod(f"placeholder-{number}", node, container)
         pod["spec"]["priorityClassName"] = "system-cluster-critical"
         await client.create(PODS, pod, namespace)
+
+
+async def taint_control_plane(client: Client, journal: Journal, name: str) -> None:
+    """Keeps new Pods away from a node until the cleanup."""
+    taints = field((await client.get(NODES, name)).object, "spec.taints") or ()
+    patch = {"spec": {"taints": [*taints, CONTROL_PLANE_TAINT]}}
+    await journal.about_to_write(Request("patch", NODES, name=name, body=patch, patch_type=MERGE_PATCH))
+    await client.merge_patch(NODES, name, patch)
 
 
 def bound_pod(name: str, node: str, container: Object) -> Object:

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
 
 import msgspec
 
 from kubesim.api import json_codec
-from kubesim.api.image_names import default_pull_policy
+from kubesim.api.image_names import default_pull_policy, repository_of, short_name
 from kubesim.api.stored import Object
 from kubesim.api.yaml_nodes import lenient_syntax
 from kubesim.compare.real_cluster.static_pods import static_pods_of
@@ -21,6 +21,7 @@ from kubesim.kubectl.terminal import StepTerminal
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.scenario import Loaded
 from kubesim.scenario.nodes import node_names
+from kubesim.scenario.pod_nodes import names_node_of_pod
 from kubesim.scenario.schema import Check
 
 IMAGE_IN_PATCH = re.compile(r'"image"\s*:\s*"([^"]+)"')
@@ -36,15 +37,17 @@ class Requirements(msgspec.Struct, frozen=True):
     min_nodes: int  # The number of schedulable nodes.
     milli_cpu: int  # An estimate of the most CPU that its Pods request at one time.
     always_pulled: list[str]  # The images that a node pulls even if it has them.
+    faults_node_of_pod: bool  # Whether a fault targets `node of KIND/NAME`, which can be any node.
+    manifests: list[Object]  # Those of the steps.
 
 
 def requirements_of(loaded: Loaded) -> Requirements:
     """Reads the requirements of a scenario."""
     spec = loaded.scenario.spec
     commands = [parse_command(line) for step in spec.steps for line in step.kubectl]
-    manifests = [manifest for command in commands for manifest in manifests_of(loaded, command)]
+    applied = [manifest for command in commands for manifest in manifests_of(loaded, command)]
     static_pods = static_pods_of(loaded)
-    manifests += [pod.manifest for pod in static_pods]
+    manifests = [*applied, *(pod.manifest for pod in static_pods)]
     nodes = node_names(loaded.scenario)
     targets = {name.rpartition("/")[2] for step in spec.steps if step.fault for name in step.fault.names}
     faulted = [node for node in nodes if node in targets]
@@ -53,7 +56,8 @@ def requirements_of(loaded: Loaded) -> Requirements:
     words.update(pod.node for pod in static_pods)
     named = [node for node in nodes if node in words or node in targets]
     # A node that fails or is drained needs another one for its Pods.
-    moves_pods = bool(faulted) or any(command.words[0] == "drain" for command in commands)
+    faults_node_of_pod = any(names_node_of_pod(step.fault) for step in spec.steps)
+    moves_pods = bool(faulted) or faults_node_of_pod or any(command.words[0] == "drain" for command in commands)
     min_nodes = max(spec.replay.min_nodes, len(named), min(len(nodes), 2) if moves_pods else 1)
     images = [*images_in(manifests), *(image for command in commands for image in images_of_command(command))]
     return Requirements(
@@ -63,6 +67,8 @@ def requirements_of(loaded: Loaded) -> Requirements:
         min_nodes=min_nodes,
         milli_cpu=peak_milli_cpu(manifests, commands),
         always_pulled=always_pulled(loaded, manifests, commands),
+        faults_node_of_pod=faults_node_of_pod,
+        manifests=applied,
     )
 
 
@@ -80,6 +86,17 @@ def real_image(loaded: Loaded, image: str) -> str:
     """The image that a real cluster runs for one of the scenario."""
     stand_in = loaded.scenario.spec.replay.stand_ins.get(image)
     return stand_in.image if stand_in else image
+
+
+def replaced_images(loaded: Loaded) -> list[str]:
+    """The images in `replay.standIns`, apart from those that are named there only to run as they are."""
+    stand_ins = loaded.scenario.spec.replay.stand_ins
+    return [image for image, stand_in in stand_ins.items() if stand_in.image != image or stand_in.command]
+
+
+def names_of_images(images: Iterable[str]) -> set[str]:
+    """The keys of `cluster.images` that describe these images. A key can also be a repository."""
+    return {name for image in images for name in (image, repository_of(image), short_name(image))}
 
 
 def checks_of(loaded: Loaded) -> list[Check]:

@@ -24,6 +24,7 @@ from kubesim.api.connection import Login
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError
 from kubesim.api.resources import NAMESPACES, NODES, PODS, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object
+from kubesim.api.wire import Transport
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
 from kubesim.client.kubeconfig import Access
@@ -54,19 +55,25 @@ from kubesim.compare.real_cluster.fitting import (
     node_spec,
     real_nodes,
     seconds_until_start,
+    simulated_name,
     without_skipped,
 )
 from kubesim.compare.real_cluster.heartbeat import send_heartbeats
+from kubesim.compare.real_cluster.in_pod.client import CLIENT_CPU, ClientPod
+from kubesim.compare.real_cluster.in_pod.container import IMAGE
+from kubesim.compare.real_cluster.in_pod.stand_in_transport import StandInTransport
+from kubesim.compare.real_cluster.in_pod.stand_ins import StandIns
 from kubesim.compare.real_cluster.interruption import PendingCleanup, never_failing
 from kubesim.compare.real_cluster.journal import Journal, Undo
 from kubesim.compare.real_cluster.new_cluster import new_cluster_for
 from kubesim.compare.real_cluster.node_repair import NodeBefore, repair_patch
 from kubesim.compare.real_cluster.plan import Plan, fit_plan
-from kubesim.compare.real_cluster.preparation import Pull, pull_images, pulls_for, reserve_cpu
+from kubesim.compare.real_cluster.preparation import Pull, pull_images, pulls_for, reserve_cpu, taint_control_plane
 from kubesim.compare.real_cluster.progress import kubesim_warning
 from kubesim.compare.real_cluster.real_flags import fit_flags, is_default, read_flags, required_flags
+from kubesim.compare.real_cluster.real_run import RealRun
 from kubesim.compare.real_cluster.renamed_connection import RenamedConnection
-from kubesim.compare.real_cluster.renaming import RenamedTransport, Substitutions
+from kubesim.compare.real_cluster.renaming import DEFAULT, RenamedTransport, Substitutions
 from kubesim.compare.real_cluster.requirements import real_image
 from kubesim.compare.real_cluster.safety import check_permissions
 from kubesim.compare.real_cluster.settling import Predict, settle
@@ -74,7 +81,7 @@ from kubesim.compare.real_cluster.stage import USER_AGENT, RealStage
 from kubesim.compare.real_cluster.static_pods import mirror_names, write_commands
 from kubesim.compare.real_cluster.storage import HOST_PATH_VALUES, storage_needed
 from kubesim.compare.real_cluster.wanted_images import WantedImages
-from kubesim.history.compare.recorded_run import LESSON, REPLAY
+from kubesim.history.compare.recorded_run import IMITATED, LESSON, REPLAY
 from kubesim.history.narration.events import Line
 from kubesim.history.recording import Lines
 from kubesim.kubectl.remote import RemoteConnection, access_of
@@ -83,7 +90,6 @@ from kubesim.scenario import Loaded, RunResult
 from kubesim.scenario.expectations import allow_slack
 from kubesim.scenario.outline import Outline
 from kubesim.scenario.schema import Fault
-from kubesim.scenario.staged_run import StagedRun
 from kubesim.sim import Simulation, Tasks
 from kubesim.sim.blocking_work import off_loop
 
@@ -91,6 +97,9 @@ ACCOUNT_SECONDS_MAX = 60.0
 SUFFIX_DIGITS = 5
 LABEL_LENGTH_MAX = 63
 POLL_SECONDS = 0.2
+# The namespaces of kubesim's Pods. The name of a scenario's namespace cannot begin with a hyphen.
+CLIENTS = "-clients"
+SETUP = "-setup"
 
 
 class Options(msgspec.Struct, frozen=True, kw_only=True):
@@ -124,6 +133,7 @@ class Session:
         self._journal: Journal | None = None
         self._stopped: dict[str, NodeBefore] = {}  # The powered-off nodes, with their earlier state.
         self._monitor: ConnectionMonitor | None = None
+        self._stand_ins: StandIns | None = None
 
     async def __aenter__(self) -> Self:
         try:
@@ -225,8 +235,8 @@ class Session:
             self._tell(f"left out: {action}")
 
         async def replay(stage: RealStage, description: Object) -> RunResult:
-            played = StagedRun(
-                without_skipped(loaded, description), narrate, stage, lambda fault: self.inject(plan, fault),
+            played = RealRun(
+                without_skipped(loaded, description), plan, narrate, stage, lambda fault: self.inject(plan, fault),
                 trace_to=trace_to, everything=everything,
             )  # fmt: skip
             played.server = self.version.text
@@ -238,6 +248,7 @@ class Session:
                 played.judged = []
             for entry in played.judged:
                 allow_slack(entry, self.options.slack_seconds, loaded.scenario.spec.until)
+            await self._prepare_traffic(plan, played)
             if seconds := seconds_until_start(loaded.scenario.spec, self._sim.clock.unix_ns() / 1e9):
                 self._tell(f"waiting {seconds:.0f} s, so that CronJobs run at the same times as in the simulation")
                 await asyncio.sleep(seconds)
@@ -248,6 +259,19 @@ class Session:
         if needs_verdict and result.has_failed and self._monitor is not None:
             self._monitor.check_no_delay()
         return result
+
+    async def _prepare_traffic(self, plan: Plan, played: RealRun) -> None:
+        namespace = self._related_namespace(CLIENTS)
+        if plan.programs.senders.nodes:
+            self._tell(f"starting the client Pods before the clock starts; they need the image {IMAGE}")
+            await self._create_related_namespace(namespace)
+        fills_nodes = played.scenario.spec.replay.free_cpu is not None
+        await played.prepare_traffic(
+            partial(ClientPod, self.client, self._transport, namespace, "0" if fills_nodes else CLIENT_CPU),
+            lambda name: self._namespace if name == DEFAULT else self._related_namespace(name),
+        )
+        for problem in played.client_problems():
+            self._tell(f"warning: {problem}")
 
     def _kind(self) -> str:
         """The kind of cluster for a recording. The server decides whether it is a kubesim."""
@@ -290,12 +314,16 @@ class Session:
         run = safety.run_of(self._namespace)
         settings = loaded.scenario.spec.replay
         real_images = {image: real_image(loaded, image) for image in plan.images}
-        failed_pulls = await self._prepare(plan, WantedImages([(loaded, plan)], self.access.context), run)
+        wanted = WantedImages([(loaded, plan)], self.access.context)
+        failed_pulls = await self._prepare(plan, wanted)
+        await check_missing_images(plan, failed_pulls, wanted)
         namespaces = {name: self._related_namespace(name) for name in settings.namespaces}
+        if (stand_ins := plan.programs.stand_ins) is not None:
+            self._stand_ins = stand_ins.in_namespaces({DEFAULT: self._namespace, **namespaces})
         names = plan.nodes | plan.aliases | mirror_names(plan.static_pods, plan.nodes)
         values = HOST_PATH_VALUES if settings.host_path_storage else {}
         stage = RealStage(
-            self._sim, self._transport, names, self._namespace, run,
+            self._sim, self._with_stand_ins(self._transport), names, self._namespace, run,
             may_disrupt=self.options.allow_disruption, journal=self._journal,
             substitutions=Substitutions(namespaces, settings.stand_ins, plan.cpu.percent, values),
         )  # fmt: skip
@@ -320,16 +348,17 @@ class Session:
         """Describes a stall that was too short to abort the run, but may have shifted its times; "" if it had none."""
         return self._monitor.stall if self._monitor is not None else ""
 
-    async def _prepare(self, plan: Plan, wanted: WantedImages, run: str) -> list[Pull]:
-        """Pulls the images and reserves surplus CPU. Returns the pulls that failed."""
-        pulls = pulls_for(plan.real_nodes, wanted)
-        if not pulls and not plan.cpu.reserved_milli_cpu:
-            return []
+    async def _prepare(self, plan: Plan, wanted: WantedImages) -> list[Pull]:
+        """Taints nodes, pulls the images and reserves surplus CPU. Returns the pulls that failed."""
         assert self._journal is not None, "the journal is created with the namespace"
-        namespace = self._related_namespace("setup")
+        pulls = pulls_for(plan.real_nodes, wanted)
+        namespace = self._related_namespace(SETUP)
         try:
-            await self._journal.about_to_create(NAMESPACES, namespace)
-            await self._create_namespace(namespace, run, {})
+            for name in plan.tainted:
+                await taint_control_plane(self.client, self._journal, name)
+            if not pulls and not plan.cpu.reserved_milli_cpu:
+                return []
+            await self._create_related_namespace(namespace)
             await reserve_cpu(self.client, namespace, plan.cpu.reserved_milli_cpu)
             return await pull_images(self.client, namespace, pulls, wanted, self._tell) if pulls else []
         except (ApiError, TransportError) as error:
@@ -356,7 +385,10 @@ class Session:
         transport.patience = self._transport.patience
         transport.on_reachable = self._reachable
         self._connections.append(transport)
-        return renamed.over(transport)
+        return renamed.over(self._with_stand_ins(transport))
+
+    def _with_stand_ins(self, transport: Transport) -> Transport:
+        return transport if self._stand_ins is None else StandInTransport(transport, self._stand_ins)
 
     def _related_namespace(self, name: str) -> str:
         """The real name of another namespace of this replay."""
@@ -398,6 +430,11 @@ class Session:
         if node.uid != before.uid and (patch := repair_patch(node.object, before)):
             self._tell(f"node {name} rejoined as a new Node object: restoring its labels, taints and cordon")
             await self.client.merge_patch(NODES, name, patch)
+
+    async def _create_related_namespace(self, name: str) -> None:
+        assert self._journal is not None, "the journal is created with the namespace"
+        await self._journal.about_to_create(NAMESPACES, name)
+        await self._create_namespace(name, safety.run_of(self._namespace), {})
 
     async def _create_namespace(self, name: str, run: str, annotations: dict[str, str]) -> None:
         metadata = {"name": name, "labels": {safety.RUN_LABEL: run}, "annotations": annotations}
@@ -463,13 +500,24 @@ async def run_commands(commands: list[list[str]], purpose: str) -> None:
             raise RealClusterError(f"{purpose}: {error}") from None
 
 
+async def check_missing_images(plan: Plan, failed_pulls: list[Pull], wanted: WantedImages) -> None:
+    """Raises RealClusterError if a run would only show that an image exists in kubesim alone."""
+    for image in dict.fromkeys(image for _, image in failed_pulls):
+        if image in plan.programs.missing and await wanted.is_needed(image):
+            raise RealClusterError(
+                f"the nodes lack the image {image}, and no stand-in can imitate its container; load the image with "
+                "`minikube image load`, or see `kubesim manual reference/real-clusters#stand-ins`"
+            )
+
+
 def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[Pull]) -> Object:
     """Describes the real nodes and the adaptations for the recording. `simulated_counterpart` reads this."""
-    names = {real: name for name, real in (plan.nodes | plan.aliases).items()}
+    names = plan.scenario_names
     nodes = []
     # With --skip-impossible, the simulated side needs the scenario's own nodes for the skipped steps.
     for node in () if plan.too_few_nodes else plan.real_nodes:
         cached = [image for image, real in real_images.items() if (node.name, real) not in failed_pulls]
+        cached += plan.programs.unused  # The node has their stand-in.
         nodes.append(node_spec(node, names.get(node.name, node.name), plan.cpu, cached))
     nodes.sort(key=lambda node: node["name"])
     adaptations = [*plan.warnings, *plan.adaptations]
@@ -479,6 +527,8 @@ def describe_replay(plan: Plan, real_images: dict[str, str], failed_pulls: list[
         "hollow": are_hollow(plan.real_nodes),
         "flags": plan.flags,
         "adaptations": adaptations,
+        IMITATED: plan.programs.imitated,
+        "senders": {load: simulated_name(names.get(node, node)) for load, node in plan.programs.senders.nodes.items()},
         "skippedCommands": plan.impossible_commands,
         "skippedActions": {
             str(step.number): [*step.impossible_actions] for step in plan.steps if step.impossible_actions

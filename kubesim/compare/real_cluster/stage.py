@@ -1,4 +1,4 @@
-"""Adapts a real cluster so that `kubesim.scenario.runner.StagedRun` can run a scenario on it.
+"""Adapts a real cluster so that `real_run.py` can run a scenario on it.
 
 All requests go through the `renaming` transport, so the observer sees the replay's namespace as `default` and the nodes
 under the scenario's names. It also watches the nodes with their Leases and Events, and the Service `kubernetes`, which

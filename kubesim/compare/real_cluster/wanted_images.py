@@ -8,6 +8,7 @@ from contextlib import suppress
 from functools import partial
 
 from kubesim.cluster import NotReachedError
+from kubesim.compare.real_cluster.in_pod.container import IMAGE
 from kubesim.compare.real_cluster.plan import Plan
 from kubesim.compare.real_cluster.pull_failures import pulled_images
 from kubesim.compare.real_cluster.requirements import real_image
@@ -30,6 +31,8 @@ class WantedImages:
     async def is_needed(self, image: str) -> bool:
         """Whether kubesim pulls the image. Otherwise its failure is a scenario's point, or no node tries."""
         for loaded, plan in self._scenarios:
+            if image == IMAGE and plan.programs.imitated:
+                return True
             names = {each for each in plan.images if real_image(loaded, each) == image}
             pulled = plan.pulled_by_kubesim
             if names and pulled is None:

@@ -10,6 +10,8 @@ from functools import cached_property
 from typing import NamedTuple
 
 from kubesim.api.conditions import is_ready
+from kubesim.api.meta import field
+from kubesim.api.services import SERVICE_NAME, is_endpoint_ready
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import ADDED
 from kubesim.compare.scenarios.container_waits import container_waits
@@ -25,7 +27,8 @@ from kubesim.history.compare.findings import NOTHING
 from kubesim.history.compare.pair import step_actions
 from kubesim.history.compare.recorded_run import RecordedRun
 from kubesim.history.compare.settled_state import settled_state
-from kubesim.history.user_objects import stable_name_of
+from kubesim.history.recording.requests import recorded_requests
+from kubesim.history.user_objects import objects_of, stable_name_of
 from kubesim.scenario.outline import Outline
 
 READING_COMMANDS = ("get ", "describe ", "logs ", "top ", "events", "wait ", "rollout status ", "rollout history ")
@@ -39,6 +42,7 @@ class NodeFailure(NamedTuple):
     last_heartbeat: float
     marked: float
     recovered: float  # Infinite if it never is Ready again.
+    tainted: float  # When it got a NoExecute taint. Infinite if it has none before it recovers.
 
 
 class Side:
@@ -51,6 +55,7 @@ class Side:
         self.expectations = observe_expectations(run.rows, outline, None if run.is_simulated else slack_seconds)
         self.states = states_before_steps(run.rows)
         self.outputs = outputs_of_steps(run.rows)
+        self.requests = recorded_requests(run.rows)
         self.waits = container_waits(run.rows)
         self.node_failures = [_node_failure(row, run.rows) for row in run.rows if "lease_last" in row]
         self.actions = [number for number, (_, step) in enumerate(run.steps) if _may_change_cluster(step)]
@@ -84,6 +89,20 @@ class Side:
                 series.add(seconds, state.get(fact))
         return found
 
+    @cached_property
+    def lacks_endpoints(self) -> Series[bool]:
+        """Whether a Service has no ready endpoint."""
+        series = Series(False)
+        slices = [row for row in self.run.rows if row.get("kind") == "EndpointSlice" and "verb" in row]
+        for seconds, world, _ in worlds(slices, set()):
+            has_ready: dict[tuple[str, str], bool] = {}
+            for stored in objects_of(world, "EndpointSlice"):
+                service = stored.namespace, stored.metadata.labels.get(SERVICE_NAME, "")
+                endpoints = stored.object.get("endpoints") or ()
+                has_ready[service] = has_ready.get(service, False) or any(map(is_endpoint_ready, endpoints))
+            series.add(seconds, not all(has_ready.values()))
+        return series
+
     def looping_objects(self, seconds: float) -> set[str]:
         """The objects whose state keeps changing at that time."""
         return {name for (name, _), series in self.facts.items() if self.loops(series, seconds)}
@@ -110,9 +129,14 @@ def share_shortest_silences(runs: Sequence[Side]) -> None:
 
 def _node_failure(row: Object, rows: Sequence[Object]) -> NodeFailure:
     node = row["lease_last"]["node"]
-    changes = (each for each in rows if each.get("kind") == "Node" and each["name"] == node and each["t"] > row["t"])
-    recovered = next((each["t"] for each in changes if is_ready(each["object"])), math.inf)
-    return NodeFailure(node, float(row["lease_last"]["renewed_t"]), row["t"], recovered)
+    changes = [each for each in rows if each.get("kind") == "Node" and each["name"] == node and each["t"] >= row["t"]]
+    recovered = next((each["t"] for each in changes if each["t"] > row["t"] and is_ready(each["object"])), math.inf)
+    tainted = next((each["t"] for each in changes if each["t"] < recovered and _evicts(each["object"])), math.inf)
+    return NodeFailure(node, float(row["lease_last"]["renewed_t"]), row["t"], recovered, tainted)
+
+
+def _evicts(node: Object) -> bool:
+    return any(taint.get("effect") == "NoExecute" for taint in field(node, "spec.taints") or ())
 
 
 def _may_change_cluster(step: Object) -> bool:

@@ -9,13 +9,16 @@ from pathlib import Path
 from kubesim.api import json_codec
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object
+from kubesim.api.urls import Target, split_url
 from kubesim.cluster import NotReachedError
 from kubesim.compare.real_cluster.fitting import simulated_counterpart, with_spec
+from kubesim.compare.real_cluster.in_pod.senders import service_of
 from kubesim.compare.scenarios.described_behaviours import images_with_lacking_behaviour, without_lacking_behaviours
 from kubesim.compare.scenarios.errors import ComparisonError
 from kubesim.compare.scenarios.observing import end_of, matches_from, states_before_steps
 from kubesim.compare.scenarios.other_pods import other_pods_of, with_room_for
 from kubesim.compare.scenarios.placement_rules import placements_of
+from kubesim.compare.scenarios.recorded_placement import Bindings, bindings_before, follow_placement
 from kubesim.compare.scenarios.recordings import (
     OTHER_PODS_PREFIX,
     SUFFIX,
@@ -27,9 +30,12 @@ from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import LESSON, OTHER_PODS, REPLAY, WITHOUT_BEHAVIOURS, checked_lines, read_run
 from kubesim.history.compare.runs import Report
 from kubesim.history.compare.settled_state import State
+from kubesim.history.recording.requests import recorded_requests
 from kubesim.scenario import Loaded, ScenarioError
 from kubesim.scenario.outline import Outline
+from kubesim.scenario.pod_nodes import names_node_of_pod
 from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.schema import Fault, Traffic
 from kubesim.sim import run
 
 SEEDS_FOR_FREQUENCIES = 6
@@ -61,12 +67,15 @@ def compare_with_simulation(loaded: Loaded, real: Path, simulated: Path, rules: 
         simulate_beside(loaded, real, simulated, seeds)
         return compared((str(real),), (str(simulated),), rules)
 
+    if any(names_node_of_pod(step.fault) for step in loaded.scenario.spec.steps):
+        for file in simulated.glob(f"*{SUFFIX}"):  # After a repetition, none has the placement of the new real run.
+            file.unlink()
     report = compare(1)
     if rules.strict:
         return report
     if report.placements:
         simulate_with_other_pods(loaded, real, simulated)
-    if report.differences and (images := images_with_lacking_behaviour(loaded, report.b[0].rows)):
+    if report.differences and (images := images_with_lacking_behaviour(loaded, report.a[0].replay, report.b[0].rows)):
         simulate_without_behaviours(loaded, real, simulated, images)
     if report.differences or report.depends_on_seed or report.placements or loaded.scenario.spec.counterexample:
         report = compare(SEEDS_FOR_FREQUENCIES)
@@ -84,8 +93,22 @@ def simulate_beside(loaded: Loaded, real: Path, simulated: Path, at_least: int =
         if file.exists():
             continue
         rows = list(checked_lines(paths[index % len(paths)]))
-        counterpart = with_times_of(rows, simulated_counterpart(loaded, rows[0]["meta"][REPLAY]))
-        save_recording(file, simulate(counterpart, loaded.scenario.spec.seed + index, outline))
+        save_recording(file, simulate_like(rows, loaded, loaded.scenario.spec.seed + index, outline))
+
+
+def simulate_like(
+    rows: list[Object], loaded: Loaded, seed: int, outline: Outline, undescribed: Sequence[str] = ()
+) -> bytes:
+    """Records a run with the nodes, the times and the traffic of a real one."""
+    counterpart = with_times_of(rows, simulated_counterpart(loaded, rows[0]["meta"][REPLAY]))
+    counterpart = with_spec(counterpart, traffic=traffic_as_in(rows, loaded))
+    steps = counterpart.scenario.spec.steps
+    first = next((number for number, step in enumerate(steps) if names_node_of_pod(step.fault)), None)
+    if first is None:
+        return simulate(counterpart, seed, outline, undescribed=undescribed)
+    outline = outline.model_copy(update={"follows_placement": True})
+    bindings = bindings_before(rows, first)
+    return simulate(with_faults_of(rows, counterpart), seed, outline, undescribed=undescribed, bindings=bindings)
 
 
 def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> None:
@@ -114,12 +137,10 @@ def simulate_with_other_pods(loaded: Loaded, real: Path, simulated: Path) -> Non
 def simulate_without_behaviours(loaded: Loaded, real: Path, simulated: Path, images: Sequence[str]) -> None:
     """Records runs in which these images have no described behavior, as on the real cluster."""
     rows = list(checked_lines(min(real.glob(f"*{SUFFIX}"))))
-    counterpart = with_times_of(
-        rows, simulated_counterpart(without_lacking_behaviours(loaded), rows[0]["meta"][REPLAY])
-    )
+    lacking = without_lacking_behaviours(loaded, rows[0]["meta"][REPLAY])
     for index in range(SEEDS_WITHOUT_BEHAVIOURS):
         try:
-            recording = simulate(counterpart, loaded.scenario.spec.seed + index, Outline.of(loaded), undescribed=images)
+            recording = simulate_like(rows, lacking, loaded.scenario.spec.seed + index, Outline.of(loaded), images)
         except SimulationError:
             continue  # The real cluster ran every step, so this run is unlike it.
         save_recording(simulated / f"{WITHOUT_BEHAVIOURS_PREFIX}{index + 1}{SUFFIX}", recording)
@@ -168,12 +189,40 @@ def with_times_of(rows: list[Object], loaded: Loaded) -> Loaded:
     return with_spec(loaded, steps=steps, until=end_of(rows))
 
 
+def traffic_as_in(rows: list[Object], loaded: Loaded) -> list[Traffic]:
+    """The loads that a replay has sent, from the same nodes and at the same times."""
+    recorded = recorded_requests(rows)
+    senders = rows[0]["meta"][REPLAY].get("senders", {})
+    found = []
+    for traffic in loaded.scenario.spec.traffic:
+        if (real := recorded.get(traffic.name)) and real.sent and (service := service_of(loaded, traffic)):
+            target = Target.of(split_url(traffic.to))
+            to = f"http://{service.name}.{service.namespace}:{target.port}{target.path}"
+            fields = {"source": senders[traffic.name], "to": to, "at": real.at, "until": real.until}
+            found.append(traffic.model_copy(update=fields))
+    return found
+
+
+def with_faults_of(rows: list[Object], loaded: Loaded) -> Loaded:
+    """The scenario in which each `node of KIND/NAME` is the node of a recording."""
+    recorded = {row["n"]: row["step"].get("fault") for row in rows if "step" in row}
+    steps = [
+        step.model_copy(update={"fault": Fault.model_validate(recorded[number])})
+        if names_node_of_pod(step.fault) and recorded.get(number)
+        else step
+        for number, step in enumerate(loaded.scenario.spec.steps)
+    ]
+    return with_spec(loaded, steps=steps)
+
+
 def simulate(
-    loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = (), *, undescribed: Sequence[str] = ()
-) -> bytes:
+    loaded: Loaded, seed: int, outline: Outline, other_pods: Sequence[Object] = (), *,
+    undescribed: Sequence[str] = (), bindings: Bindings | None = None,
+) -> bytes:  # fmt: skip
     """Records one run in virtual time. The recording contains `outline`, by which it is judged later.
 
     The containers of the images in `undescribed` ignore the annotation `kubesim.dev/behavior`.
+    The scheduler repeats `bindings`.
     """
     recording = io.BytesIO()
 
@@ -184,6 +233,9 @@ def simulate(
             played.recording_meta[OTHER_PODS] = True
         if undescribed:
             played.recording_meta[WITHOUT_BEHAVIOURS] = list(undescribed)
+        if bindings is not None:
+            follow_placement(played.cluster, bindings)
+        played.records_requests = True
         played.judged = []
         async with played.cluster:
             for pod in other_pods:

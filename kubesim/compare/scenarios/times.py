@@ -18,6 +18,7 @@ from kubesim.scenario.schema import Timing
 
 NODE_MONITOR_SECONDS = 6.0  # The node controller checks every 5 s, so the time since a heartbeat varies by that much.
 HEARTBEAT_SECONDS = 10.0
+TAINT_RETRY_SECONDS = 10.0  # A failed attempt to add the NoExecute taint uses up the rate of one node in 10 s.
 REORDERING_SECONDS = 0.25  # A recorder can see an effect just before its cause, because they come in different watches.
 NO_TIMING = Timing()
 ELECTED_COMPONENTS = ("scheduler", "controller-manager")
@@ -94,7 +95,7 @@ def lag_at_end_of_step(slow: Side, quick: Side, step: int, rules: Rules) -> floa
     lag = rules.tolerance.seconds + _slack(slow, waits[0], waits[1], rules)
     if slow.run.is_simulated and _restarts_elected_component(slow, step):
         lag += LEADER_ELECTION.earlier
-    for ours, theirs in _common_failures(slow, quick):
+    for ours, theirs in common_failures(slow, quick):
         if theirs.marked <= ends[1].at:  # The time of the last heartbeat before a fault is a matter of chance.
             behind = (ours.marked - ends[0].at) - (theirs.marked - ends[1].at)
             lag += max(0, min(behind, HEARTBEAT_SECONDS + NODE_MONITOR_SECONDS))
@@ -106,7 +107,7 @@ def _measurements(a: Moment, b: Moment, rules: Rules) -> Iterator[Measurement]:
     step = a.side.action_of(min(a.side.step_at(a.at), b.side.step_at(b.at)))
     failures = [
         (ours, theirs)
-        for ours, theirs in _common_failures(a.side, b.side)
+        for ours, theirs in common_failures(a.side, b.side)
         if ours.marked <= a.at + REORDERING_SECONDS and theirs.marked <= b.at + REORDERING_SECONDS
     ]
     from_failures = [_since_failure(a, b, *failure, rules) for failure in reversed(failures)]
@@ -150,7 +151,17 @@ def _since_failure(a: Moment, b: Moment, ours: NodeFailure, theirs: NodeFailure,
     if abs(silences[0] - silences[1]) > max(NODE_MONITOR_SECONDS, rules.tolerance.seconds):
         seconds = (a.at - ours.last_heartbeat, b.at - theirs.last_heartbeat)
         return Measurement(f"the last heartbeat of {ours.node}", seconds, tolerance=NODE_MONITOR_SECONDS)
+    if _has_late_taint((a, ours), (b, theirs), rules):
+        return _since(f"the NoExecute taint of {ours.node}", (a, ours.tainted), (b, theirs.tainted), rules)
     return _since(f"{ours.node} stopped being Ready", (a, ours.marked), (b, theirs.marked), rules)
+
+
+def _has_late_taint(a: tuple[Moment, NodeFailure], b: tuple[Moment, NodeFailure], rules: Rules) -> bool:
+    """Whether both moments follow the taint that starts the evictions, and a real cluster added it one retry later."""
+    if any(moment.at <= failure.tainted + rules.tolerance.seconds for moment, failure in (a, b)):
+        return False
+    quick, slow = sorted((failure.tainted - failure.marked, moment.side.run.is_simulated) for moment, failure in (a, b))
+    return not slow[1] and rules.tolerance.seconds < slow[0] - quick[0] <= TAINT_RETRY_SECONDS + rules.tolerance.seconds
 
 
 def _after_fault(measured: Measurement, a: Side, b: Side, rules: Rules, *, has_node_failed: bool) -> Measurement:
@@ -184,7 +195,7 @@ def _slack(side: Side, own: list[Wait], others: list[Wait], rules: Rules) -> flo
     return min(extra[Stage.PROBING], last_periods[Stage.PROBING], rules.slack_seconds)
 
 
-def _common_failures(a: Side, b: Side) -> list[tuple[NodeFailure, NodeFailure]]:
+def common_failures(a: Side, b: Side) -> list[tuple[NodeFailure, NodeFailure]]:
     """Pairs the failures of each node. If the clusters name their nodes differently, it goes by their order."""
     ours, theirs = (sorted(side.node_failures) for side in (a, b))
     if [each.node for each in ours] != [each.node for each in theirs]:

@@ -17,9 +17,10 @@ from kubesim.compare.scenarios.errors import ComparisonError
 from kubesim.compare.scenarios.expectations import compare_counterexample, compare_expectation, compare_output
 from kubesim.compare.scenarios.failed_pulls import check_registries, doubts_about_pulls
 from kubesim.compare.scenarios.other_pods import other_pods_of
-from kubesim.compare.scenarios.placement import compare_placements
+from kubesim.compare.scenarios.placement import PlacementResult, compare_placements
 from kubesim.compare.scenarios.side import Side, share_shortest_silences
 from kubesim.compare.scenarios.states import compare_states
+from kubesim.compare.scenarios.traffic_rows import compare_lost_requests, traffic_rows
 from kubesim.history.compare.expectation_rows import NOT_COMPARABLE, Observation, Row
 from kubesim.history.compare.findings import Finding
 from kubesim.history.compare.pair import Rules
@@ -66,6 +67,8 @@ def judge_lesson(
         dependent = dependent_details(details, changed_details)
     differences = [*items_of(rows, "differs", pairs), *(each for each in details if each not in dependent)]
     placements = compare_placements(*((*side, *with_other_pods) if side[0].is_simulated else side for side in sides))
+    if outline.follows_placement:
+        placements = PlacementResult([], {})
     differences += [Item(each, len(pairs.all)) for each in placements.findings]
     if differences:
         check_registries((*events.a, *events.b))
@@ -116,7 +119,16 @@ def rows_of(outline: Outline, pairs: Pairs, rules: Rules) -> Iterator[Row]:
         yield pairs.merge_rows(
             [compare_expectation(entry.index, entry.text, outline, *pair, rules) for pair in pairs.all]
         )
-    if (found := outline.counterexample) is not None:
+    found = outline.counterexample
+    losing = found.losing_traffic() if found is not None else []
+    lost = compare_lost_requests(found, pairs) if found is not None and losing else None
+    for load in outline.traffic:
+        # A real cluster that loses no request does not contradict a counterexample.
+        if lost is None or lost.status == "agrees" or load.name not in losing:
+            yield from traffic_rows(load, pairs, rules)
+    if lost is not None:
+        yield lost
+    elif found is not None:
         yield pairs.merge_rows(
             [compare_counterexample(found, *pair, is_transient=outline.is_transient) for pair in pairs.all]
         )

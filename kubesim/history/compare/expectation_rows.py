@@ -39,13 +39,16 @@ class Row(msgspec.Struct, frozen=True):
     remark: str = ""
     step: int = 0  # The step during which it was decided.
     is_counterexample: bool = False
+    is_outage: bool = False  # Then each side's time is that of its first failed request.
 
     @property
     def marks(self) -> list[str]:
-        """A mark for each side. `≠` means that both met the expectation, but at different times."""
+        """A mark for each side. `≠` means that an outage differs, or the times at which both met the expectation."""
         if self.is_counterexample:
             return ["✘" if side.is_met else "-" for side in (self.a, self.b)]
-        if self.status in ("differs", NOT_COMPARABLE) and self.a.is_met and self.b.is_met:
+        if self.is_outage and self.status == "not recorded":
+            return ["-", "-"]
+        if self.status in ("differs", NOT_COMPARABLE) and (self.is_outage or (self.a.is_met and self.b.is_met)):
             return ["≠", "≠"]
         return [MARKS[side.is_met] for side in (self.a, self.b)]
 
@@ -65,7 +68,7 @@ class Row(msgspec.Struct, frozen=True):
     def as_object(self) -> Object:
         """The row as plain data."""
         found = {"expectation": self.text, "status": self.status, "a": self.a.as_object(), "b": self.b.as_object()}
-        return found | ({"remark": self.remark} if self.remark else {})
+        return found | ({"remark": self.remark} if self.remark else {}) | ({"outage": True} if self.is_outage else {})
 
 
 def minutes(seconds: float) -> str:

@@ -63,7 +63,7 @@ def verdict_of(results: Sequence[LessonResult]) -> str:
     if counts["differs"]:
         verdict = f"{both} differ in {counts['differs']} of {compared}."
     elif counts["explained"]:
-        verdict = f"{both} agree in {compared}, apart from known differences in timing in {counts['explained']}."
+        verdict = f"{both} agree in {compared}, apart from known differences in {counts['explained']}."
     else:
         verdict = f"{both} agree in {compared}." if counts["agrees"] else "No lesson could be compared."
     if counts[NOT_COMPARABLE]:

@@ -23,6 +23,7 @@ from kubesim.api.files import read_lines
 from kubesim.api.masking import masked_step
 from kubesim.api.stored import Object
 from kubesim.history.recording import Outcome, facts, ordered_outcome
+from kubesim.history.recording.requests import REQUESTS, recorded_requests
 from kubesim.phrases import pluralize
 
 SUFFIXES = (".jsonl", ".jsonl.gz")
@@ -32,6 +33,7 @@ REPLAY = "replay"  # The entry of that line with the real nodes and the adaptati
 LESSON = "lesson"  # The entry with the scenario's expectations.
 WITHOUT_BEHAVIOURS = "withoutBehaviors"  # The entry of a simulated run that ignores what is described for these images.
 OTHER_PODS = "otherPods"  # The entry that marks a simulated run with the Pods of the real cluster's other namespaces.
+IMITATED = "imitated"  # The entry of `replay` with the images for which a stand-in imitates a behavior.
 AGAINST_KUBESIM = "The cluster was a kubesim, so this result says nothing about real Kubernetes."
 VERBS = ("ADDED", "MODIFIED", "DELETED")
 
@@ -230,6 +232,10 @@ def fault_of(row: Object) -> str:
     last = row.get("lease_last")
     if "lease_last" in row and not (isinstance(last, dict) and {"node", "renewed_t"} <= last.keys()):
         return "`lease_last` needs `node` and `renewed_t`"
+    try:
+        recorded_requests([row])
+    except msgspec.ValidationError as error:
+        return f"`{REQUESTS}` is invalid: {error}"
     return ""
 
 

@@ -20,7 +20,7 @@ from kubesim.history.compare.expectation_rows import NOT_COMPARABLE, Row
 from kubesim.history.compare.findings import Finding, KnownDifference, Tolerance, known_for
 from kubesim.history.compare.object_histories import change_in_words, object_of
 from kubesim.history.compare.pair import Rules, compare_pair
-from kubesim.history.compare.recorded_run import AGAINST_KUBESIM, RecordedRun, RecordingError
+from kubesim.history.compare.recorded_run import AGAINST_KUBESIM, IMITATED, RecordedRun, RecordingError
 from kubesim.history.recording import Outcome
 from kubesim.history.recording.moments import scenario_name
 from kubesim.phrases import join_names, pluralize
@@ -30,7 +30,7 @@ WIDENED_SECONDS_MAX = 10.0  # The shortest back-off must still show as a differe
 REAL = "real"  # The labels of runs whose files are not kept, and the directories of those that are.
 SIMULATED = "simulated"
 VERDICTS = ("later", "earlier", "different", "missing", "extra")
-HEADLINES = {"agrees": "agree", "explained": "agree, apart from a known difference in timing", "differs": "differ"}
+HEADLINES = {"agrees": "agree", "explained": "agree, apart from a known difference", "differs": "differ"}
 BEHAVIOUR_ADVICE = (
     "A real cluster ignores the container behaviors that the scenario describes. To compare what depends on them, add "
     "an image that behaves that way to `replay.standIns`."
@@ -82,7 +82,7 @@ class Report(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def status(self) -> Literal["agrees", "explained", "differs", "not comparable"]:
-        """A lesson is `explained` if a time differs by no more than the lesson allows for a stated reason."""
+        """A lesson is `explained` if a time or the kind of a failure differs only as far as a stated reason allows."""
         if self.differences:
             return "differs"
         if self.not_comparable:
@@ -129,6 +129,9 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         summary = f"There are {self.summary}." if self.differences else f"Compared: {self.summary}."
         if self.is_against_kubesim:
             summary = f"{AGAINST_KUBESIM} {summary}"
+        if imitated := [image for run in (*self.a, *self.b) for image in run.replay.get(IMITATED, ())]:
+            images = join_names(list(dict.fromkeys(imitated)))
+            summary += f" A stand-in has replaced {images}, so this checks Kubernetes, and not your program."
         if self.changes:
             summary += (
                 f" Both runs have {' and '.join(self.changes)}, so they are compared only with each other, and each "
@@ -159,7 +162,9 @@ class Report(msgspec.Struct, frozen=True, dict=True):
         else:
             states = f"the state after {pluralize(len(self.a[0].steps), 'step')}"
             placed = [f"{name} in {steps_in_words(steps)}" for name, steps in self.placements.items() if steps]
-            told = pluralize(len(rows), "expectation")
+            outages = sum(row.is_outage for row in rows)
+            told = pluralize(len(rows) - outages, "expectation")
+            told += f", {pluralize(outages, 'outage')}" if outages else ""
             told += f", {states}, and the placement of {'; '.join(placed)}" if placed else f" and {states}"
         if self.is_repeated:
             told += "; repeated once, because the first run differed"

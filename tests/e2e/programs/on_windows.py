@@ -98,7 +98,7 @@ def test_every_command_has_its_help() -> None:
 
 def test_a_lesson_has_the_same_trace_as_on_linux(home: Path) -> None:
     printed = executable("run", "node-failure", "--no-ask", "--trace", "trace.jsonl", "--report", "report.html")
-    assert "7 of 7 expectations met" in printed
+    assert "8 of 8 expectations met" in printed
     assert "✔" in printed
     assert (home / "trace.jsonl").read_bytes() == LINUX_TRACE.read_bytes()
     assert "node-2" in kubesim("narrate", "trace.jsonl")

@@ -26,12 +26,17 @@ function align(runs) {
   for (const run of runs) {
     run.knots = moments.flatMap((moment) => {
       const here = run.beats.filter(({ t }) => moment.from <= t && t <= moment.to);
+      // A moment of only the other run has its width here too, so that a later time has the same place in both.
+      if (!here.length && run.beats[0].t < moment.from) {
+        return [[moment.from, moment.x], [moment.to, moment.x + width]].map(([t, x]) => ({ playhead: run.playheadAt(t), t, x }));
+      }
       return here.flatMap(({ from, to, t }, number) => [[from, number], [to, number + 1]].map(([playhead, place]) => ({ playhead, t, x: moment.x + (width * place) / here.length })));
     });
     run.knots.push({ playhead: run.length, x: 1, t: run.end });
   }
 }
 
-const runs = (await unpacked($("data"))).map((data) => new Run(data));
+const datas = await unpacked($("data"));
+const runs = datas.map((data) => new Run(data));
 align(runs);
-for (const [number, run] of runs.entries()) new Timeline($("ab"[number]), run).draw();
+for (const [number, run] of runs.entries()) new Timeline($("ab"[number]), run, datas[number].requests).draw();

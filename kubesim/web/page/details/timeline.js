@@ -1,4 +1,4 @@
-// The whole run from left to right: a lane for each node with its Pods, faults and expectations.
+// The whole run from left to right: a lane for each node with its Pods and for each load, faults and expectations.
 
 import { make, mark } from "../shared/dom.js";
 import { nameOf } from "./objects.js";
@@ -13,12 +13,14 @@ const STATE_NAMES = { running: "Ready", waiting: "starting", unknown: "not ready
 const STATES = Object.keys(STATE_NAMES);
 const barOf = (sign) => (sign === "believed" ? "running" : sign); // The lane shows that the node is powered off.
 const BAR_MAX = 7, GAP = 2, PAD = 4, AXIS = 34, LANES_HEIGHT = 96, PART_HEIGHT = 11; // Like all numbers here sixteenths of a rem, so that the drawing grows with the text.
+const SHARE_HEIGHT = 30, SENDING_HEIGHT = 3;
 const sixteenth = () => parseFloat(getComputedStyle(document.documentElement).fontSize) / 16;
 
 export class Timeline {
-  constructor(root, run) {
+  constructor(root, run, requests) {
     this.root = root;
     this.run = run;
+    this.requests = requests;
     this.drawing = make("svg", { class: "lanes", "aria-hidden": "true" });
     this.labels = make("div", { class: "labels" });
     root.append(this.labels, this.drawing);
@@ -37,7 +39,7 @@ export class Timeline {
     const isMany = nodes.length > LANES_MAX;
     const struck = new Set(isMany ? this.run.lines.flatMap((line) => (line.revisions.length ? [] : line.nodes)) : []);
     const named = isMany ? nodes.filter(({ key }) => struck.has(key)).slice(0, STRUCK_MAX) : nodes;
-    const lanes = [...this.#partLanes(), ...this.#nodeLanes(named), ...(isMany ? this.#zoneLanes(nodes) : [])];
+    const lanes = [...this.#partLanes(), ...this.#nodeLanes(named), ...(isMany ? this.#zoneLanes(nodes) : []), ...this.#requestLanes()];
     let y = AXIS;
     for (const lane of lanes) {
       this.#lane(lane, y);
@@ -55,6 +57,22 @@ export class Timeline {
       return { label, bars: [], dots, height: PART_HEIGHT };
     });
     return lanes.filter(({ dots }) => dots.length);
+  }
+
+  // For each load, a line while it sends requests, and above that the share that failed.
+  #requestLanes() {
+    const x = (t) => this.run.x(this.run.playheadAt(t));
+    const base = PAD + SHARE_HEIGHT;
+    return this.requests.map(({ name, periods }) => {
+      const bars = periods.flatMap(({ from, to, sent, failed }) => {
+        const label = `${clock(from)} to ${clock(to)}: ${failed} of ${sent} requests failed`;
+        const common = { label, from: x(from), to: x(to), isArea: true };
+        const line = { ...common, state: "running", y: base, height: SENDING_HEIGHT };
+        const height = (failed / sent) * SHARE_HEIGHT;
+        return failed ? [line, { ...common, state: "failed", y: base - height, height }] : [line];
+      });
+      return { label: name, bars, height: base + SENDING_HEIGHT + PAD, lineAt: PAD };
+    });
   }
 
   #patterns() {
@@ -126,14 +144,14 @@ export class Timeline {
     });
   }
 
-  #lane({ label, nodes = [], bars, dots = [], height }, y) {
+  #lane({ label, nodes = [], bars, dots = [], height, lineAt = height / 2 }, y) {
     const place = make("div", { class: "label" }, label);
     place.style.insetBlockStart = `${y / 16}rem`;
     place.style.blockSize = `${height / 16}rem`;
     this.labels.append(place);
     const lane = make("g", { transform: `translate(0 ${y})` });
     if (nodes.length) this.#ground(lane, nodes, height);
-    else lane.append(make("line", { x1: 0, x2: this.width, y1: height / 2, y2: height / 2, class: "tick" }));
+    else lane.append(make("line", { x1: 0, x2: this.width, y1: lineAt, y2: lineAt, class: "tick" }));
     for (const beat of dots) {
       lane.append(make("circle", { cx: this.#end(beat.number) * this.width, cy: height / 2, r: 3, class: "act" }, make("title", {}, `${clock(beat.t)} ${beat.line.text}`)));
     }
