@@ -95,7 +95,7 @@ class HeartbeatConfiguration(msgspec.Struct, frozen=True):
 
 
 class MetricsServerConfiguration(msgspec.Struct, frozen=True):
-    """The arguments of the addon metrics-server. The default is that of its own manifest."""
+    """The arguments of the addon metrics-server. The default is that of the upstream manifest."""
 
     resolution: float = 15
 

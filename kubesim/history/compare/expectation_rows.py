@@ -67,8 +67,17 @@ class Row(msgspec.Struct, frozen=True):
 
     def as_object(self) -> Object:
         """The row as plain data."""
-        found = {"expectation": self.text, "status": self.status, "a": self.a.as_object(), "b": self.b.as_object()}
-        return found | ({"remark": self.remark} if self.remark else {}) | ({"outage": True} if self.is_outage else {})
+        found: Object = {
+            "expectation": self.text,
+            "status": self.status,
+            "a": self.a.as_object(),
+            "b": self.b.as_object(),
+        }
+        if self.remark:
+            found["remark"] = self.remark
+        if self.is_outage:
+            found["outage"] = True
+        return found
 
 
 def minutes(seconds: float) -> str:

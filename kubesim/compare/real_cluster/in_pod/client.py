@@ -20,7 +20,13 @@ from kubesim.api.stored import Object
 from kubesim.api.urls import Target, split_url
 from kubesim.client.client import Client
 from kubesim.client.http import HttpTransport
-from kubesim.compare.real_cluster.in_pod.container import COMMAND, IMAGE, NOBODY, settings_variable, target_settings
+from kubesim.compare.real_cluster.in_pod.container import (
+    COMMAND,
+    IMAGE,
+    NON_ROOT_UID,
+    settings_variable,
+    target_settings,
+)
 from kubesim.compare.real_cluster.preparation import POLL_SECONDS, PULL_POLLS_MAX, bound_pod, pull_error
 from kubesim.scenario.schema import Traffic
 from kubesim.scenario.traffic_report import OK_CODES, BaseLoad
@@ -33,7 +39,7 @@ POLL_SECONDS_MIN = 0.01
 LATE_SECONDS_MAX = 2.0
 RESTRICTED = {
     "runAsNonRoot": True,
-    "runAsUser": NOBODY,
+    "runAsUser": NON_ROOT_UID,
     "allowPrivilegeEscalation": False,
     "capabilities": {"drop": ["ALL"]},
     "seccompProfile": {"type": "RuntimeDefault"},

@@ -7,7 +7,7 @@ from kubesim.api.stored import Object
 from kubesim.compare.real_cluster.in_pod.program import SETTINGS
 
 IMAGE = "python:3.15-alpine"
-NOBODY = 65534  # The ID of that user.
+NON_ROOT_UID = 65534  # The user `nobody`.
 # With -I, Python ignores the variables of a user's container, such as PYTHONPATH.
 COMMAND = ["/usr/local/bin/python", "-I", "-c", resources.files().joinpath("program.py").read_text("utf-8")]
 

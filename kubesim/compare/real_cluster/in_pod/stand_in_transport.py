@@ -14,7 +14,7 @@ from kubesim.api.meta import field, with_fields
 from kubesim.api.session import Session
 from kubesim.api.stored import Object, Stored
 from kubesim.api.wire import APPLY_PATCH, JSON_PATCH, Options, Request, Response, Transport, WatchEvent, WatchStream
-from kubesim.compare.real_cluster.in_pod.container import COMMAND, IMAGE, NOBODY, settings_variable
+from kubesim.compare.real_cluster.in_pod.container import COMMAND, IMAGE, NON_ROOT_UID, settings_variable
 from kubesim.compare.real_cluster.in_pod.program import SETTINGS
 from kubesim.compare.real_cluster.in_pod.stand_ins import CONTAINER_LISTS, StandIns, is_expected_to_end, templates_of
 
@@ -135,7 +135,7 @@ def _as_stand_in(container: Object, template: Object, settings: Object) -> Objec
     replacements = _replacements(settings)
     security = (field(template, "spec.securityContext") or {}) | (container.get("securityContext") or {})
     if security.get("runAsNonRoot") and "runAsUser" not in security:  # The scenario's image may have a user.
-        replacements["securityContext.runAsUser"] = NOBODY
+        replacements["securityContext.runAsUser"] = NON_ROOT_UID
     originals = {path: field(container, path) for path in replacements} | settings["originals"]
     originals["imagePullPolicy"] = container.get("imagePullPolicy") or default_pull_policy(container["image"])
     variable = settings_variable(settings | {"originals": originals})
@@ -147,7 +147,7 @@ def _as_written(container: Object) -> Object:
     if (variable := _variable_of(container)) is None:
         return container
     settings = json_codec.loads(variable["value"])
-    replacements = _replacements(settings) | {"securityContext.runAsUser": NOBODY}
+    replacements = _replacements(settings) | {"securityContext.runAsUser": NON_ROOT_UID}
     originals = {
         path: original
         for path, original in settings["originals"].items()

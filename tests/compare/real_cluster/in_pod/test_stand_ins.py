@@ -30,7 +30,10 @@ def pod(container, behavior=None, **spec):
     return {"kind": "Pod", "metadata": {"annotations": annotations}, "spec": {"containers": containers, **spec}}
 
 
-def settings_of(obj, stand_ins=StandIns()):  # noqa: B008
+NO_SETTINGS = StandIns()
+
+
+def settings_of(obj, stand_ins=NO_SETTINGS):
     return stand_ins.settings_for(obj["spec"]["containers"][0], obj, ends=False)
 
 
